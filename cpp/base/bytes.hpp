@@ -23,6 +23,9 @@ class SharedBytes {
     owner_ = std::move(owner);
   }
 
+  // Bytes that live as long as `owner`.
+  SharedBytes(std::shared_ptr<const void> owner, std::string_view bytes)
+      : owner_(std::move(owner)), view_(bytes) {}
   // One allocation holds the count and the bytes.
   static SharedBytes copy_of(std::string_view bytes) {
     SharedBytes copy;

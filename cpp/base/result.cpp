@@ -28,6 +28,8 @@ std::string_view to_string(ErrorCode code) {
       return "shutting down";
     case ErrorCode::repairing:
       return "repairing";
+    case ErrorCode::pruned:
+      return "pruned";
     case ErrorCode::io:
       return "input/output error";
     case ErrorCode::damaged:
@@ -36,6 +38,8 @@ std::string_view to_string(ErrorCode code) {
       return "configuration error";
     case ErrorCode::disk_full:
       return "disk full";
+    case ErrorCode::unverified:
+      return "not verified";
   }
   return "unknown error";
 }

@@ -28,11 +28,13 @@ enum class ErrorCode : std::uint8_t {
   bad_request = 9,      // malformed, or not of this protocol; no effect
   shutting_down = 10,   // the node is stopping; no effect
   repairing = 11,       // the node repairs its history and serves no reads; ask another node
+  pruned = 12,          // the block, state or checkpoint is no longer kept
 
   io = 64,             // the operating system refused a file or socket operation
   damaged = 65,        // stored bytes are not what was written
   configuration = 66,  // cluster.yaml or an option is wrong
   disk_full = 67,      // no room for a write; nothing that was on the disk has changed
+  unverified = 68,     // a proof or a signature was refused
 };
 
 // The word for a code, e.g. "no quorum".

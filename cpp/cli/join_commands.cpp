@@ -11,12 +11,12 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/key_file.hpp"
 #include "cli/nodes.hpp"
 #include "cli/own_address.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 #include "kv/user.hpp"
+#include "net/key_file.hpp"
 #include "node/replace_file.hpp"
 
 namespace paxledger::cli {
@@ -77,7 +77,7 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
   // The random part keeps clusters of one name apart.
   configuration.cluster = fmt::format("{}-{:08x}", name, std::random_device()());
   configuration.nodes_version = 1;
-  const auto keys = read_or_make_key(configuration.secret_key_file(NodeId(1)));
+  const auto keys = net::read_or_make_key(configuration.secret_key_file(NodeId(1)));
   if (!keys) return keys.error();
   configuration.nodes = {entry_of(1, *address, keys->public_key)};
   if (auto marked = control::mark_uninitialized(configuration); !marked) return marked.error();
@@ -111,7 +111,7 @@ Result<void> add_this_machine(node::Configuration& configuration, const Token& t
   for (const node::NodeEntry& each : configuration.nodes) {
     const auto file = configuration.secret_key_file(each.id);
     if (each.id != NodeId(previous) && std::filesystem::exists(file)) {
-      const auto keys = read_or_make_key(file);
+      const auto keys = net::read_or_make_key(file);
       if (!keys || keys->public_key != each.key) {
         return Error{ErrorCode::configuration,
                      file.string() + " is the key of another node; use an empty folder"};
@@ -133,7 +133,7 @@ Result<void> add_this_machine(node::Configuration& configuration, const Token& t
   if (previous != 0 && previous != id) {
     std::filesystem::rename(configuration.secret_key_file(NodeId(previous)), file);
   }
-  const auto keys = read_or_make_key(file);
+  const auto keys = net::read_or_make_key(file);
   if (!keys) return keys.error();
   configuration.nodes.push_back(entry_of(id, address, keys->public_key));
   return {};

@@ -11,10 +11,10 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/format.hpp"
-#include "cli/key_file.hpp"
 #include "cli/nodes.hpp"
 #include "control/client_options.hpp"
 #include "control/voters.hpp"
+#include "net/key_file.hpp"
 #include "node/replace_file.hpp"
 
 namespace paxledger::cli {
@@ -167,7 +167,7 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   const auto file = configuration.secret_key_file(node);
   const std::string next = file.string() + ".new";
   const bool was_interrupted = std::filesystem::exists(next);
-  const auto keys = read_or_make_key(next);
+  const auto keys = net::read_or_make_key(next);
   if (!keys) return keys.error();
   if (was_interrupted) {
     auto client = connect_with(configuration, keys->secret_key);

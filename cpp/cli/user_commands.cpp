@@ -11,15 +11,15 @@
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
-#include "cli/key_file.hpp"
 #include "kv/user.hpp"
 #include "net/curve.hpp"
+#include "net/key_file.hpp"
 
 namespace paxledger::cli {
 namespace {
 
 Result<ExitCode> keygen(const CommonOptions& options, const std::string& file) {
-  const auto keys = read_or_make_key(file);
+  const auto keys = net::read_or_make_key(file);
   if (!keys) return keys.error();
   return print(options, {{"file", file}, {"key", keys->public_key}}, keys->public_key + "\n");
 }

@@ -3,10 +3,11 @@
 #include <utility>
 
 #include "engine/membership_change.hpp"
+#include "kv/state_keys.hpp"
 
 namespace paxledger::engine {
 
-AppliedState::AppliedState(ClusterId cluster) : chain_(cluster) {
+AppliedState::AppliedState(ClusterId cluster) : cluster_(cluster), chain_(cluster) {
   recent_.push_back(chain_.hash());
 }
 
@@ -38,19 +39,36 @@ std::optional<Digest> AppliedState::hash_at(Height height) const {
 }
 
 void AppliedState::run(Applied& applied) {
-  store_.advance_time(clock_.advance(applied.block.header.proposal));
+  const ledger::Block& block = applied.block;
+  history_.append(block.hash);
+  history_bytes_ += ledger::kHeaderBytes + block.ops.size();
+  const ledger::Proposal& proposal = block.header.proposal;
+  store_.advance_time(clock_.advance(proposal), height(), proposal.timestamp);
+  const Revision before = store_.revision();
+  bool begins_checkpoint = false;
   applied.results.reserve(applied.commands.size());
   for (const std::string_view command : applied.commands) {
+    kv::CommandResult& result = applied.results.emplace_back();
     if (auto next = apply_change(membership_.epoch(), command)) {
       begin_epoch(std::move(*next));
-      applied.results.emplace_back();
+    } else if (kv::has_kind(command, kv::CommandKind::begin_checkpoint)) {
+      begins_checkpoint = true;
+    } else if (kv::has_kind(command, kv::CommandKind::checkpoint)) {
+      log_checkpoint(command);
     } else {
-      applied.results.push_back(store_.apply(command));
+      result = store_.apply(command);
+      last_client_block_ = height();
     }
   }
+  if (store_.revision() != before) changed_at_ = height();
+  if (begins_checkpoint) begin_checkpoint();
 }
 
 void AppliedState::begin_epoch(paxos::Membership membership) {
+  for (const auto& [node, incarnation] : membership_.voters()) {
+    if (membership.contains(node)) continue;
+    store_.remove_state(kv::numbered_key(kv::kSignerPrefix, node.value()));
+  }
   membership_ = std::move(membership);
   if (membership_.epoch() == Epoch(1)) return;  // the voters of a new cluster: nothing changes
   epoch_began_ = chain_.height();

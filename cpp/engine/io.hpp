@@ -11,6 +11,8 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "engine/state_copy.hpp"
+#include "kv/proof.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
 #include "paxos/messages.hpp"
@@ -36,11 +38,21 @@ struct Scan {
   SharedBytes after;
   std::size_t count_max = 0;
   std::size_t bytes_max = 0;
+  Height at;  // for a later page: the height in the reply to the first
+};
+
+// The value of the reply is a kv::Proof, its height that of the checkpoint.
+struct Prove {
+  kv::KeyRange range;
+  Height known;  // the newest checkpoint that the client has seen, or 0
+  Height at;     // as in Scan
+  std::size_t bytes_max = 0;
+  std::string prefix;  // of all keys that the user may see
 };
 struct ClientRead {
   RequestKey request;
   ReadConsistency consistency = ReadConsistency::linearizable;
-  std::variant<Lookup, Scan> what;
+  std::variant<Lookup, Scan, Prove> what;
   Instant deadline;
 };
 
@@ -74,6 +86,7 @@ struct BlocksLoaded {
   NodeId to;
   Height first;
   std::vector<SharedBytes> blocks;
+  bool pruned = false;  // block `first` is no longer on disk
 };
 
 // The answer to Output::sync_blocks: the blocks up to this height are durable.
@@ -106,9 +119,32 @@ struct NodesChanged {
 // The process is about to stop: if this node leads, another one takes over at once.
 struct HandOver {};
 
-using Input =
-    std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
-                 BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver>;
+// The answer to Output::hash.
+struct StateHashed {
+  ledger::Checkpoint checkpoint;
+  ledger::Signature signature;
+};
+
+// The answer to Output::snapshot, whether it was written or not. Or a damaged one was removed.
+struct SnapshotsChanged {
+  Height newest;  // on disk; 0 if there is none
+};
+
+// The answer to LoadSnapshot.
+struct SnapshotLoaded {
+  NodeId to;
+  paxos::SnapshotPiece piece;
+};
+
+// The answer to Output::snapshot_piece: where the partial file ends.
+struct SnapshotStored {
+  Height height;
+  std::uint64_t offset = 0;
+};
+
+using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
+                           BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
+                           HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored>;
 
 // --- outputs --------------------------------------------------------------------------------
 
@@ -134,6 +170,21 @@ struct LoadBlocks {
   std::size_t bytes_max = 0;
 };
 
+// Read a piece of a snapshot for a peer. If that snapshot is gone, the first piece of the newest.
+struct LoadSnapshot {
+  NodeId to;
+  Height height;
+  std::uint64_t offset = 0;
+};
+
+// What pruning must leave on disk.
+struct Retention {
+  Height majority;  // the blocks above this height, which the snapshots of a majority have reached
+  Height in_use;    // this snapshot, which a peer fetches, and the blocks above it; 0: none
+
+  bool operator==(const Retention&) const = default;
+};
+
 // A line for the node's log.
 struct Notice {
   enum class Level : std::uint8_t { info, warning, error };
@@ -155,6 +206,17 @@ struct Output {
   // A majority has another block at this height or below. The caller quarantines the blocks from
   // there on and starts a new replica.
   std::optional<Height> diverged_at;
+  // A majority has another state at this checkpoint. The caller quarantines the snapshots from
+  // there on and starts a new replica.
+  std::optional<Height> wrong_state_at;
+
+  // Work for the background.
+  std::optional<StateCopy> hash;      // compute the state digest, sign, and pass StateHashed
+  std::vector<kv::Tree> released;     // destroy them, which may take long
+  std::optional<StateCopy> snapshot;  // sync the blocks, write it, and pass SnapshotsChanged
+  std::vector<LoadSnapshot> snapshot_loads;
+  // Store it, and pass SnapshotStored. After the last piece, start a new replica instead.
+  std::optional<paxos::SnapshotPiece> snapshot_piece;
 
   void clear() { *this = Output{}; }
 };

@@ -12,8 +12,6 @@ namespace paxledger::engine {
 namespace {
 
 constexpr std::size_t kMemberBytes = 12;
-// No client draws this number for a session.
-constexpr SessionId kNoSession{UINT64_MAX};
 
 }  // namespace
 
@@ -23,12 +21,7 @@ SharedBytes encode_change(const paxos::Membership& next) {
     append_le(voters, node.value());
     append_le(voters, incarnation.value());
   }
-  kv::Command command;
-  command.kind = kv::CommandKind::change_members;
-  command.session = kNoSession;
-  command.argument = next.epoch().value() - 1;
-  command.value = voters;
-  return SharedBytes(kv::encode_command(command));
+  return kv::leader_command(kv::CommandKind::change_members, voters, next.epoch().value() - 1);
 }
 
 std::optional<paxos::Membership> apply_change(Epoch current, std::string_view bytes) {

@@ -15,8 +15,13 @@ void hash_into(StateHasher& hasher, const Lookup& lookup) {
   hasher.add(key);
 }
 void hash_into(StateHasher& hasher, const Scan& scan) {
-  const auto& [prefix, after, count_max, bytes_max] = scan;
-  hasher.add(prefix, after, count_max, bytes_max);
+  const auto& [prefix, after, count_max, bytes_max, at] = scan;
+  hasher.add(prefix, after, count_max, bytes_max, at);
+}
+
+void hash_into(StateHasher& hasher, const Prove& prove) {
+  const auto& [range, known, at, bytes_max, prefix] = prove;
+  hasher.add(range.from, range.to, known, at, bytes_max, prefix);
 }
 void hash_into(StateHasher& hasher, const ClientRead& read) {
   const auto& [request, consistency, what, deadline] = read;
@@ -132,6 +137,8 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
     item.stage = QueuedItem::Stage::read;
     if (const auto* lookup = std::get_if<Lookup>(&read->what)) {
       item.what = "get " + printable(lookup->key.view());
+    } else if (const auto* prove = std::get_if<Prove>(&read->what)) {
+      item.what = "prove " + printable(prove->range.from);
     } else {
       item.what = "scan " + printable(std::get<Scan>(read->what).prefix.view());
     }

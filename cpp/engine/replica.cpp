@@ -19,7 +19,8 @@ constexpr std::size_t kRecordBytes = 32;
 template <class Message>
 constexpr bool kIsVote =
     std::is_same_v<Message, paxos::PreVoteReply> || std::is_same_v<Message, paxos::Promise> ||
-    std::is_same_v<Message, paxos::Accepted> || std::is_same_v<Message, paxos::ReadProbeAck>;
+    std::is_same_v<Message, paxos::Accepted> || std::is_same_v<Message, paxos::ReadProbeAck> ||
+    std::is_same_v<Message, paxos::CheckpointVote>;
 
 Seed derive(Seed seed, std::uint64_t purpose) {
   return Seed{Prng(Seed{seed.value + purpose * 0x9e3779b97f4a7c15}).next()};
@@ -78,6 +79,10 @@ std::vector<QueuedItem> Replica::queue(std::size_t count_max) const {
 const AppliedState& Replica::applied() const {
   return impl_->applied();
 }
+Retention Replica::retention(Instant now) const {
+  return impl_->retention(now);
+}
+
 paxos::DurableState Replica::durable() const {
   return impl_->durable();
 }
@@ -117,6 +122,11 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
   election_.on_round(acceptor_.promised().round);
   if (membership() != first_) election_.begin_epoch(membership(), now);
   find_peers();
+  snapshots_.newest = recovered.snapshot;
+  snapshots_.history_bytes = applied_.restored_bytes();
+  // If the blocks are wrong, rebuilding from them does not help. Let the peers contradict them
+  // first.
+  checkpoints_.rebuild_after = now + 3 * settings_.timing.election_timeout;
   // Do not vote where an earlier vote may be lost: a second vote for another value could replace a
   // chosen one. Trimmed acceptances are in blocks; if these blocks are missing, the node does not
   // vote there until it has fetched them. For blocks above, the log still has the acceptances, so
@@ -138,6 +148,7 @@ void Replica::Impl::step(Input input, Instant now, Output& out) {
   }
   now_ = now;
   out_ = &out;
+  if (applied_.wrong_at()) on_wrong_state(*applied_.wrong_at());
   if (!diverged_) {
     std::visit([this](auto& alternative) { on(alternative); }, input);
     advance();
@@ -220,6 +231,8 @@ void Replica::Impl::on(TimerFired& input) {
     heartbeat_at_ = now_ + settings_.timing.heartbeat_interval;
     catch_up(false);
     replace_lost_members();
+    tell_leader_of_checkpoint();
+    paged_states_.expire(now_, out_->released);
   }
   watch_election();
   expire();
@@ -263,6 +276,7 @@ void Replica::Impl::advance() {
   compare_reached_heads();
   if (diverged_) return;
   watch_repair();
+  watch_checkpoints();
   vote_in_new_epoch();
   lead_if_elected();
   end_change();
@@ -285,6 +299,7 @@ Instant Replica::Impl::next_deadline() const {
   if (is_busy()) due = std::min(due, retry_at_);
   return std::min({due, batch_leaves_at_, round_begins_at_, requests_.next_expiry(),
                    reads_.next_expiry(),
+                   waiting_proofs_.empty() ? Instant::never() : waiting_proofs_.begin()->first,
                    planned_change_ ? planned_change_->expires : Instant::never()});
 }
 
@@ -321,6 +336,8 @@ Status Replica::Impl::status(Instant now) const {
     entry.conflicting = history_votes_.contradicts(node);
     status.peers.push_back(entry);
   }
+  if (checkpoints_.verified) status.checkpoint = checkpoints_.verified->record;
+  status.snapshot = snapshots_.newest;
   status.epoch = membership().epoch();
   for (const auto& voter : membership().voters()) status.voters.push_back(voter.node);
   return status;

@@ -37,7 +37,7 @@ namespace paxledger::engine {
 struct Recovered {
   explicit Recovered(ClusterId cluster) : applied(cluster) {}
 
-  AppliedState applied;         // from the blocks, which are durable
+  AppliedState applied;         // from the snapshot and the blocks, which are durable
   paxos::DurableState durable;  // from the log
   // The log holds every acceptance above this slot; what it held below was trimmed.
   Slot log_complete_above;
@@ -45,6 +45,7 @@ struct Recovered {
   std::string damage;
   // The node had the blocks up to this height. It serves no reads until it has them again, on disk.
   Height repair_through;
+  Height snapshot;  // the newest on disk
 };
 
 class Replica {
@@ -72,6 +73,7 @@ class Replica {
   [[nodiscard]] const paxos::Membership& membership() const;
   [[nodiscard]] std::vector<QueuedItem> queue(std::size_t count_max) const;
   [[nodiscard]] const AppliedState& applied() const;
+  [[nodiscard]] Retention retention(Instant now) const;
   // The content of the log once every record is durable. A replica that replaces this one in the
   // same process starts from it.
   [[nodiscard]] paxos::DurableState durable() const;

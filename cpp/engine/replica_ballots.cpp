@@ -19,6 +19,7 @@ paxos::Heartbeat Replica::Impl::own_heartbeat() const {
   heartbeat.leader = heartbeat.hears_leader ? election_.leader() : kNobody;
   heartbeat.non_voting = is_non_voting();
   heartbeat.disk_full = log_.disk().full;
+  heartbeat.snapshot = snapshots_.newest;
   heartbeat.head = applied_.head();
   heartbeat.repairing = !is_member() || (repair_ && !repair_->has_blocks(applied_.height()));
   if (!heartbeat.repairing) heartbeat.confirmed = history_votes_.confirmed(applied_.height());
@@ -103,6 +104,7 @@ void Replica::Impl::end_leadership() {
     planned_change_.reset();
   }
   own_votes_.clear();
+  checkpoints_.proposed = Slot(0);
   election_.on_leader_gone(now_);
   requests_.on_leadership_lost();
   reads_.abandon_round();

@@ -45,6 +45,9 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
   }
   out_->new_blocks.push_back(std::move(applied.block));
   if (membership().epoch() > election_.epoch()) begin_epoch();
+  // Reads at the followers may wait for this block.
+  if (leader_ && applied_slot() == checkpoints_.proposed) send_to_peers(own_heartbeat());
+  compare_checkpoint();
 }
 
 // --- divergence ------------------------------------------------------------------------------
@@ -75,9 +78,7 @@ void Replica::Impl::on_compared(NodeId from, Height at, bool is_new_conflict) {
   const Height conflict = *history_votes_.first_conflict();
   diverged_ = "this node's chain differs from that of a majority at height " +
               std::to_string(conflict.value()) + " or below";
-  if (leader_) step_down("its history is not that of the majority");
-  if (candidate_) abandon_candidacy();
-  fail_everything();
+  stop_serving("its history is not that of the majority");
   out_->diverged_at = conflict;
   notice(Notice::Level::error, *diverged_);
 }
@@ -86,6 +87,7 @@ void Replica::Impl::on_compared(NodeId from, Height at, bool is_new_conflict) {
 
 void Replica::Impl::catch_up(bool urgent) {
   if (leader_ || diverged_ || log_.disk().backlogged) return;
+  if (fetch_snapshot()) return;
   if (const auto peer = catch_up_.pick(election_, applied_.height(), now_, urgent)) {
     // One block shows whether this node's own blocks belong to the peer's history.
     const std::size_t bytes = fits_both_versions(*peer) ? 0 : settings_.limits.catch_up_bytes;
@@ -100,6 +102,7 @@ void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {
 }
 
 void Replica::Impl::on(BlocksLoaded& input) {
+  if (input.pruned) return on(input.to, paxos::FetchSnapshot{snapshots_.newest, 0});
   if (input.blocks.empty() && input.first <= applied_.height()) return;  // not on disk yet
   send(input.to,
        paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_disputed()});
@@ -187,12 +190,18 @@ bool Replica::Impl::may_apply(NodeId from, const std::vector<ledger::Block>& run
 
 std::string Replica::Impl::repair_reason() const {
   if (diverged_) return *diverged_;
+  if (checkpoints_.wrong_at) {
+    return "this node's state differs from that of a majority at checkpoint " +
+           std::to_string(checkpoints_.wrong_at->value()) +
+           "; serves nothing until it has rebuilt it";
+  }
   if (repair_) return repair_->describe(applied_.height());
   if (!is_member()) {
     return membership().contains(settings_.self)
                ? "new, or lost its disk; fetches the history, then votes"
                : "does not vote; was removed, or not added yet";
   }
+  if (applied_.is_unconfirmed()) return "fetches the blocks that confirm its snapshot";
   if (!is_disputed()) return {};
   return "another node has another history than this one from height " +
          std::to_string(history_votes_.first_conflict()->value()) +

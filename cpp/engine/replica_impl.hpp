@@ -7,6 +7,9 @@
 //   replica_history.cpp      applying, catching up, divergence, repair
 //   replica_members.cpp      membership changes
 //   replica_requests.cpp     commands and reads of clients and peers
+//   replica_answers.cpp      values, pages and proofs for reads
+//   replica_checkpoints.cpp  agreeing on digests of the state
+//   replica_snapshots.cpp    writing, sending and fetching snapshots
 //   replica_fingerprint.cpp  hash_into()
 #pragma once
 
@@ -20,8 +23,10 @@
 
 #include "engine/batch_wait.hpp"
 #include "engine/catch_up.hpp"
+#include "engine/checkpoints.hpp"
 #include "engine/history_votes.hpp"
 #include "engine/log_progress.hpp"
+#include "engine/paged_states.hpp"
 #include "engine/reads.hpp"
 #include "engine/repair.hpp"
 #include "engine/replica.hpp"
@@ -52,6 +57,7 @@ class Replica::Impl {
   }
   [[nodiscard]] const AppliedState& applied() const { return applied_; }
   [[nodiscard]] paxos::DurableState durable() const;
+  [[nodiscard]] Retention retention(Instant now) const;
   void check_invariants() const;
   void hash_into(StateHasher& hasher) const;
 
@@ -128,7 +134,10 @@ class Replica::Impl {
   void sync_through(Height height);
   [[nodiscard]] bool is_disputed() const { return history_votes_.is_disputed(applied_.height()); }
   // Whether this node may lack parts of the history, or has a wrong one.
-  [[nodiscard]] bool is_incomplete() const { return !is_member() || repair_ || is_disputed(); }
+  [[nodiscard]] bool is_incomplete() const {
+    return !is_member() || repair_ || is_disputed() || checkpoints_.wrong_at ||
+           applied_.is_unconfirmed();
+  }
   [[nodiscard]] std::string repair_reason() const;
 
   // --- membership (replica_members.cpp) ---
@@ -142,7 +151,7 @@ class Replica::Impl {
   // A voter votes only once the block that made it one is on its disk. The nodes of the epoch
   // before may be gone by then.
   [[nodiscard]] bool is_non_voting() const {
-    return !is_member() || synced_ < applied_.epoch_began() ||
+    return !is_member() || synced_ < applied_.epoch_began() || checkpoints_.wrong_at ||
            acceptor_.promised().epoch > membership().epoch() ||  // it lost blocks
            (repair_ && !repair_->may_vote(applied_.height()));
   }
@@ -187,17 +196,52 @@ class Replica::Impl {
   void answer_late(const Requests::Request& request);
   void resolve(const CommandKey& key, const kv::CommandResult& result);
   void answer(const Origin& origin, const kv::CommandResult& result, std::string message);
-  void answer_read(const ClientRead& read);
   void refuse_read(const Reader& reader, ErrorCode code, std::string message);
   void drive_reads();
   // Whether the next round for reads waits for more of them; if not, it begins now.
   [[nodiscard]] bool reads_wait();
   void confirm_reads(Slot index);
   void expire();
-  void fail_everything();
+  // Gives up its role, and refuses all that waits.
+  void stop_serving(const std::string& reason);
   [[nodiscard]] std::optional<kv::CommandResult> known_result(const kv::Command& command) const;
   // When to answer at the latest, so that the answer arrives before `deadline`.
   [[nodiscard]] Instant expiry(Instant deadline) const;
+
+  // --- answers to reads (replica_answers.cpp) ---
+  void answer_read(const ClientRead& read);
+  void answer_read(const ClientRead& read, const Lookup& lookup);
+  void answer_read(const ClientRead& read, const Scan& scan);
+  void answer_read(const ClientRead& read, const Prove& prove);
+  [[nodiscard]] Height checkpoint_needed(const Prove& prove) const;
+  void answer_proof(const ClientRead& read, const StateCopy& state);
+  void answer_waiting_proofs();
+  // Those that expire by `until`.
+  void refuse_waiting_proofs(Instant until, ErrorCode code, std::string_view message);
+
+  // --- checkpoints (replica_checkpoints.cpp) ---
+  void on(StateHashed& input);
+  void on(NodeId from, const paxos::CheckpointWanted& message);
+  void on(NodeId from, const paxos::CheckpointVote& message);
+  void watch_checkpoints();
+  void announce_signing_key();
+  void compare_checkpoint();
+  void verify_checkpoint(const StateCopy& logged);
+  void on_wrong_state(Height at);
+  void want_checkpoint(Height at_least);
+  void tell_leader_of_checkpoint();
+  [[nodiscard]] std::optional<ledger::SignedCheckpoint> count_checkpoint_votes() const;
+  void propose_checkpoint();
+
+  // --- snapshots (replica_snapshots.cpp) ---
+  void on(SnapshotsChanged& input);
+  void on(SnapshotLoaded& input);
+  void on(SnapshotStored& input);
+  void on(NodeId from, const paxos::FetchSnapshot& message);
+  void on(NodeId from, const paxos::SnapshotPiece& piece);
+  void write_snapshot_if_due();
+  // Asks for the next piece if that is due. Returns whether a snapshot is being fetched.
+  bool fetch_snapshot();
 
   // --- output (replica.cpp) ---
   void send(NodeId to, paxos::Message message);
@@ -261,6 +305,8 @@ class Replica::Impl {
   Height refused_at_;  // first of the blocks that may_apply() refused last
   // Set once a majority has another history: the reason, with which all requests are refused.
   std::optional<std::string> diverged_;
+  Checkpoints checkpoints_;
+  Snapshots snapshots_;
 
   // Clients.
   Requests requests_;
@@ -270,6 +316,12 @@ class Replica::Impl {
   BatchWait read_wait_;
   Instant round_begins_at_ = Instant::never();  // when a read round that waits for more begins
   Instant ask_again_at_;                        // no ReadIndexRequest before
+  struct WaitingProof {
+    ClientRead read;
+    Height needed;  // the lowest checkpoint that answers it
+  };
+  std::multimap<Instant, WaitingProof> waiting_proofs_;  // by expiry
+  PagedStates paged_states_;
 
   Instant heartbeat_at_;
   Instant retry_at_;

@@ -10,8 +10,6 @@ namespace paxledger::engine {
 
 namespace {
 
-constexpr std::size_t kScanBytesMax = std::size_t{2} << 20;
-
 std::uint32_t milliseconds_until(Instant when, Instant now) {
   const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(when - now).count();
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 1, UINT32_MAX));
@@ -59,8 +57,12 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
     answer(origin, {command.error().code, {}, {}}, command.error().message);
     return;
   }
-  if (command->kind == kv::CommandKind::change_members) {
+  if (kv::is_leader_command(command->kind)) {
     answer(origin, {ErrorCode::bad_request, {}, {}}, "only the leader writes this command");
+    return;
+  }
+  if (checkpoints_.wrong_at || applied_.is_unconfirmed()) {
+    answer(origin, {ErrorCode::repairing, {}, {}}, repair_reason());
     return;
   }
   if (const auto result = known_result(*command)) {
@@ -142,6 +144,7 @@ void Replica::Impl::propose_queued() {
   propose_recovered();
   if (full_disks() > 0) return;  // the remaining space is for elections
   if (leader_ && planned_change_) return propose_change();
+  if (leader_) propose_checkpoint();
   if (leader_ && requests_.queued() == 0) batch_wait_.on_empty(!leader_->window().empty());
   while (leader_ && leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;
@@ -223,22 +226,6 @@ void Replica::Impl::on(ReadsRequested& input) {
       reads_.add(std::move(reader));
     }
   }
-}
-
-void Replica::Impl::answer_read(const ClientRead& read) {
-  Reply reply;
-  reply.request = read.request;
-  reply.height = applied_.height();
-  if (const auto* lookup = std::get_if<Lookup>(&read.what)) {
-    const kv::Entry* entry = applied_.store().find(lookup->key.view());
-    reply.what = entry == nullptr ? kv::CommandResult{ErrorCode::not_found, {}, {}}
-                                  : kv::CommandResult{ErrorCode::ok, entry->revision, entry->value};
-  } else {
-    const auto& scan = std::get<Scan>(read.what);
-    reply.what = applied_.store().scan(scan.prefix.view(), scan.after.view(), scan.count_max,
-                                       std::min(scan.bytes_max, kScanBytesMax));
-  }
-  out_->replies.push_back(std::move(reply));
 }
 
 void Replica::Impl::refuse_read(const Reader& reader, ErrorCode code, std::string message) {
@@ -342,19 +329,24 @@ void Replica::Impl::expire() {
   for (const auto& reader : reads_.take_expired(now_)) {
     refuse_read(reader, ErrorCode::no_quorum, "no majority confirmed the read in time");
   }
+  refuse_waiting_proofs(now_, ErrorCode::no_quorum, "no majority signed a checkpoint in time");
   if (planned_change_ && planned_change_->expires <= now_) {
     answer_change(ErrorCode::timeout,
                   "the new voters have no leader yet; look again at the members");
   }
 }
 
-void Replica::Impl::fail_everything() {
+void Replica::Impl::stop_serving(const std::string& reason) {
+  if (leader_) step_down(reason);
+  if (candidate_) abandon_candidacy();
+  const std::string message = repair_reason();
+  refuse_waiting_proofs(Instant::never(), ErrorCode::repairing, message);
   for (const auto& request : requests_.take_expired(Instant::never())) {
     answer(request.origin,
-           {request.is_exposed() ? ErrorCode::timeout : ErrorCode::repairing, {}, {}}, *diverged_);
+           {request.is_exposed() ? ErrorCode::timeout : ErrorCode::repairing, {}, {}}, message);
   }
   for (const auto& reader : reads_.take_expired(Instant::never())) {
-    refuse_read(reader, ErrorCode::repairing, *diverged_);
+    refuse_read(reader, ErrorCode::repairing, message);
   }
 }
 

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
+#include "ledger/checkpoint.hpp"
 #include "paxos/ballot.hpp"
 #include "paxos/messages.hpp"
 
@@ -50,7 +52,9 @@ struct Status {
   std::uint64_t leader_changes = 0;  // as seen by this node
   std::vector<PeerStatus> peers;
   Epoch epoch;
-  std::vector<NodeId> voters;  // of this epoch
+  std::vector<NodeId> voters;                          // of this epoch
+  std::optional<ledger::SignedCheckpoint> checkpoint;  // the newest that this node has verified
+  Height snapshot;                                     // the newest on disk
 };
 
 // One entry of `paxledger queue`.

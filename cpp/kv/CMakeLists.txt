@@ -1,1 +1,1 @@
-paxledger_module(kv DEPS base)
+paxledger_module(kv DEPS base ledger)

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/invariant.hpp"
+#include "kv/state_keys.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -16,6 +17,9 @@ constexpr std::size_t kSessionAt = 8;
 constexpr std::size_t kSequenceAt = 16;
 constexpr std::size_t kAcknowledgedAt = 24;
 constexpr std::size_t kArgumentAt = 32;
+
+constexpr unsigned kReceiptBit = 128;
+constexpr std::uint64_t kRaisedRevisionMax = std::uint64_t{1} << 56;
 
 Error bad(std::string what) {
   return {ErrorCode::bad_request, "command: " + std::move(what)};
@@ -36,6 +40,9 @@ constexpr std::array kFields = {
     Fields{"read", true, false, false},
     Fields{"compare_and_put", true, true, true},
     Fields{"change_members", false, true, true},
+    Fields{"begin_checkpoint", false, false, false},
+    Fields{"checkpoint", false, true, false},
+    Fields{"raise_revision", false, false, true},
 };
 
 const Fields& fields_of(CommandKind kind) {
@@ -45,7 +52,7 @@ const Fields& fields_of(CommandKind kind) {
 // Unused fields must be empty: each command has one encoding.
 Result<void> check_fields(const Command& command) {
   if (command.session == SessionId(0)) return bad("session must not be 0");
-  if (command.kind == CommandKind::open_session || command.kind == CommandKind::change_members) {
+  if (command.kind == CommandKind::open_session || is_leader_command(command.kind)) {
     if (command.sequence != Sequence(0) || command.acknowledged != Sequence(0)) {
       return bad("sequence and acknowledged of " + std::string(to_string(command.kind)) +
                  " must be 0");
@@ -64,6 +71,12 @@ Result<void> check_fields(const Command& command) {
     return bad("the owner of a session has at most 64 bytes");
   }
   if (!fields.has_argument && command.argument != 0) return bad("unexpected argument");
+  if (command.receipt && !(fields.has_key && fields.has_value))
+    return bad("only a put has a receipt");
+  if (command.key.starts_with(kStatePrefix)) return bad("this key is reserved for the nodes");
+  if (command.kind == CommandKind::raise_revision && command.argument > kRaisedRevisionMax) {
+    return bad("revision must be at most 2^56");
+  }
   return {};
 }
 
@@ -75,7 +88,8 @@ std::string encode_command(const Command& command) {
   std::string bytes;
   bytes.reserve(kCommandHeaderBytes + command.key.size() + command.value.size());
   append_le(bytes, kCommandVersion);
-  append_le(bytes, static_cast<std::uint8_t>(command.kind));
+  const unsigned flags = command.receipt ? kReceiptBit : 0;
+  append_le(bytes, static_cast<std::uint8_t>(static_cast<unsigned>(command.kind) | flags));
   append_le(bytes, static_cast<std::uint16_t>(command.key.size()));
   append_le(bytes, static_cast<std::uint32_t>(command.value.size()));
   append_le(bytes, command.session.value());
@@ -97,8 +111,9 @@ Result<Command> parse_command(std::string_view bytes) {
     return bad("version " + std::to_string(version) + ", expected " +
                std::to_string(kCommandVersion));
   }
-  const auto kind = read_le<std::uint8_t>(bytes, kKindAt);
-  if (kind == 0 || kind > kFields.size()) return bad("unknown kind " + std::to_string(kind));
+  const unsigned kind_byte = read_le<std::uint8_t>(bytes, kKindAt);
+  const unsigned kind = kind_byte & ~kReceiptBit;
+  if (kind == 0 || kind > kFields.size()) return bad("unknown kind " + std::to_string(kind_byte));
   const std::size_t key_length = read_le<std::uint16_t>(bytes, kKeyLengthAt);
   const std::size_t value_length = read_le<std::uint32_t>(bytes, kValueLengthAt);
   if (bytes.size() != kCommandHeaderBytes + key_length + value_length) {
@@ -115,6 +130,7 @@ Result<Command> parse_command(std::string_view bytes) {
   }
   Command command;
   command.kind = static_cast<CommandKind>(kind);
+  command.receipt = kind != kind_byte;
   command.session = SessionId(read_le<std::uint64_t>(bytes, kSessionAt));
   command.sequence = Sequence(read_le<std::uint64_t>(bytes, kSequenceAt));
   command.acknowledged = Sequence(read_le<std::uint64_t>(bytes, kAcknowledgedAt));
@@ -124,6 +140,13 @@ Result<Command> parse_command(std::string_view bytes) {
   const auto fields = check_fields(command);
   if (!fields) return fields.error();
   return command;
+}
+
+SharedBytes leader_command(CommandKind kind, std::string_view value, std::uint64_t argument) {
+  // No client draws this number for a session.
+  constexpr SessionId kNoSession{UINT64_MAX};
+  return SharedBytes(
+      encode_command({.kind = kind, .session = kNoSession, .argument = argument, .value = value}));
 }
 
 bool has_kind(std::string_view bytes, CommandKind kind) {

@@ -8,7 +8,8 @@
 //                   key:bytes[key_length] value:bytes[value_length]
 //   version      := 2
 //   kind         := 1 open_session | 2 close_session | 3 put | 4 remove | 5 read
-//                 | 6 compare_and_put | 7 change_members
+//                 | 6 compare_and_put | 7 change_members | 8 begin_checkpoint | 9 checkpoint
+//                 | 10 raise_revision; 128 is added to 3 or 6 for a receipt
 //
 // All integers are little-endian. Nothing follows the value.
 #pragma once
@@ -44,16 +45,19 @@ inline constexpr std::size_t kSessionsMax = 100'000;
 static_assert(kResultsMax > kSessionsMax * kResultsLight + kSessionWindow);
 
 enum class CommandKind : std::uint8_t {
-  open_session = 1,     // argument: milliseconds until a silent session expires. value: the public
-                        // key of the user who alone may use it; empty without keys. Every copy
-                        // opens a session of its own; the result's value is its id, as 8 bytes.
-  close_session = 2,    // the session takes no command any more. Idempotent.
-  put = 3,              // key := value
-  remove = 4,           // removes key, if its revision equals argument or argument is 0;
-                        // `not found` if it is not there
-  read = 5,             // reads key through the log, leaving a block behind (an audited read)
-  compare_and_put = 6,  // put if the key's revision equals argument; 0: if the key is not there
-  change_members = 7,   // changes the voters (engine/membership_change.hpp). Without a session.
+  open_session = 1,      // argument: milliseconds until a silent session expires. value: the public
+                         // key of the user who alone may use it; empty without keys. Every copy
+                         // opens a session of its own; the result's value is its id, as 8 bytes.
+  close_session = 2,     // the session takes no command any more. Idempotent.
+  put = 3,               // key := value
+  remove = 4,            // removes key, if its revision equals argument or argument is 0;
+                         // `not found` if it is not there
+  read = 5,              // reads key through the log, leaving a block behind (an audited read)
+  compare_and_put = 6,   // put if the key's revision equals argument; 0: if the key is not there
+  change_members = 7,    // changes the voters (engine/membership_change.hpp)
+  begin_checkpoint = 8,  // the state after this block is hashed (engine/checkpoints.hpp)
+  checkpoint = 9,        // value: what a majority signed (ledger/checkpoint.hpp)
+  raise_revision = 10,   // later changes get revisions above argument; for restoring a backup
 };
 
 // A parsed command. key and value are views into the bytes that it was parsed from.
@@ -65,6 +69,7 @@ struct Command {
   std::uint64_t argument = 0;
   std::string_view key;
   std::string_view value;
+  bool receipt = false;  // of a put: record it for a proof (kv/state_keys.hpp)
 };
 
 [[nodiscard]] std::string encode_command(const Command& command);
@@ -72,6 +77,14 @@ struct Command {
 // Errors: bad_request (malformed, unknown version or kind, empty key, a key where none belongs,
 // no session, sequence 0, acknowledged >= sequence), too_large (key or value over its limit).
 [[nodiscard]] Result<Command> parse_command(std::string_view bytes);
+
+// Only the leader writes these commands. They have no session.
+[[nodiscard]] constexpr bool is_leader_command(CommandKind kind) {
+  return kind == CommandKind::change_members || kind == CommandKind::begin_checkpoint ||
+         kind == CommandKind::checkpoint;
+}
+[[nodiscard]] SharedBytes leader_command(CommandKind kind, std::string_view value = {},
+                                         std::uint64_t argument = 0);
 
 // Whether a well-formed command is of this kind.
 [[nodiscard]] bool has_kind(std::string_view bytes, CommandKind kind);

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "base/byte_reader.hpp"
 #include "base/ids.hpp"
 #include "base/invariant.hpp"
 #include "base/state_hasher.hpp"
@@ -45,10 +46,24 @@ class SessionResults {
     invariant(is_new, "one result per sequence");
   }
 
-  void hash_into(StateHasher& hasher) const {
-    const auto& [acknowledged, kept] = *this;
-    hasher.add(acknowledged, kept.size());
-    for (const auto& [sequence, result] : kept) hasher.add(sequence, result.code, result.revision);
+  // results := acknowledged:u64 { sequence:u64 code:u8 revision:u64 }*
+  void append_to(std::string& out) const {
+    append_le(out, acknowledged_.value());
+    for (const auto& [sequence, result] : kept_) {
+      append_le(out, sequence.value());
+      append_le(out, static_cast<std::uint8_t>(result.code));
+      append_le(out, result.revision.value());
+    }
+  }
+  static SessionResults read(ByteReader& in) {
+    SessionResults results;
+    results.acknowledged_ = in.id<Sequence>();
+    while (!in.empty()) {
+      const auto sequence = in.id<Sequence>();
+      results.kept_[sequence] = {static_cast<ErrorCode>(in.number<std::uint8_t>()),
+                                 in.id<Revision>()};
+    }
+    return results;
   }
 
  private:

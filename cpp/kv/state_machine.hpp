@@ -1,11 +1,9 @@
-// The replicated state: a sorted map of keys, and the sessions of clients.
+// The replicated state: a tree of keys, and the sessions of clients.
 //
 // Deterministic: equal calls in equal order give equal states and results on every node. Time is
 // cluster time, which the log accumulates (ledger/cluster_clock.hpp).
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,80 +13,88 @@
 #include "base/ids.hpp"
 #include "base/state_hasher.hpp"
 #include "kv/command.hpp"
+#include "kv/sessions.hpp"
+#include "kv/tree.hpp"
 
 namespace paxledger::kv {
-
-struct Entry {
-  SharedBytes value;
-  Revision revision;  // of the command that wrote it
-};
 
 struct ScanItem {
   std::string key;
   SharedBytes value;
   Revision revision;
 };
+
 struct ScanPage {
   std::vector<ScanItem> items;  // in key order
   bool more = false;            // there are further keys after the last item
 };
 
+// Keys that start with `prefix` and are greater than `after`. Stops after `count_max` keys or
+// about `bytes_max` bytes, but returns at least one if there is one. Leaves out system keys
+// (kv/user.hpp) unless `prefix` begins as they do.
+[[nodiscard]] ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
+                            std::size_t count_max, std::size_t bytes_max);
+
 // Invariants:
-//  1. revision() is the number of changes applied so far.
-//  2. At most kSessionsMax sessions are open. Ids are never reused, so a late copy of a command
-//     cannot reach another session.
-//  3. A session keeps the results of at most kSessionWindow sequences above its acknowledged one,
-//     all sessions together at most kResultsMax. No kept result has a value. This bounds memory.
-//  4. A repeated command whose result is kept changes nothing and returns that result.
-//  5. One session too many ends the one that was silent longest. One result too many ends the one
-//     that was silent longest of those that keep more than kResultsLight.
+//  1. Each change of a key raises revision() by one.
+//  2. A repeated command whose result is kept changes nothing and returns that result.
+//  3. After save(), the tree holds the whole state: load() of it behaves as this one does.
 class StateMachine {
  public:
-  StateMachine();
-  // Copies share nothing but the immutable bytes of values.
-  StateMachine(const StateMachine& other);
-  StateMachine& operator=(const StateMachine& other);
-  StateMachine(StateMachine&&) noexcept;
-  StateMachine& operator=(StateMachine&&) noexcept;
-  ~StateMachine();
+  // Nothing if save() did not write this tree.
+  static std::optional<StateMachine> load(Tree tree);
+  void save();
 
-  // Ends the sessions that were silent for too long. Called for each block, before its commands.
-  void advance_time(ClusterTime now);
-
+  // Called for each block, before its commands. Ends the sessions that were silent for too long.
+  // The height and timestamp of the block are for receipts.
+  void advance_time(ClusterTime now, Height height = {}, Timestamp timestamp = {});
   // Applies one encoded command. Bytes that are not a command return `bad_request`.
   CommandResult apply(std::string_view command);
+
+  // For the engine's own keys (kv/state_keys.hpp).
+  void put_state(std::string_view key, std::string_view value) { tree_.put({key, value}); }
+  void remove_state(std::string_view key) { tree_.remove(key); }
+  // Removes the first key with this prefix.
+  void remove_oldest(std::string_view prefix);
 
   // The kept result of a command, so that a repeated one need not be proposed again. Results of
   // `read` are not kept: a repeated read reads again (docs/decisions/0012).
   [[nodiscard]] std::optional<CommandResult> known_result(SessionId session,
                                                           Sequence sequence) const;
-  [[nodiscard]] bool has_session(SessionId session) const;
+  [[nodiscard]] bool has_session(SessionId id) const { return sessions_.find(id) != nullptr; }
   // The public key that opened it; null if the session is not open.
-  [[nodiscard]] const std::string* owner_of(SessionId session) const;
-  [[nodiscard]] SessionId last_session() const;  // the newest that was opened
-
+  [[nodiscard]] const std::string* owner_of(SessionId id) const;
+  [[nodiscard]] SessionId last_session() const { return sessions_.last(); }
   // That of the newest block.
-  [[nodiscard]] ClusterTime time() const;
+  [[nodiscard]] ClusterTime time() const { return sessions_.time(); }
 
-  // Null if the key is not there. Valid until the next apply().
-  [[nodiscard]] const Entry* find(std::string_view key) const;
+  [[nodiscard]] const Tree& tree() const { return tree_; }
+  // Valid until the next change.
+  [[nodiscard]] std::optional<Entry> find(std::string_view key) const { return tree_.find(key); }
+  // The value and its revision, or not_found.
+  [[nodiscard]] CommandResult read(std::string_view key) const;
 
-  // Keys that start with `prefix` and are greater than `after`. Stops after `count_max` keys or
-  // about `bytes_max` bytes, but returns at least one if there is one. Leaves out system keys
-  // (kv/user.hpp) unless `prefix` begins as they do.
-  [[nodiscard]] ScanPage scan(std::string_view prefix, std::string_view after,
-                              std::size_t count_max, std::size_t bytes_max) const;
-
-  [[nodiscard]] Revision revision() const;
-  [[nodiscard]] std::size_t key_count() const;
-  [[nodiscard]] std::size_t session_count() const;
-  [[nodiscard]] std::size_t result_count() const;  // kept by all sessions
+  [[nodiscard]] Revision revision() const { return revision_; }
+  [[nodiscard]] std::size_t key_count() const { return keys_; }  // that commands wrote
+  [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
+  [[nodiscard]] std::size_t result_count() const { return sessions_.result_count(); }
 
   void hash_into(StateHasher& hasher) const;
 
  private:
-  struct State;
-  std::unique_ptr<State> state_;
+  CommandResult run_in_session(const Command& command);
+  CommandResult execute(const Command& command);
+  CommandResult put(const Command& command);
+  CommandResult remove(const Command& command);
+
+  Tree tree_;
+  Sessions sessions_;
+  Revision revision_;
+  std::uint64_t keys_ = 0;
+  std::uint64_t receipts_ = 0;  // ever written
+  // Of the current block.
+  Height height_;
+  Timestamp timestamp_;
 };
 
 }  // namespace paxledger::kv

@@ -14,6 +14,8 @@ namespace paxledger::ledger {
 class Chain {
  public:
   explicit Chain(ClusterId cluster) : hash_(genesis(cluster)) {}
+  // Continues after a snapshot.
+  Chain(Height height, const Digest& hash) : height_(height), hash_(hash) {}
 
   [[nodiscard]] Height height() const { return height_; }
   [[nodiscard]] const Digest& hash() const { return hash_; }

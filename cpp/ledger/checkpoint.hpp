@@ -1,15 +1,14 @@
-// A checkpoint: the head of a chain, to keep outside of the cluster. It shows later whether the
-// history up to there was rewritten.
+// A checkpoint: the digests of the history and of the state after one block.
 //
-//   bytes := "paxledger/checkpoint/1" 0x00 cluster:u64 height:u64 head:bytes[32]
-//   text   := "paxledger/checkpoint/1 " cluster:hex[16] " " height:decimal " " head:hex[64]
+//   encoded := cluster:u64 height:u64 chain:bytes[32] state:bytes[32]
+//              { node:u32 public_key:bytes[32] signature:bytes[64] }+      by rising nodes
 //
-// Integers in bytes are little-endian. Hexadecimal digits are in lower case, the most significant
-// one of a number first; the decimal has no leading zero. So there is one encoding of each kind.
+// Integers are little-endian. Nodes sign the text in ledger/signed_note.hpp, not these bytes.
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/digest.hpp"
 #include "base/ids.hpp"
@@ -17,20 +16,36 @@
 
 namespace paxledger::ledger {
 
+inline constexpr std::size_t kPublicKeyBytes = 32;
+inline constexpr std::size_t kSignatureBytes = 64;
+
 struct Checkpoint {
   ClusterId cluster;
-  Height height;  // 0: no block yet, and head is genesis(cluster)
-  Digest head;    // hash of the block at height
+  Height height;
+  Digest chain;  // RFC 6962 root over the hashes of the blocks 1 … height
+  Digest state;  // of the tree (kv/tree.hpp) after these blocks
 
   bool operator==(const Checkpoint&) const = default;
 };
 
-[[nodiscard]] std::string encode_checkpoint(const Checkpoint& checkpoint);
-// Errors: damaged, with what was expected.
-[[nodiscard]] Result<Checkpoint> decode_checkpoint(std::string_view bytes);
+// Ed25519.
+struct Signature {
+  NodeId node;
+  std::string public_key;
+  std::string bytes;
 
-[[nodiscard]] std::string to_text(const Checkpoint& checkpoint);
-// Errors: bad_request, with what was expected.
-[[nodiscard]] Result<Checkpoint> parse_checkpoint(std::string_view text);
+  bool operator==(const Signature&) const = default;
+};
+
+struct SignedCheckpoint {
+  Checkpoint checkpoint;
+  std::vector<Signature> signatures;
+
+  bool operator==(const SignedCheckpoint&) const = default;
+};
+
+[[nodiscard]] std::string encode_checkpoint(const SignedCheckpoint& record);
+// Does not check the signatures. Errors: damaged.
+[[nodiscard]] Result<SignedCheckpoint> decode_checkpoint(std::string_view bytes);
 
 }  // namespace paxledger::ledger

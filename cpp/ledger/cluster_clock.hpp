@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <tuple>
 
+#include "base/byte_reader.hpp"
 #include "base/ids.hpp"
 #include "base/state_hasher.hpp"
 #include "ledger/block.hpp"
@@ -34,6 +35,22 @@ class ClusterClock {
   void begin_epoch() { round_ = Round(0); }
 
   [[nodiscard]] ClusterTime now() const { return now_; }
+
+  // clock := now:u64 round:u64 leader:u32 leader_time_us:u64
+  void append_to(std::string& out) const {
+    append_le(out, now_.value());
+    append_le(out, round_.value());
+    append_le(out, leader_.value());
+    append_le(out, leader_time_us_);
+  }
+  static ClusterClock read(ByteReader& in) {
+    ClusterClock clock;
+    clock.now_ = in.id<ClusterTime>();
+    clock.round_ = in.id<Round>();
+    clock.leader_ = in.id<NodeId>();
+    clock.leader_time_us_ = in.number<std::uint64_t>();
+    return clock;
+  }
 
   void hash_into(StateHasher& hasher) const {
     const auto& [now, round, leader, leader_time_us] = *this;

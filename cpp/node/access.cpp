@@ -68,8 +68,8 @@ std::optional<kv::User> find_user(std::string_view key, const Configuration& con
   if (const NodeEntry* const node = configuration.find_key(key)) {
     return kv::User{"node " + std::to_string(node->id.value()), kv::Role::admin, {}, {}};
   }
-  const kv::Entry* const entry = state.find(std::string(kv::kUserPrefix) + std::string(key));
-  auto user = entry == nullptr ? std::nullopt : kv::parse_user(entry->value.view());
+  const auto entry = state.find(std::string(kv::kUserPrefix) + std::string(key));
+  auto user = entry ? kv::parse_user(entry->value) : std::nullopt;
   if (user && user->expires != ClusterTime(0) && user->expires < now) return std::nullopt;
   return user;
 }

@@ -220,10 +220,11 @@ void read_timing(YamlDocument& document, const YAML::Node& yaml, Configuration& 
 }
 
 void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
-  const YamlSection section(document, yaml, "limits",
-                            {"batch_bytes", "batch_commands", "window_slots", "window_bytes",
-                             "queue_commands", "queue_bytes", "pending_requests", "catch_up_bytes",
-                             "client_outstanding", "log_segment", "block_file"});
+  const YamlSection section(
+      document, yaml, "limits",
+      {"batch_bytes", "batch_commands", "window_slots", "window_bytes", "queue_commands",
+       "queue_bytes", "pending_requests", "catch_up_bytes", "checkpoint_bytes",
+       "client_outstanding", "log_segment", "block_file"});
   engine::Limits& limits = configuration.limits;
   section.read_size("batch_bytes", limits.batch_bytes_max, 4 * kKiB, 2 * kMiB);
   section.read_count("batch_commands", limits.batch_commands_max, 1, 4096);
@@ -233,6 +234,7 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
   section.read_size("queue_bytes", limits.queue_bytes_max, 2 * kMiB, 4 * kGiB);
   section.read_count("pending_requests", limits.pending_requests_max, 1, 1'000'000);
   section.read_size("catch_up_bytes", limits.catch_up_bytes, 4 * kKiB, 2 * kMiB);
+  section.read_size("checkpoint_bytes", limits.checkpoint_bytes, 4 * kKiB, 1024 * kMiB);
   ServiceSettings& service = configuration.service;
   section.read_count("client_outstanding", service.client_outstanding, 1, 1'000'000);
   section.read_size("log_segment", service.log_segment_bytes, 4 * kMiB, kGiB);

@@ -8,6 +8,7 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "engine/io.hpp"
 #include "net/wakeup.hpp"
 #include "node/report.hpp"
 #include "storage/verify.hpp"
@@ -35,12 +36,18 @@ struct ChainVerified {
   Result<storage::VerifyReport> report;
 };
 
+// A copy of the state was hashed and signed.
+struct StateSigned {
+  std::uint64_t replica = 0;  // which one asked for it: a repair starts a new one
+  engine::StateHashed result;
+};
+
 // The HTTP server waits for a report.
 struct ReportWanted {
   std::promise<Report> answer;
 };
 
-using Event = std::variant<BlocksRead, BlocksDurable, ChainVerified, ReportWanted>;
+using Event = std::variant<BlocksRead, BlocksDurable, ChainVerified, StateSigned, ReportWanted>;
 using EventMailbox = net::Mailbox<Event>;
 
 }  // namespace paxledger::node

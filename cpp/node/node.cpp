@@ -143,6 +143,9 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   if (!is_new) {
     if (auto failure = open_ports()) return failure;
   }
+  auto signer = Signer::start(configuration_, self_);
+  if (!signer) return StartFailure{kExitConfiguration, signer.error().message};
+  signer_ = std::move(*signer);
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
   now_ = applied_at_ = monotonic_now();
   update_nodes();
@@ -202,6 +205,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
   engine::Settings settings = configuration_.engine_settings(self_);
   settings.incarnation = identity.incarnation;
   const bool founds = !identity.founders.empty() && opened.recovered.applied.height() == Height(0);
+  ++replicas_started_;
   replica_.emplace(founds ? paxos::Membership(identity.founders)
                           : paxos::Membership::unknown(configuration_.node_ids()),
                    settings, std::move(opened.recovered), Seed{random_number()}, monotonic_now());
@@ -289,10 +293,10 @@ ClusterTime Node::cluster_time() const {
 
 void Node::update_nodes() {
   if (!configuration_.has_keys()) return;
-  const kv::Entry* const entry = replica_->applied().store().find(kv::kNodesKey);
-  if (entry == nullptr || entry->revision == nodes_revision_) return;
+  const auto entry = replica_->applied().store().find(kv::kNodesKey);
+  if (!entry || entry->revision == nodes_revision_) return;
   nodes_revision_ = entry->revision;
-  auto newest = parse_configuration(entry->value.view(), configuration_.nodes_file());
+  auto newest = parse_configuration(entry->value, configuration_.nodes_file());
   if (!newest) return spdlog::error("ignored the new nodes: {}", newest.error().message);
   // A node that fetches the history finds older ones first.
   if (newest->nodes_version <= configuration_.nodes_version) return;
@@ -305,7 +309,7 @@ void Node::update_nodes() {
     spdlog::error("{}", connected.error().message);
   }
   nodes_changed_ = true;
-  if (auto written = replace_file(configuration_.nodes_file(), entry->value.view()); !written)
+  if (auto written = replace_file(configuration_.nodes_file(), entry->value); !written)
     spdlog::error("{}", written.error().message);
   std::string names;
   for (const NodeId node : configuration_.node_ids()) names += " " + std::to_string(node.value());
@@ -388,6 +392,8 @@ void Node::carry_out(engine::Output& out) {
     applied_at_ = now_;
     update_nodes();
   }
+  if (out.hash) sign(std::move(*out.hash));
+  signer_->release(std::move(out.released));
   if (out.sync_blocks) storage_->sync_blocks();
   for (const engine::LoadBlocks& wanted : out.loads) {
     // If there is no room, drop the request: the peer repeats it.

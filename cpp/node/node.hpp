@@ -32,6 +32,7 @@
 #include "node/pending_sends.hpp"
 #include "node/read_queue.hpp"
 #include "node/report.hpp"
+#include "node/signer.hpp"
 #include "storage/posix_disk.hpp"
 
 namespace paxledger::node {
@@ -105,6 +106,7 @@ class Node {
   void drain_peers(engine::Output& out);
   void carry_out(engine::Output& out);
   void release_durable(engine::Output& out);
+  void sign(engine::StateCopy copy);
   void report_disk_state(engine::Output& out);
   void begin_to_stop(engine::Output& out);
   [[nodiscard]] bool has_work() const;
@@ -175,6 +177,8 @@ class Node {
   std::unique_ptr<NodeStorage> storage_;
   std::future<std::variant<NodeStorage::Opened, StartFailure>> reopened_;  // during a repair
   std::optional<engine::Replica> replica_;
+  std::uint64_t replicas_started_ = 0;
+  std::unique_ptr<Signer> signer_;
   std::string damage_;              // found on disk and not repaired yet
   Height repair_from_;              // the first block that was missing when replica_ started
   Ticket reported_;                 // as durable, to the replica

@@ -140,8 +140,8 @@ void Node::take_one(net::ConnectionId connection, wire::GetRequest& request) {
   if (refuse_unread(connection, request.id)) return;
   if (const auto request_id = register_request({connection, request.id, false})) {
     // An estimate: the value may change before it is read.
-    const kv::Entry* entry = replica_->applied().store().find(request.key.view());
-    const std::size_t cost = kReplyBytes + (entry == nullptr ? 0 : entry->value.size());
+    const auto entry = replica_->applied().store().find(request.key.view());
+    const std::size_t cost = kReplyBytes + (entry ? entry->value.size() : 0);
     add_read(connection, cost,
              {*request_id, consistency, engine::Lookup{std::move(request.key)},
               deadline_of(request.budget_ms, now_)});

@@ -36,6 +36,8 @@ void Node::take_events(engine::Output& out) {
       replica_->step(engine::BlocksSynced{synced->through}, now_, out);
     } else if (auto* verified = std::get_if<ChainVerified>(&event)) {
       take(*verified);
+    } else if (auto* state = std::get_if<StateSigned>(&event)) {
+      if (state->replica == replicas_started_) replica_->step(std::move(state->result), now_, out);
     } else {
       take(std::get<ReportWanted>(event));
     }
@@ -120,6 +122,13 @@ void Node::take(ChainVerified& event) {
   }
 }
 
+void Node::sign(engine::StateCopy copy) {
+  signer_->sign(std::move(copy), [this, replica = replicas_started_](engine::StateHashed result) {
+    const bool taken = events_->push(StateSigned{replica, std::move(result)});
+    invariant(taken, "a replica has one state hashed at a time");
+  });
+}
+
 void Node::take(ReportWanted& event) {
   --reports_wanted_;
   event.answer.set_value(report());
@@ -151,6 +160,7 @@ Report Node::report() const {
   Report report;
   report.cluster = configuration_.cluster;
   report.version = PAXLEDGER_VERSION;
+  report.signing_key = signer_->verifier_key();
   report.process = ::getpid();
   report.uptime = now_ - started_;
   report.cluster_time = cluster_time();

@@ -46,6 +46,15 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   return json;
 }
 
+Json checkpoint_json(const ledger::SignedCheckpoint& record) {
+  Json json;
+  json["height"] = record.checkpoint.height.value();
+  json["chain"] = record.checkpoint.chain.hex();
+  json["state"] = record.checkpoint.state.hex();
+  for (const auto& signature : record.signatures) json["signers"].push_back(signature.node.value());
+  return json;
+}
+
 Json counters_json(const Report& report) {
   const Counters& counters = report.counters;
   Json json;
@@ -130,6 +139,9 @@ std::string status_json(const Report& report) {
   json["repairing"] = status.repairing;
   json["repair_reason"] = status.repair_reason;
   json["damage"] = report.damage;
+  json["checkpoint"] = status.checkpoint ? checkpoint_json(*status.checkpoint) : Json(nullptr);
+  json["snapshot"] = status.snapshot.value();
+  json["signing_key"] = report.signing_key;
   json["revision"] = status.revision.value();
   json["keys"] = status.keys;
   json["sessions"] = status.sessions;

@@ -32,7 +32,8 @@ struct LogReport {
 struct Report {
   std::string cluster;
   std::string version;
-  int process = 0;  // pid
+  std::string signing_key;  // a line of cluster.pub
+  int process = 0;          // pid
   Duration uptime{0};
   ClusterTime cluster_time;
   engine::Status status;

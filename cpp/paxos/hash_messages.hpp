@@ -18,9 +18,9 @@ inline void hash_into(StateHasher& hasher, const Head& head) {
 }
 inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-               disputed, disk_full] = heartbeat;
+               disputed, disk_full, snapshot] = heartbeat;
   hasher.add(promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-             disputed, disk_full);
+             disputed, disk_full, snapshot);
 }
 inline void hash_into(StateHasher& hasher, const AcceptedValue& accepted) {
   const auto& [slot, ballot, value] = accepted;

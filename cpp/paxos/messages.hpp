@@ -42,6 +42,7 @@ struct Heartbeat {
   bool repairing = false;     // the sender lost its history or gave it up, and fetches it again
   bool disputed = false;      // a peer has another history, and no majority confirms the sender's
   bool disk_full = false;     // the disk of the sender is full
+  Height snapshot;            // the newest on the sender's disk
 };
 
 // Asks whether the sender may run for leader, before it spends a ballot (Raft thesis §9.6). The
@@ -148,16 +149,44 @@ struct TakeOver {
   Ballot ballot;  // of the leader
 };
 
+// Asks the leader for a checkpoint (engine/checkpoints.hpp), unless it has begun one that high.
+struct CheckpointWanted {
+  Height at_least;
+};
+
+// For the leader: the sender's digests at the open checkpoint.
+struct CheckpointVote {
+  SharedBytes value;  // ledger::encode_checkpoint, with the sender's signature
+};
+
+// Asks for the next piece of a snapshot.
+struct FetchSnapshot {
+  Height height;
+  std::uint64_t offset = 0;
+};
+
+// The answer to FetchSnapshot. The first piece of the newest snapshot also answers a request for
+// blocks that were pruned, or for a snapshot that was deleted.
+struct SnapshotPiece {
+  Height height;
+  std::uint64_t offset = 0;
+  SharedBytes bytes;
+  bool last = false;
+};
+
 using Message = std::variant<Heartbeat, PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted,
                              Nack, Forward, ForwardReply, ReadIndexRequest, ReadIndexReply,
-                             ReadProbe, ReadProbeAck, FetchBlocks, Blocks, TakeOver>;
+                             ReadProbe, ReadProbeAck, FetchBlocks, Blocks, TakeOver,
+                             CheckpointWanted, CheckpointVote, FetchSnapshot, SnapshotPiece>;
 
 // The names of the types of Message, in their order.
 inline constexpr std::array<const char*, std::variant_size_v<Message>> kMessageNames = {
-    "Heartbeat",        "PreVote",        "PreVoteReply", "Prepare",      "Promise",
-    "Accept",           "Accepted",       "Nack",         "Forward",      "ForwardReply",
-    "ReadIndexRequest", "ReadIndexReply", "ReadProbe",    "ReadProbeAck", "FetchBlocks",
-    "Blocks",           "TakeOver"};
+    "Heartbeat",    "PreVote",          "PreVoteReply",     "Prepare",
+    "Promise",      "Accept",           "Accepted",         "Nack",
+    "Forward",      "ForwardReply",     "ReadIndexRequest", "ReadIndexReply",
+    "ReadProbe",    "ReadProbeAck",     "FetchBlocks",      "Blocks",
+    "TakeOver",     "CheckpointWanted", "CheckpointVote",   "FetchSnapshot",
+    "SnapshotPiece"};
 
 [[nodiscard]] inline const char* name_of(const Message& message) {
   return kMessageNames[message.index()];

@@ -25,9 +25,9 @@ std::string AgreedHistory::append(const ledger::Block& block) {
     const auto command = kv::parse_command(bytes);
     if (!command) continue;
     if (effect) {
-      const auto* entry = store_.find(command->key);
+      const auto entry = store_.find(command->key);
       Version version{block.header.height, std::nullopt, store_.revision()};
-      if (entry != nullptr) version.value = std::string(entry->value.view());
+      if (entry) version.value = std::string(entry->value);
       versions_[std::string(command->key)].push_back(std::move(version));
     }
     auto& outcomes = outcomes_[{command->session, command->sequence}];

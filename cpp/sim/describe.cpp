@@ -86,6 +86,10 @@ struct DescribeMessage {
   }
 
   std::string operator()(const paxos::TakeOver& m) const { return ballot(m.ballot); }
+  std::string operator()(const paxos::CheckpointWanted&) const { return {}; }
+  std::string operator()(const paxos::CheckpointVote&) const { return {}; }
+  std::string operator()(const paxos::FetchSnapshot&) const { return {}; }
+  std::string operator()(const paxos::SnapshotPiece&) const { return {}; }
 
   static std::string ballot(const paxos::Ballot& b) { return " ballot=" + to_string(b); }
   static std::string slot(Slot s) { return " slot=" + number(s.value()); }

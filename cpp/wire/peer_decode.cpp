@@ -36,6 +36,7 @@ Heartbeat get_heartbeat(Unpacker& in) {
   m.repairing = in.boolean();
   m.disputed = in.boolean();
   m.disk_full = in.boolean();
+  m.snapshot = in.position<Height>();
   return m;
 }
 PreVoteReply get_pre_vote_reply(Unpacker& in) {
@@ -150,7 +151,7 @@ Message get_fields(Unpacker& in, PeerKind kind, std::size_t items) {
   };
   switch (kind) {
     case PeerKind::heartbeat:
-      return arity(13), get_heartbeat(in);
+      return arity(14), get_heartbeat(in);
     case PeerKind::pre_vote:
       return arity(3), PreVote{get_ballot(in)};
     case PeerKind::pre_vote_reply:
@@ -183,6 +184,14 @@ Message get_fields(Unpacker& in, PeerKind kind, std::size_t items) {
       return arity(5), get_blocks(in);
     case PeerKind::take_over:
       return arity(3), TakeOver{get_ballot(in)};
+    case PeerKind::checkpoint_wanted:
+      return arity(1), CheckpointWanted{in.position<Height>()};
+    case PeerKind::checkpoint_vote:
+      return arity(1), CheckpointVote{in.bytes()};
+    case PeerKind::fetch_snapshot:
+      return arity(2), FetchSnapshot{in.position<Height>(), in.number()};
+    case PeerKind::snapshot_piece:
+      return arity(4), SnapshotPiece{in.position<Height>(), in.number(), in.bytes(), in.boolean()};
   }
   in.fail("a known kind of message");
   return Heartbeat{};

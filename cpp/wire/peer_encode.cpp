@@ -47,6 +47,8 @@ std::size_t size_bound(const Message& message) {
           bound += m.value.size();
         } else if constexpr (requires { m.command; }) {
           bound += m.command.size();
+        } else if constexpr (requires { m.bytes; }) {
+          bound += m.bytes.size();
         }
         return bound;
       },
@@ -68,7 +70,7 @@ void put(Packer& out, const Head& head) {
 }
 
 void put(Packer& out, const Heartbeat& m) {
-  begin(out, PeerKind::heartbeat, 13);
+  begin(out, PeerKind::heartbeat, 14);
   put(out, m.promised);
   out.boolean(m.leading);
   out.boolean(m.hears_leader);
@@ -79,6 +81,7 @@ void put(Packer& out, const Heartbeat& m) {
   out.boolean(m.repairing);
   out.boolean(m.disputed);
   out.boolean(m.disk_full);
+  out.id(m.snapshot);
 }
 void put(Packer& out, const PreVote& m) {
   begin(out, PeerKind::pre_vote, 3);
@@ -177,6 +180,30 @@ void put(Packer& out, const Blocks& m) {
 void put(Packer& out, const TakeOver& m) {
   begin(out, PeerKind::take_over, 3);
   put(out, m.ballot);
+}
+
+void put(Packer& out, const CheckpointWanted& m) {
+  begin(out, PeerKind::checkpoint_wanted, 1);
+  out.id(m.at_least);
+}
+
+void put(Packer& out, const CheckpointVote& m) {
+  begin(out, PeerKind::checkpoint_vote, 1);
+  out.bytes(m.value.view());
+}
+
+void put(Packer& out, const FetchSnapshot& m) {
+  begin(out, PeerKind::fetch_snapshot, 2);
+  out.id(m.height);
+  out.number(m.offset);
+}
+
+void put(Packer& out, const SnapshotPiece& m) {
+  begin(out, PeerKind::snapshot_piece, 4);
+  out.id(m.height);
+  out.number(m.offset);
+  out.bytes(m.bytes.view());
+  out.boolean(m.last);
 }
 
 }  // namespace

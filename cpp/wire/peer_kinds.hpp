@@ -24,6 +24,10 @@ enum class PeerKind : std::uint8_t {
   fetch_blocks = 15,
   blocks = 16,
   take_over = 17,
+  checkpoint_wanted = 18,
+  checkpoint_vote = 19,
+  fetch_snapshot = 20,
+  snapshot_piece = 21,
 };
 
 }  // namespace paxledger::wire

@@ -20,7 +20,7 @@
 
 namespace paxledger::wire {
 
-inline constexpr std::uint64_t kPeerProtocolVersion = 4;
+inline constexpr std::uint64_t kPeerProtocolVersion = 5;
 inline constexpr std::size_t kPeerPacketMessagesMax = 1024;
 // The writer closes a packet at this size; a single message may be larger, up to kFrameBytesMax.
 inline constexpr std::size_t kPeerPacketBytesGoal = std::size_t{1} << 20;

@@ -213,7 +213,7 @@ TEST(ExactlyOnce, LateCopiesOfAnOpeningAndAWriteDoNotUndoANewerWrite) {
   EXPECT_EQ(say(kThree, open), ErrorCode::ok);
   ASSERT_TRUE(play.agree());
   EXPECT_EQ(say(kThree, put), ErrorCode::session_expired);
-  EXPECT_EQ(play.world().replica(kOne).applied().store().find("x")->value.view(), "new");
+  EXPECT_EQ(play.world().replica(kOne).applied().store().find("x")->value, "new");
   play.expect_no_violations();
 }
 

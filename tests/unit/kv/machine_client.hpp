@@ -78,8 +78,8 @@ class StateMachineTest : public ::testing::Test {
   void SetUp() override { client.open(); }
 
   [[nodiscard]] std::string value_of(std::string_view key) const {
-    const Entry* entry = machine.find(key);
-    return entry == nullptr ? "(none)" : std::string(entry->value.view());
+    const auto entry = machine.find(key);
+    return entry ? std::string(entry->value) : "(none)";
   }
 
   StateMachine machine;

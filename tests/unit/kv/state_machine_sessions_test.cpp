@@ -83,14 +83,14 @@ TEST_F(StateMachineSessions, AnAcknowledgedCommandThatNeverCameIsNotAppliedLater
   client.acknowledge(Sequence(1));
   client.put("other", "v");
   EXPECT_EQ(client.apply(lost).code, ErrorCode::bad_request);
-  EXPECT_EQ(machine.find("k"), nullptr);
+  EXPECT_EQ(machine.find("k"), std::nullopt);
 }
 
 TEST_F(StateMachineSessions, AClientTooFarAheadIsOverloadedAndMayTryAgain) {
   Command far = client.command(CommandKind::put, "k", "v");
   far.sequence = Sequence(kSessionWindow + 1);
   EXPECT_EQ(client.apply(far).code, ErrorCode::overloaded);
-  EXPECT_EQ(machine.find("k"), nullptr);
+  EXPECT_EQ(machine.find("k"), std::nullopt);
   far.acknowledged = Sequence(1);
   EXPECT_EQ(client.apply(far).code, ErrorCode::ok);
 }
@@ -135,7 +135,7 @@ TEST_F(StateMachineSessions, CommandsOfAnUnknownSessionAreExpired) {
   Command put = client.command(CommandKind::put, "k", "v");
   put.session = SessionId(77);
   EXPECT_EQ(client.apply(put).code, ErrorCode::session_expired);
-  EXPECT_EQ(machine.find("k"), nullptr);
+  EXPECT_EQ(machine.find("k"), std::nullopt);
 }
 
 TEST_F(StateMachineSessions, ClosingMayBeRepeated) {

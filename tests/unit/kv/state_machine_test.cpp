@@ -43,16 +43,19 @@ TEST_F(StateMachineMap, RemoveOfAnAbsentKeyIsNotFound) {
   client.put("k", "v");
   EXPECT_EQ(client.remove("k").code, ErrorCode::ok);
   EXPECT_EQ(client.remove("k").code, ErrorCode::not_found);
-  EXPECT_EQ(machine.find("k"), nullptr);
+  EXPECT_EQ(machine.find("k"), std::nullopt);
 }
 
-TEST_F(StateMachineMap, ReadGivesValueAndRevisionAndSharesTheBytes) {
-  client.put("k", "value");
+TEST_F(StateMachineMap, ReadGivesValueAndRevisionAndSharesLargeValues) {
+  const std::string value(2000, 'v');
+  client.put("k", value);
   const CommandResult found = client.read("k");
   EXPECT_EQ(found.code, ErrorCode::ok);
-  EXPECT_EQ(found.value.view(), "value");
+  EXPECT_EQ(found.value.view(), value);
   EXPECT_EQ(found.revision, Revision(1));
-  EXPECT_EQ(found.value.view().data(), machine.find("k")->value.view().data());
+  EXPECT_EQ(found.value.view().data(), machine.find("k")->value.data());
+  client.remove("k");
+  EXPECT_EQ(found.value.view(), value);
   EXPECT_EQ(client.read("absent").code, ErrorCode::not_found);
 }
 
@@ -109,7 +112,7 @@ TEST_F(StateMachineMap, BytesThatAreNoCommandChangeNothing) {
 
 TEST_F(StateMachineScan, GivesTheKeysOfAPrefixInOrder) {
   for (const auto key : {"b/2", "a", "b/10", "b/1", "c", "b"}) client.put(key, key);
-  const ScanPage page = machine.scan("b/", "", 100, 1000);
+  const ScanPage page = scan(machine.tree(), "b/", "", 100, 1000);
   ASSERT_EQ(page.items.size(), 3u);
   EXPECT_EQ(page.items[0].key, "b/1");
   EXPECT_EQ(page.items[1].key, "b/10");
@@ -117,8 +120,8 @@ TEST_F(StateMachineScan, GivesTheKeysOfAPrefixInOrder) {
   EXPECT_EQ(page.items[2].value.view(), "b/2");
   EXPECT_EQ(page.items[2].revision, Revision(1));
   EXPECT_FALSE(page.more);
-  EXPECT_EQ(machine.scan("", "", 100, 1000).items.size(), 6u);
-  EXPECT_TRUE(machine.scan("x", "", 100, 1000).items.empty());
+  EXPECT_EQ(scan(machine.tree(), "", "", 100, 1000).items.size(), 6u);
+  EXPECT_TRUE(scan(machine.tree(), "x", "", 100, 1000).items.empty());
 }
 
 TEST_F(StateMachineScan, GoesOnAfterTheLastKeyUntilAllAreSeen) {
@@ -128,7 +131,7 @@ TEST_F(StateMachineScan, GoesOnAfterTheLastKeyUntilAllAreSeen) {
     std::size_t seen = 0;
     bool more = true;
     while (more) {
-      const ScanPage page = machine.scan("k", after, count_max, 100'000);
+      const ScanPage page = scan(machine.tree(), "k", after, count_max, 100'000);
       ASSERT_LE(page.items.size(), count_max);
       ASSERT_FALSE(page.items.empty());
       EXPECT_GT(page.items.front().key, after);
@@ -143,37 +146,37 @@ TEST_F(StateMachineScan, GoesOnAfterTheLastKeyUntilAllAreSeen) {
 TEST_F(StateMachineScan, StopsAtItsBytesButGivesAtLeastOneItem) {
   const std::string value(100, 'v');
   for (const auto key : {"a", "b", "c"}) client.put(key, value);
-  EXPECT_EQ(machine.scan("", "", 100, 202).items.size(), 2u);
-  EXPECT_EQ(machine.scan("", "", 100, 201).items.size(), 1u);
-  EXPECT_TRUE(machine.scan("", "", 100, 201).more);
-  EXPECT_EQ(machine.scan("", "", 100, 0).items.size(), 1u);
-  EXPECT_EQ(machine.scan("", "", 0, 1000).items.size(), 1u);
+  EXPECT_EQ(scan(machine.tree(), "", "", 100, 202).items.size(), 2u);
+  EXPECT_EQ(scan(machine.tree(), "", "", 100, 201).items.size(), 1u);
+  EXPECT_TRUE(scan(machine.tree(), "", "", 100, 201).more);
+  EXPECT_EQ(scan(machine.tree(), "", "", 100, 0).items.size(), 1u);
+  EXPECT_EQ(scan(machine.tree(), "", "", 0, 1000).items.size(), 1u);
 }
 
 TEST_F(StateMachineScan, MaySkipToAKeyOutsideOfThePrefix) {
   for (const auto key : {"a", "b1", "b2", "c"}) client.put(key, "v");
-  EXPECT_EQ(machine.scan("b", "a", 100, 1000).items.size(), 2u);
-  EXPECT_EQ(machine.scan("b", "b1", 100, 1000).items.size(), 1u);
-  EXPECT_EQ(machine.scan("b", "b", 100, 1000).items.size(), 2u);
-  EXPECT_TRUE(machine.scan("b", "c", 100, 1000).items.empty());
+  EXPECT_EQ(scan(machine.tree(), "b", "a", 100, 1000).items.size(), 2u);
+  EXPECT_EQ(scan(machine.tree(), "b", "b1", 100, 1000).items.size(), 1u);
+  EXPECT_EQ(scan(machine.tree(), "b", "b", 100, 1000).items.size(), 2u);
+  EXPECT_TRUE(scan(machine.tree(), "b", "c", 100, 1000).items.empty());
 }
 
 TEST_F(StateMachineScan, LeavesOutSystemKeysUnlessTheyAreAskedFor) {
   const std::string system(kSystemPrefix);
   for (const auto& key : {std::string("a"), system + "1", system + "2"}) client.put(key, "v");
-  const ScanPage all = machine.scan("", "", 1, 1000);
+  const ScanPage all = scan(machine.tree(), "", "", 1, 1000);
   EXPECT_EQ(all.items.size(), 1u);
   EXPECT_FALSE(all.more);
   client.put("\xff\xff", "v");
-  EXPECT_EQ(machine.scan("", system + "1", 100, 1000).items.size(), 1u);
-  EXPECT_EQ(machine.scan("\xff", "", 100, 1000).items.size(), 1u);
-  EXPECT_EQ(machine.scan(system, "", 100, 1000).items.size(), 2u);
+  EXPECT_EQ(scan(machine.tree(), "", system + "1", 100, 1000).items.size(), 1u);
+  EXPECT_EQ(scan(machine.tree(), "\xff", "", 100, 1000).items.size(), 1u);
+  EXPECT_EQ(scan(machine.tree(), system, "", 100, 1000).items.size(), 2u);
 }
 
 TEST_F(StateMachineScan, FindsPrefixesOfHighBytes) {
   client.put("\xff\xff", "v");
   client.put("\xff\xff\x01", "v");
-  EXPECT_EQ(machine.scan("\xff\xff", "", 100, 1000).items.size(), 2u);
+  EXPECT_EQ(scan(machine.tree(), "\xff\xff", "", 100, 1000).items.size(), 2u);
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ std::string packet_of(const Message& message) {
 }
 std::string message_of(const Message& message) {
   const std::string text = readable(packet_of(message));
-  const std::string_view head = "[4,77,1,2,9,[";
+  const std::string_view head = "[5,77,1,2,9,[";
   EXPECT_EQ(text.substr(0, head.size()), head);
   return text.substr(head.size(), text.size() - head.size() - 2);
 }
@@ -44,8 +44,8 @@ TEST(PeerMessages, HaveTheDocumentedForm) {
   const Head head{Height(20), digest('h')};
   const std::string hash(32, 'h');
   EXPECT_EQ(message_of(Heartbeat{ballot, true, false, NodeId(5), true, head, Height(19), true,
-                                 false, true}),
-            "[1,2,11,3,true,false,5,true,20,'" + hash + "',19,true,false,true]");
+                                 false, true, Height(15)}),
+            "[1,2,11,3,true,false,5,true,20,'" + hash + "',19,true,false,true,15]");
   EXPECT_EQ(message_of(PreVote{ballot}), "[2,2,11,3]");
   EXPECT_EQ(message_of(PreVoteReply{ballot, true, other}), "[3,2,11,3,true,6,12,4]");
   EXPECT_EQ(message_of(Prepare{ballot, Slot(8)}), "[4,2,11,3,8]");
@@ -66,6 +66,10 @@ TEST(PeerMessages, HaveTheDocumentedForm) {
   EXPECT_EQ(message_of(Blocks{Height(18), {bytes("a"), bytes("b")}, head, true}),
             "[16,18,['a','b'],20,'" + hash + "',true]");
   EXPECT_EQ(message_of(TakeOver{ballot}), "[17,2,11,3]");
+  EXPECT_EQ(message_of(CheckpointWanted{Height(20)}), "[18,20]");
+  EXPECT_EQ(message_of(CheckpointVote{bytes("v")}), "[19,'v']");
+  EXPECT_EQ(message_of(FetchSnapshot{Height(20), 64}), "[20,20,64]");
+  EXPECT_EQ(message_of(SnapshotPiece{Height(20), 64, bytes("v"), true}), "[21,20,64,'v',true]");
 }
 
 TEST(PeerMessages, SurviveTheRoundTrip) {

@@ -69,8 +69,16 @@ class RandomMessages {
         return FetchBlocks{Height(position()), word()};
       case 15:
         return Blocks{Height(position()), many_bytes(), head()};
-      default:
+      case 16:
         return TakeOver{ballot()};
+      case 17:
+        return CheckpointWanted{Height(position())};
+      case 18:
+        return CheckpointVote{bytes()};
+      case 19:
+        return FetchSnapshot{Height(position()), prng_.next()};
+      default:
+        return SnapshotPiece{Height(position()), prng_.next(), bytes(), flag()};
     }
   }
   paxos::Message peer_message() { return peer_message(prng_.below(kKinds)); }

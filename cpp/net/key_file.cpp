@@ -1,7 +1,6 @@
-#include "cli/key_file.hpp"
+#include "net/key_file.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -9,20 +8,22 @@
 #include <filesystem>
 #include <fstream>
 
-namespace paxledger::cli {
+namespace paxledger::net {
 
-Result<net::KeyPair> read_or_make_key(const std::string& file) {
+Result<KeyPair> read_or_make_key(const std::string& file) {
   std::error_code ignored;  // open() says what is wrong
   std::filesystem::create_directories(std::filesystem::path(file).parent_path(), ignored);
+  // A crash or a full disk may have left it empty.
+  if (std::filesystem::file_size(file, ignored) == 0) std::filesystem::remove(file, ignored);
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0 && errno == EEXIST) {
     std::string secret_key;
     std::ifstream(file) >> secret_key;
-    auto keys = net::key_pair_of(secret_key);
+    auto keys = key_pair_of(secret_key);
     if (!keys) return Error{keys.error().code, file + ": " + keys.error().message};
     return keys;
   }
-  net::KeyPair keys = net::draw_key_pair();
+  KeyPair keys = draw_key_pair();
   const std::string line = keys.secret_key + "\n";
   const bool written = descriptor >= 0 &&
                        ::write(descriptor, line.data(), line.size()) == std::ssize(line) &&
@@ -30,7 +31,7 @@ Result<net::KeyPair> read_or_make_key(const std::string& file) {
   const int reason = errno;
   if (descriptor >= 0) ::close(descriptor);
   if (written) return keys;
-  return Error{ErrorCode::io, fmt::format("cannot write {}: {}", file, std::strerror(reason))};
+  return Error{ErrorCode::io, "cannot write " + file + ": " + std::strerror(reason)};
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::net

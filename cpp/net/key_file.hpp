@@ -6,10 +6,10 @@
 #include "base/result.hpp"
 #include "net/curve.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::net {
 
 // The keys of this file. Draws them if it does not exist; then only its owner may read it. Errors:
 // io, configuration (it has no secret key).
-[[nodiscard]] Result<net::KeyPair> read_or_make_key(const std::string& file);
+[[nodiscard]] Result<KeyPair> read_or_make_key(const std::string& file);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::net

@@ -1,0 +1,105 @@
+// Answers to reads, once the state is fresh enough: values, pages of scans, and proofs.
+#include <algorithm>
+
+#include "engine/replica_impl.hpp"
+#include "ledger/signed_note.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+constexpr std::size_t kPageBytesMax = std::size_t{2} << 20;
+
+std::string no_longer_kept(Height height) {
+  return "this node no longer keeps the state of height " + std::to_string(height.value()) +
+         "; start the scan again";
+}
+
+}  // namespace
+
+void Replica::Impl::answer_read(const ClientRead& read) {
+  std::visit([&](const auto& what) { answer_read(read, what); }, read.what);
+}
+
+void Replica::Impl::answer_read(const ClientRead& read, const Lookup& lookup) {
+  answer(read.request, applied_.store().read(lookup.key.view()), {});
+}
+
+void Replica::Impl::answer_read(const ClientRead& read, const Scan& scan) {
+  const StateCopy newest{{{.height = applied_.height()}, {}}, applied_.store().tree()};
+  const StateCopy* const state = scan.at == Height(0) ? &newest : paged_states_.find(scan.at);
+  if (state == nullptr) return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(scan.at));
+  kv::ScanPage page = kv::scan(state->tree, scan.prefix.view(), scan.after.view(), scan.count_max,
+                               std::min(scan.bytes_max, kPageBytesMax));
+  if (page.more) paged_states_.keep(*state, now_, out_->released);
+  out_->replies.push_back({read.request, std::move(page), state->height(), {}});
+}
+
+void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
+  if (prove.at != Height(0)) {
+    const bool is_newest = prove.at == checkpoints_.verified_height();
+    const StateCopy* const state =
+        is_newest ? &*checkpoints_.verified : paged_states_.find(prove.at);
+    if (state != nullptr && state->is_signed()) return answer_proof(read, *state);
+    return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(prove.at));
+  }
+  const Height needed = checkpoint_needed(prove);
+  if (checkpoints_.verified_height() >= needed) return answer_proof(read, *checkpoints_.verified);
+  if (waiting_proofs_.size() >= settings_.limits.pending_requests_max) {
+    return refuse_read({read, {}}, ErrorCode::overloaded, "too many reads wait for a checkpoint");
+  }
+  waiting_proofs_.emplace(expiry(read.deadline), WaitingProof{read, needed});
+  want_checkpoint(needed);
+}
+
+// The lowest checkpoint that gives the answer which the newest state gives.
+Height Replica::Impl::checkpoint_needed(const Prove& prove) const {
+  const Height lowest =
+      std::max({Height(1), applied_.epoch_began(), std::min(prove.known, applied_.height())});
+  const std::string& key = prove.range.from;
+  if (checkpoints_.verified && prove.range == kv::KeyRange::of_key(key)) {
+    const auto entry = applied_.store().find(key);
+    if (entry && entry == checkpoints_.verified->tree.find(key)) return lowest;
+  }
+  return std::max(lowest, applied_.changed_at());
+}
+
+void Replica::Impl::answer_waiting_proofs() {
+  std::erase_if(waiting_proofs_, [this](const auto& waiting) {
+    if (waiting.second.needed > checkpoints_.verified_height()) return false;
+    answer_proof(waiting.second.read, *checkpoints_.verified);
+    return true;
+  });
+}
+
+void Replica::Impl::refuse_waiting_proofs(Instant until, ErrorCode code, std::string_view message) {
+  while (!waiting_proofs_.empty() && waiting_proofs_.begin()->first <= until) {
+    refuse_read({std::move(waiting_proofs_.begin()->second.read), {}}, code, std::string(message));
+    waiting_proofs_.erase(waiting_proofs_.begin());
+  }
+}
+
+void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state) {
+  const auto& prove = std::get<Prove>(read.what);
+  // A proof shows the keys closest to its range. They have the prefix if any key has.
+  if (!state.tree.seek(prove.prefix).next().value_or(kv::Entry()).key.starts_with(prove.prefix)) {
+    return refuse_read({read, {}}, ErrorCode::unauthorized,
+                       "no key begins with \"" + printable(prove.prefix) +
+                           "\", and the proof of that would show a key of another user");
+  }
+  auto consistency = prove_consistency(state, prove.known);
+  if (!consistency) {
+    return refuse_read({read, {}}, consistency.error().code, consistency.error().message);
+  }
+  const kv::KeyRange page =
+      kv::first_page(state.tree, prove.range, std::min(prove.bytes_max, kPageBytesMax));
+  // The client may ask for the next page, or for another range.
+  if (page != kv::KeyRange::of_key(page.from) || page != prove.range) {
+    paged_states_.keep(state, now_, out_->released);
+  }
+  SharedBytes proof(kv::encode_proof({ledger::to_note(state.record), page,
+                                      kv::prove_range(state.tree, page), std::move(*consistency)}));
+  out_->replies.push_back(
+      {read.request, kv::CommandResult{ErrorCode::ok, {}, std::move(proof)}, state.height(), {}});
+}
+
+}  // namespace paxledger::engine

@@ -1,0 +1,67 @@
+// A sorted map with a digest, and with copies that cost O(1): a copy-on-write Merkle crit-bit tree.
+#pragma once
+
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "kv/entry.hpp"
+#include "kv/tree_node.hpp"
+
+namespace paxledger::kv {
+
+// Invariants:
+//  1. The shape depends on the keys alone, so equal entries give equal digests.
+//  2. A node that two trees share does not change, except that digest() stores its digest.
+//  3. A key of n bytes is at most 9 n + 1 nodes deep. Nothing recurses along a path.
+//
+// Copies may be used in different threads, but only one at a time may be hashed for the first time.
+// Entries and cursors are valid until their tree changes.
+class Tree {
+ public:
+  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] std::uint64_t encoded_bytes() const { return encoded_bytes_; }  // of all entries
+  [[nodiscard]] const TreeNode* root() const { return root_.get(); }            // null if empty
+
+  [[nodiscard]] std::optional<Entry> find(std::string_view key) const;
+  // The value of an entry of this tree, to keep. A large one is not copied.
+  [[nodiscard]] SharedBytes share_value(const Entry& entry) const;
+
+  // Precondition of both: the key has at most kKeyBytesMax bytes.
+  void put(const Entry& entry);
+  // Puts the next version of a key. Returns whether the key is new.
+  bool write(std::string_view key, std::string_view value, Revision revision);
+  void remove(std::string_view key);
+
+  // Gives entries in the order of their keys.
+  class Cursor {
+   public:
+    std::optional<Entry> next();
+
+   private:
+    friend class Tree;
+    std::vector<const TreeNode*> subtrees_;  // the next one last
+  };
+  // Starts at the first key that is not below `from`.
+  [[nodiscard]] Cursor seek(std::string_view from) const;
+
+  // Hashes the nodes that changed. All zero for an empty tree.
+  [[nodiscard]] Digest digest() const;
+  // Hashes everything again, to find corrupt memory. Precondition: digest() was called.
+  [[nodiscard]] bool is_intact() const;
+
+ private:
+  // The leaf that has `key`, if any has. Precondition: the tree is not empty.
+  [[nodiscard]] const NodePointer& closest_leaf(std::string_view key) const;
+  // Follows `key` to the first node with `position` or a higher one, in order to replace that.
+  NodePointer& edit_path(std::string_view key, unsigned position);
+  // `closest`: edit_path() to a leaf.
+  void put_at(NodePointer& closest, const Entry& entry);
+
+  NodePointer root_;
+  std::size_t size_ = 0;
+  std::uint64_t encoded_bytes_ = 0;
+};
+
+}  // namespace paxledger::kv

@@ -1,0 +1,112 @@
+#include "kv/tree_node.hpp"
+
+#include <algorithm>
+#include <new>
+
+#include "ledger/sha256.hpp"
+
+namespace paxledger::kv {
+namespace {
+
+// Smaller values are hashed again when their digest is needed, which saves 32 bytes per key.
+constexpr std::size_t kLargeValueBytes = 512;
+
+}  // namespace
+
+// The key, the value and, if it is stored, the digest follow it in memory.
+struct TreeNode::Leaf : TreeNode {
+  std::uint32_t key_size;
+  std::uint32_t value_size;
+  Revision created;
+  Revision revision;
+  std::uint64_t version;
+
+  [[nodiscard]] char* bytes() const { return reinterpret_cast<char*>(const_cast<Leaf*>(this) + 1); }
+};
+
+Digest leaf_digest(const Entry& entry, const Digest& value) {
+  thread_local std::string bytes;  // saves an allocation
+  bytes.assign(1, '\x02');
+  append_entry_head(bytes, entry);
+  return ledger::sha256({bytes, value.view()});
+}
+
+Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& right) {
+  std::string head(1, '\x03');
+  append_le(head, position);
+  return ledger::sha256({head, left.view(), right.view()});
+}
+
+NodePointer TreeNode::make_leaf(const Entry& entry) {
+  const auto& [key, value, created, revision, version] = entry;
+  const bool is_large = value.size() >= kLargeValueBytes;
+  void* const memory =
+      ::operator new(sizeof(Leaf) + key.size() + value.size() + (is_large ? sizeof(Digest) : 0));
+  auto* const leaf = new (memory) Leaf{{kLeaf, is_large},
+                                       static_cast<std::uint32_t>(key.size()),
+                                       static_cast<std::uint32_t>(value.size()),
+                                       created,
+                                       revision,
+                                       version};
+  std::copy(value.begin(), value.end(), std::copy(key.begin(), key.end(), leaf->bytes()));
+  return NodePointer(leaf);
+}
+
+NodePointer TreeNode::make_inner(std::uint16_t position, NodePointer left, NodePointer right) {
+  return NodePointer(new Inner{{position, true}, {std::move(left), std::move(right)}, {}});
+}
+
+// Without recursion, because clients choose the depth.
+void TreeNode::release(TreeNode* node) {
+  Inner* waiting = nullptr;  // nodes whose right child is next, linked in place of their left one
+  for (;;) {
+    if (node->references_.fetch_sub(1, std::memory_order_acq_rel) == 1) {
+      if (!node->is_leaf()) {
+        auto* const inner = static_cast<Inner*>(node);
+        node = std::exchange(inner->children[0].node_, std::exchange(waiting, inner));
+        continue;
+      }
+      ::operator delete(node);
+    }
+    if (waiting == nullptr) return;
+    Inner* const done = waiting;
+    waiting = static_cast<Inner*>(std::exchange(done->children[0].node_, nullptr));
+    node = std::exchange(done->children[1].node_, nullptr);
+    delete done;
+  }
+}
+
+Entry TreeNode::entry() const {
+  const auto& leaf = *static_cast<const Leaf*>(this);
+  return {{leaf.bytes(), leaf.key_size},
+          {leaf.bytes() + leaf.key_size, leaf.value_size},
+          leaf.created,
+          leaf.revision,
+          leaf.version};
+}
+
+Digest& TreeNode::stored_digest() const {
+  if (!is_leaf()) return static_cast<const Inner*>(this)->stored;
+  const auto& leaf = *static_cast<const Leaf*>(this);
+  return *reinterpret_cast<Digest*>(leaf.bytes() + leaf.key_size + leaf.value_size);
+}
+
+Digest TreeNode::compute_digest() const {
+  if (is_leaf()) return leaf_digest(entry(), ledger::sha256({entry().value}));
+  return inner_digest(position_, child(0)->digest(), child(1)->digest());
+}
+
+void TreeNode::store_digest() const {
+  stored_digest() = compute_digest();
+  needs_hashing_ = false;
+}
+
+bool TreeNode::has_right_digest() const {
+  return !stores_digest_ || stored_digest() == compute_digest();
+}
+
+Digest TreeNode::digest() const {
+  return stores_digest_ ? stored_digest() : compute_digest();
+}
+
+}  // namespace paxledger::kv

@@ -1,0 +1,121 @@
+// The nodes of a tree (kv/tree.hpp), and their digests:
+//
+//   leaf  = SHA-256(0x02 head SHA-256(value))              head: kv/entry.hpp
+//   inner = SHA-256(0x03 position:u16 left right)
+//
+// The bits of a key are, for each byte, a 1 and its eight bits; then zeros. So no key is a prefix
+// of another one, and bits sort as bytes do. A position counts these bits from 0.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "base/digest.hpp"
+#include "kv/entry.hpp"
+
+namespace paxledger::kv {
+
+inline constexpr unsigned kBitsPerKeyByte = 9;
+
+[[nodiscard]] inline std::size_t bit_of(std::string_view key, unsigned position) {
+  const unsigned byte = position / kBitsPerKeyByte;
+  const unsigned bits = byte < key.size() ? 256U | static_cast<std::uint8_t>(key[byte]) : 0U;
+  return (bits >> (8 - position % kBitsPerKeyByte)) & 1U;
+}
+
+[[nodiscard]] Digest leaf_digest(const Entry& entry, const Digest& value);
+[[nodiscard]] Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& right);
+
+class NodePointer;
+
+// An inner node or a leaf. Each is one allocation that counts its own references: with
+// std::shared_ptr and std::string a key would take 130 bytes more.
+class TreeNode {
+ public:
+  // Above all positions of inner nodes.
+  static constexpr std::uint16_t kLeaf = UINT16_MAX;
+
+  static NodePointer make_leaf(const Entry& entry);
+  static NodePointer make_inner(std::uint16_t position, NodePointer left, NodePointer right);
+  // The children of an inner node, to change them. Replaces the node by a copy first if another
+  // tree refers to it. Precondition: this was done for all nodes above it.
+  static std::array<NodePointer, 2>& edit(NodePointer& inner);
+
+  [[nodiscard]] bool is_leaf() const { return position_ == kLeaf; }
+  // The first position at which the keys below differ.
+  [[nodiscard]] std::uint16_t position() const { return position_; }
+  [[nodiscard]] const NodePointer& child(std::size_t side) const;
+  [[nodiscard]] Entry entry() const;
+
+  // Inner nodes store their digest, and so do leaves with a large value.
+  [[nodiscard]] bool needs_hashing() const { return needs_hashing_; }
+  // Precondition of both: no child needs hashing.
+  void store_digest() const;
+  [[nodiscard]] bool has_right_digest() const;
+  // Precondition: !needs_hashing().
+  [[nodiscard]] Digest digest() const;
+
+ private:
+  friend class NodePointer;
+  struct Inner;
+  struct Leaf;
+
+  TreeNode(std::uint16_t position, bool stores_digest)
+      : position_(position), stores_digest_(stores_digest), needs_hashing_(stores_digest) {}
+  static void release(TreeNode* node);
+  [[nodiscard]] Digest compute_digest() const;
+  [[nodiscard]] Digest& stored_digest() const;
+
+  std::atomic<std::uint32_t> references_ = 1;
+  std::uint16_t position_;
+  bool stores_digest_;
+  mutable bool needs_hashing_;
+};
+
+// Owns one reference. Thread-safe in the way of std::shared_ptr.
+class NodePointer {
+ public:
+  NodePointer() = default;
+  NodePointer(const NodePointer& other) : node_(other.node_) {
+    if (node_ != nullptr) node_->references_.fetch_add(1, std::memory_order_relaxed);
+  }
+  NodePointer(NodePointer&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
+  NodePointer& operator=(NodePointer other) noexcept {
+    std::swap(node_, other.node_);
+    return *this;
+  }
+  ~NodePointer() {
+    if (node_ != nullptr) TreeNode::release(node_);
+  }
+
+  [[nodiscard]] const TreeNode* get() const { return node_; }
+  const TreeNode* operator->() const { return node_; }
+
+ private:
+  friend class TreeNode;
+  explicit NodePointer(TreeNode* node) : node_(node) {}
+
+  TreeNode* node_ = nullptr;
+};
+
+struct TreeNode::Inner : TreeNode {
+  std::array<NodePointer, 2> children;
+  mutable Digest stored;
+};
+
+inline const NodePointer& TreeNode::child(std::size_t side) const {
+  return static_cast<const Inner*>(this)->children[side];
+}
+
+inline std::array<NodePointer, 2>& TreeNode::edit(NodePointer& inner) {
+  if (inner->references_.load(std::memory_order_acquire) != 1) {
+    inner = make_inner(inner->position_, inner->child(0), inner->child(1));
+  }
+  inner->needs_hashing_ = true;
+  return static_cast<Inner*>(inner.node_)->children;
+}
+
+}  // namespace paxledger::kv

@@ -1,0 +1,231 @@
+#include "ledger/signed_note.hpp"
+
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <charconv>
+#include <memory>
+#include <set>
+
+#include "base/byte_reader.hpp"
+#include "ledger/merkle.hpp"
+#include "ledger/sha256.hpp"
+
+namespace paxledger::ledger {
+namespace {
+
+using Key = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
+using Context = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
+
+constexpr std::size_t kNoteBytesMax = 16'384;
+constexpr std::size_t kKeyIdBytes = 4;
+
+const unsigned char* input(std::string_view bytes) {
+  return reinterpret_cast<const unsigned char*>(bytes.data());
+}
+
+unsigned char* output(std::string& bytes) {
+  return reinterpret_cast<unsigned char*>(bytes.data());
+}
+
+std::string to_base64(std::string_view bytes) {
+  std::string text((bytes.size() + 2) / 3 * 4, '\0');
+  EVP_EncodeBlock(output(text), input(bytes), static_cast<int>(bytes.size()));
+  return text;
+}
+
+// Returns `size` bytes for any text. The parsers below encode what they read again, and compare.
+std::string from_base64(std::string_view text, std::size_t size) {
+  std::string bytes(text.size(), '\0');
+  if (!text.empty()) EVP_DecodeBlock(output(bytes), input(text), static_cast<int>(text.size()));
+  bytes.resize(size);
+  return bytes;
+}
+
+// Removes and returns the text before the next `separator`, and removes that, too.
+std::string_view take_until(std::string_view& text, char separator) {
+  const std::string_view taken = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(taken.size() + 1, text.size()));
+  return taken;
+}
+
+template <class Id>
+Id parse_id(std::string_view text, int base = 10) {
+  typename Id::rep number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return Id(number);
+}
+
+std::string origin_line(ClusterId cluster) {
+  std::string bytes;
+  append_le(bytes, cluster.value());
+  std::reverse(bytes.begin(), bytes.end());
+  return "paxledger/" + to_hex(bytes) + "\n";
+}
+
+ClusterId take_origin(std::string_view& text) {
+  take_until(text, '/');
+  return parse_id<ClusterId>(take_until(text, '\n'), 16);
+}
+
+std::string signed_text(const Checkpoint& checkpoint) {
+  return origin_line(checkpoint.cluster) + std::to_string(checkpoint.height.value()) + "\n" +
+         to_base64(checkpoint.chain.view()) + "\nstate " + to_base64(checkpoint.state.view()) +
+         "\n";
+}
+
+std::string key_name(NodeId node) {
+  return "node-" + std::to_string(node.value());
+}
+
+std::string key_id(NodeId node, std::string_view public_key) {
+  return std::string(sha256({key_name(node), "\n\x01", public_key}).view().substr(0, kKeyIdBytes));
+}
+
+std::string signature_line(const Signature& signature) {
+  return "— " + key_name(signature.node) + " " +
+         to_base64(key_id(signature.node, signature.public_key) + signature.bytes);
+}
+
+Key secret_key(const Digest& secret) {
+  Key key(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, secret.bytes.data(),
+                                       secret.bytes.size()),
+          &EVP_PKEY_free);
+  invariant(key != nullptr, "OpenSSL offers Ed25519");
+  return key;
+}
+
+Error unverified(std::string message) {
+  return {ErrorCode::unverified, std::move(message)};
+}
+
+}  // namespace
+
+std::string public_key_of(const Digest& secret) {
+  std::string key(kPublicKeyBytes, '\0');
+  std::size_t size = key.size();
+  invariant(EVP_PKEY_get_raw_public_key(secret_key(secret).get(), output(key), &size) == 1,
+            "a secret key has a public key");
+  return key;
+}
+
+Signature sign(const Checkpoint& checkpoint, NodeId node, const Digest& secret) {
+  const Key key = secret_key(secret);
+  const Context context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
+  const std::string text = signed_text(checkpoint);
+  std::string bytes(kSignatureBytes, '\0');
+  std::size_t size = bytes.size();
+  invariant(EVP_DigestSignInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
+                EVP_DigestSign(context.get(), output(bytes), &size, input(text), text.size()) == 1,
+            "OpenSSL signs with Ed25519");
+  return {node, public_key_of(secret), std::move(bytes)};
+}
+
+bool is_signed(const Checkpoint& checkpoint, const Signature& signature) {
+  const auto& [node, public_key, bytes] = signature;
+  const Key key(
+      EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, input(public_key), public_key.size()),
+      &EVP_PKEY_free);
+  const Context context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
+  const std::string text = signed_text(checkpoint);
+  return key && EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
+         EVP_DigestVerify(context.get(), input(bytes), bytes.size(), input(text), text.size()) == 1;
+}
+
+std::string verifier_key(NodeId node, std::string_view public_key) {
+  return key_name(node) + "+" + to_hex(key_id(node, public_key)) + "+" +
+         to_base64("\x01" + std::string(public_key));
+}
+
+std::string to_text(const ClusterKeys& keys) {
+  std::string text = origin_line(keys.cluster);
+  for (const auto& [node, key] : keys.keys) text += verifier_key(node, key) + "\n";
+  return text;
+}
+
+Result<ClusterKeys> parse_cluster_keys(std::string_view text) {
+  std::string_view rest = text;
+  ClusterKeys keys{take_origin(rest), {}};
+  if (!text.starts_with(origin_line(keys.cluster)) || rest.empty() || text.size() > kNoteBytesMax) {
+    return Error{ErrorCode::configuration,
+                 "invalid keys: expected the output of `paxledger member keys`"};
+  }
+  std::set<std::string> seen;
+  while (!rest.empty()) {
+    const std::string_view line = take_until(rest, '\n');
+    std::string_view fields = line;
+    take_until(fields, '-');
+    const auto node = parse_id<NodeId>(take_until(fields, '+'));
+    take_until(fields, '+');
+    const std::string key = from_base64(fields, 1 + kPublicKeyBytes).substr(1);
+    if (line != verifier_key(node, key) || !seen.insert(key).second ||
+        !keys.keys.emplace(node, key).second) {
+      return Error{ErrorCode::configuration, "invalid or repeated key: " + printable(line)};
+    }
+  }
+  return keys;
+}
+
+std::string to_note(const SignedCheckpoint& record) {
+  std::string note = signed_text(record.checkpoint) + "\n";
+  for (const Signature& signature : record.signatures) note += signature_line(signature) + "\n";
+  return note;
+}
+
+Result<Checkpoint> parse_note(std::string_view note) {
+  if (note.size() > kNoteBytesMax) return unverified("the checkpoint is too large");
+  std::string_view rest = note;
+  const auto take_digest = [&rest] {
+    return Digest::from(from_base64(take_until(rest, '\n'), sizeof(Digest)));
+  };
+  Checkpoint checkpoint{take_origin(rest), parse_id<Height>(take_until(rest, '\n')), take_digest()};
+  take_until(rest, ' ');
+  checkpoint.state = take_digest();
+  if (note.starts_with(signed_text(checkpoint) + "\n") && note.ends_with('\n')) return checkpoint;
+  return unverified("malformed checkpoint");
+}
+
+Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
+  auto checkpoint = parse_note(note);
+  if (!checkpoint) return checkpoint;
+  if (checkpoint->cluster != keys.cluster) {
+    return unverified("the checkpoint belongs to another cluster than the keys");
+  }
+  const std::size_t needed = keys.keys.size() / 2 + 1;
+  std::set<NodeId> signers;
+  for (note.remove_prefix(note.find("\n\n") + 2); !note.empty();) {
+    const std::string_view line = take_until(note, '\n');
+    std::string_view fields = line;
+    take_until(fields, '-');
+    const auto key = keys.keys.find(parse_id<NodeId>(take_until(fields, ' ')));
+    if (key == keys.keys.end()) continue;
+    const Signature signature{
+        key->first, key->second,
+        from_base64(fields, kKeyIdBytes + kSignatureBytes).substr(kKeyIdBytes)};
+    if (line != signature_line(signature) || !is_signed(*checkpoint, signature)) continue;
+    signers.insert(signature.node);
+    if (signers.size() == needed) return checkpoint;
+  }
+  return unverified("checkpoint " + std::to_string(checkpoint->height.value()) + " is signed by " +
+                    std::to_string(signers.size()) + " of the " + std::to_string(keys.keys.size()) +
+                    " known keys, expected at least " + std::to_string(needed));
+}
+
+Result<void> verify_extends(const Checkpoint& older, const Checkpoint& newer,
+                            std::string_view consistency) {
+  ByteReader in(consistency);
+  MerkleProof proof;
+  while (!in.empty()) proof.push_back(in.digest());
+  const bool may_follow =
+      older.cluster == newer.cluster && (older.height < newer.height || older == newer);
+  if (may_follow && !in.failed() &&
+      verify_consistency(older.height.value(), older.chain, newer.height.value(), newer.chain,
+                         proof)) {
+    return {};
+  }
+  return unverified("checkpoint " + std::to_string(newer.height.value()) +
+                    " does not continue the history of checkpoint " +
+                    std::to_string(older.height.value()));
+}
+
+}  // namespace paxledger::ledger

@@ -1,0 +1,43 @@
+// The thread that hashes and signs copies of the state, and frees them.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "engine/io.hpp"
+#include "node/configuration.hpp"
+
+namespace paxledger::node {
+
+// No call waits for the thread.
+class Signer {
+ public:
+  // The Ed25519 key is derived from the node's secret key. In a cluster without keys it is derived
+  // from a file beside the node's directory, which is created if necessary. Errors: configuration.
+  static Result<std::unique_ptr<Signer>> start(const Configuration& configuration, NodeId self);
+  Signer(NodeId self, const Digest& secret);
+
+  // A line of cluster.pub.
+  [[nodiscard]] const std::string& verifier_key() const { return verifier_key_; }
+
+  // Calls `done` in the thread.
+  void sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done);
+  void release(std::vector<kv::Tree> trees);
+
+ private:
+  void add(std::function<void()> task);
+  void run(const std::stop_token& stop);
+
+  const NodeId self_;
+  const Digest secret_;
+  const std::string verifier_key_;
+  std::mutex mutex_;
+  std::condition_variable_any work_;
+  std::vector<std::function<void()>> tasks_;
+  std::jthread thread_;
+};
+
+}  // namespace paxledger::node
