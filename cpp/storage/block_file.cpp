@@ -1,16 +1,15 @@
 #include "storage/block_file.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "storage/crc32c.hpp"
+#include "storage/height_files.hpp"
 
 namespace paxledger::storage {
 
 namespace {
 
 constexpr std::string_view kSuffix = ".blocks";
-constexpr std::size_t kNameDigits = 20;
 constexpr std::size_t kFileCrcAt = 56;
 constexpr std::size_t kFrameCrcAt = 20;
 constexpr std::size_t kPieceBytes = std::size_t{4} << 20;
@@ -22,29 +21,15 @@ Error damaged(std::string message) {
 }  // namespace
 
 std::string block_file_name(Height first) {
-  const std::string digits = std::to_string(first.value());
-  return std::string(kNameDigits - digits.size(), '0') + digits + std::string(kSuffix);
+  return height_name(first, kSuffix);
 }
 
 std::optional<Height> parse_block_file_name(std::string_view name) {
-  if (name.size() != kNameDigits + kSuffix.size() || name.substr(kNameDigits) != kSuffix) {
-    return std::nullopt;
-  }
-  std::uint64_t height = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + kNameDigits, height);
-  if (error != std::errc{} || end != name.data() + kNameDigits) return std::nullopt;
-  return Height(height);
+  return parse_height_name(name, kSuffix);
 }
 
 Result<std::vector<Height>> list_block_files(Disk& disk, const std::string& directory) {
-  const auto names = disk.list(directory);
-  if (!names) return names.error();
-  std::vector<Height> firsts;
-  for (const std::string& name : *names) {
-    if (const auto first = parse_block_file_name(name)) firsts.push_back(*first);
-  }
-  std::sort(firsts.begin(), firsts.end());
-  return firsts;
+  return list_heights(disk, directory, kSuffix);
 }
 
 std::string encode_block_file_header(const BlockFileHeader& header) {
@@ -167,6 +152,27 @@ Result<FrameReader::Step> FrameReader::next(Height expected) {
   step.kind = Step::Kind::frame;
   offset_ = frame_end;
   return step;
+}
+
+Result<bool> FrameReader::skip(Height expected) {
+  const auto head = view(offset_, kFrameHeaderBytes);
+  if (!head) return head.error();
+  const auto header = decode_frame_header(*head);
+  if (!header || header->height != expected) return false;
+  if (offset_ + kFrameHeaderBytes + header->length > end_) return false;
+  offset_ += kFrameHeaderBytes + header->length;
+  return true;
+}
+
+Result<void> FrameReader::index(Height first, Height last, FrameIndex& frames) {
+  for (Height height = first; height <= last; height = height.next()) {
+    const std::uint64_t start = offset_;
+    const auto skipped = skip(height);
+    if (!skipped) return skipped.error();
+    if (!*skipped) break;
+    frames.add(start);
+  }
+  return {};
 }
 
 Result<std::optional<Height>> FrameReader::skip_to_header(std::uint64_t from, Height above,

@@ -30,6 +30,7 @@
 #include "base/result.hpp"
 #include "ledger/block.hpp"
 #include "storage/disk.hpp"
+#include "storage/frame_index.hpp"
 
 namespace paxledger::storage {
 
@@ -96,6 +97,11 @@ class FrameReader {
   };
   // Moves past the frame if it is intact. Errors: io.
   Result<Step> next(Height expected);
+
+  // Moves past the frame if its header is intact, without checking the block. Errors: io.
+  Result<bool> skip(Height expected);
+  // Skips the frames `first` … `last`, as far as possible, and adds them to `frames`. Errors: io.
+  Result<void> index(Height first, Height last, FrameIndex& frames);
 
   // Moves to the next intact frame header at or after `from` with a height in (above, through]. Set
   // the bounds as narrow as possible, because values may contain something that looks like a frame.

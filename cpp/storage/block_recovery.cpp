@@ -25,9 +25,11 @@ class BlockRecovery {
         stride_(stride),
         hash_(ledger::genesis(place.cluster)) {}
 
-  Result<RecoveredBlocks> run();
+  Result<RecoveredBlocks> run(const BlockStart& start);
 
  private:
+  Result<void> list_files(Height first);
+  Result<void> skip_to_snapshot(FrameReader& reader);
   Result<void> read_file(std::size_t index);
   Result<void> check_header(FrameReader& reader, bool last);
   Result<void> read_frames(FrameReader& reader, bool last);
@@ -49,7 +51,8 @@ class BlockRecovery {
   std::uint64_t total_ = 0;
   std::uint64_t done_before_ = 0;  // bytes of the files before the current one
   std::uint64_t reported_ = 0;
-  Digest hash_;  // of block result_.height
+  Height snapshot_;
+  Digest hash_;  // of block result_.height, or of the snapshot's until that is reached
   RecoveredBlocks result_;
 };
 
@@ -57,16 +60,34 @@ std::string BlockRecovery::path_of(Height first) const {
   return place_.directory + "/" + block_file_name(first);
 }
 
-Result<RecoveredBlocks> BlockRecovery::run() {
+// Files that end below the snapshot are not read.
+Result<void> BlockRecovery::list_files(Height first) {
   auto firsts = list_block_files(disk_, place_.directory);
   if (!firsts) return firsts.error();
-  firsts_ = std::move(*firsts);
-  for (const Height first : firsts_) {
-    const auto file = disk_.open(path_of(first), Disk::Access::read);
+  for (auto each = firsts->begin(); each != firsts->end(); ++each) {
+    if (*each < first) continue;
+    const auto file = disk_.open(path_of(*each), Disk::Access::read);
     const auto size = file ? (*file)->size() : file.error();
-    sizes_.push_back(size ? *size : 0);
-    total_ += sizes_.back();
+    const std::uint64_t bytes = size ? *size : 0;
+    if (each + 1 != firsts->end() && *(each + 1) <= snapshot_) {
+      result_.files.push_back({*each, FrameIndex(stride_), bytes, false});
+      continue;
+    }
+    firsts_.push_back(*each);
+    sizes_.push_back(bytes);
+    total_ += bytes;
   }
+  return {};
+}
+
+Result<RecoveredBlocks> BlockRecovery::run(const BlockStart& start) {
+  if (start.snapshot) {
+    snapshot_ = start.snapshot->height;
+    hash_ = start.snapshot->hash;
+  }
+  if (auto listed = list_files(start.first); !listed) return listed.error();
+  result_.height = Height(start.first.value() - 1);
+  result_.rest_file = start.first;
   for (std::size_t i = 0; i < firsts_.size() && result_.rest == Rest::none; ++i) {
     const auto read = read_file(i);
     if (read) continue;
@@ -78,6 +99,9 @@ Result<RecoveredBlocks> BlockRecovery::run() {
     result_.unreadable = true;
   }
   const Height height = result_.height;
+  if (height < snapshot_) {
+    return Error{ErrorCode::io, "cannot read the blocks up to the snapshot: " + result_.text};
+  }
   result_.known_through = std::max({result_.known_through, height, known_durable_});
   if (result_.rest == Rest::damaged) {
     find_known_through();
@@ -117,7 +141,8 @@ Result<void> BlockRecovery::read_file(std::size_t index) {
   const bool last = index + 1 == firsts_.size();
   result_.rest_file = first;
   result_.rest_offset = 0;
-  if (first != result_.height.next()) {
+  const bool has_snapshot = first <= snapshot_;
+  if (!has_snapshot && first != result_.height.next()) {
     // Name the next file, because that of the missing blocks does not exist.
     stop(Rest::damaged, path_of(first), 0,
          first > result_.height
@@ -131,12 +156,23 @@ Result<void> BlockRecovery::read_file(std::size_t index) {
   const auto size = (*file)->size();
   if (!size) return size.error();
   FrameReader reader(**file, path_of(first), *size);
-  auto headed = check_header(reader, last);
+  auto headed = has_snapshot ? skip_to_snapshot(reader) : check_header(reader, last);
   if (!headed || result_.rest != Rest::none) return headed;
-  result_.files.push_back({first, FrameIndex(stride_), reader.offset()});
+  if (!has_snapshot) result_.files.push_back({first, FrameIndex(stride_), reader.offset()});
   auto read = read_frames(reader, last);
   done_before_ += sizes_[index];
   return read;
+}
+
+// check_old_blocks() has checked these frames.
+Result<void> BlockRecovery::skip_to_snapshot(FrameReader& reader) {
+  if (const auto header = reader.read_header(); !header) return header.error();
+  BlockFile file{result_.rest_file, FrameIndex(stride_)};
+  if (auto indexed = reader.index(file.first, snapshot_, file.frames); !indexed) return indexed;
+  file.end = reader.offset();
+  result_.height = Height(file.first.value() + file.frames.count() - 1);
+  result_.files.push_back(std::move(file));
+  return {};
 }
 
 Result<void> BlockRecovery::check_header(FrameReader& reader, bool last) {
@@ -227,7 +263,7 @@ Result<void> BlockRecovery::judge(FrameReader& reader, const FrameReader::Step& 
 
 // After damage, finds the highest block that existed before.
 void BlockRecovery::find_known_through() {
-  const Height bound = result_.height.plus(total_ / kFrameBytesMin + 1);
+  const Height bound = std::max(result_.height, known_durable_).plus(total_ / kFrameBytesMin + 1);
   Height above = result_.height;
   for (std::size_t i = 0; i < firsts_.size(); ++i) {
     if (firsts_[i] < result_.rest_file) continue;
@@ -251,8 +287,8 @@ void BlockRecovery::find_known_through() {
 
 Result<RecoveredBlocks> recover_blocks(Disk& disk, const BlockPlace& place, Height known_durable,
                                        const BlockConsumer& consume, const Progress& progress,
-                                       std::uint64_t index_stride) {
-  return BlockRecovery(disk, place, known_durable, consume, progress, index_stride).run();
+                                       std::uint64_t index_stride, const BlockStart& start) {
+  return BlockRecovery(disk, place, known_durable, consume, progress, index_stride).run(start);
 }
 
 }  // namespace paxledger::storage

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,18 @@ struct BlockPlace {
   ClusterId cluster;
 };
 
+struct ChainHead {
+  Height height;
+  Digest hash;
+};
+
+// Where reading starts. Invariant: first <= snapshot->height + 1, and first is 1 without a
+// snapshot.
+struct BlockStart {
+  Height first{1};  // files below it are pruned
+  std::optional<ChainHead> snapshot;
+};
+
 // Takes the next block, which ledger::decode_block has checked. An error says that it does not link
 // to the block before, and counts as damage.
 using BlockConsumer = std::function<Result<void>(const ledger::Block&)>;
@@ -31,6 +44,8 @@ struct BlockFile {
   Height first;
   FrameIndex frames;      // of the intact blocks
   std::uint64_t end = 0;  // of the last intact block
+  bool indexed = true;    // if not, the file was not read: `frames` is empty, and `end` is its size
+  std::optional<Timestamp> began;  // of its first block, once pruning has read it
 };
 
 struct RecoveredBlocks {
@@ -46,14 +61,16 @@ struct RecoveredBlocks {
   Height known_through;     // the highest block that existed before
 };
 
-// Reads all blocks in order, and changes nothing. Blocks up to `known_durable` were synced. Only
-// blocks that were never synced may be incomplete: those above it, in the last file (a file is
-// synced before the next one is created), if the file ends within the block or one of its sectors
-// was never written.
+// Reads all blocks after the snapshot in order, and changes nothing. Blocks up to `known_durable`
+// were synced. Only blocks that were never synced may be incomplete: those above it, in the last
+// file (a file is synced before the next one is created), if the file ends within the block or one
+// of its sectors was never written.
 //
-// Errors: io, if the directory cannot be listed; configuration (newer format).
+// Errors: io, if the directory cannot be listed or the files do not reach the snapshot;
+// configuration (newer format).
 [[nodiscard]] Result<RecoveredBlocks> recover_blocks(
     Disk& disk, const BlockPlace& place, Height known_durable, const BlockConsumer& consume,
-    const Progress& progress, std::uint64_t index_stride = FrameIndex::kStrideBytes);
+    const Progress& progress, std::uint64_t index_stride = FrameIndex::kStrideBytes,
+    const BlockStart& start = {});
 
 }  // namespace paxledger::storage

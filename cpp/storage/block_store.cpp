@@ -6,7 +6,6 @@
 #include "base/invariant.hpp"
 #include "storage/block_file.hpp"
 #include "storage/block_recovery.hpp"
-#include "storage/crc32c.hpp"
 #include "storage/quarantine.hpp"
 
 namespace paxledger::storage {
@@ -14,8 +13,6 @@ namespace paxledger::storage {
 namespace {
 
 constexpr std::size_t kCopyBytes = std::size_t{4} << 20;
-// Most frames are smaller.
-constexpr std::size_t kReadBytesMin = std::size_t{4} << 10;
 // Bytes between two calls of start_writeback(). Smaller pieces would be written more than once,
 // because the next append changes their last page.
 constexpr std::uint64_t kWritebackBytes = std::uint64_t{256} << 10;
@@ -40,15 +37,19 @@ std::string BlockStore::path_of(Height first) const {
 
 Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
                                             const BlockStoreOptions& options, Height known_durable,
-                                            const BlockConsumer& consume,
-                                            const Progress& progress) {
-  auto found = recover_blocks(disk, place, known_durable, consume, progress);
+                                            const BlockConsumer& consume, const Progress& progress,
+                                            const BlockStart& start) {
+  auto found = recover_blocks(disk, place, known_durable, consume, progress,
+                              FrameIndex::kStrideBytes, start);
   if (!found) return found.error();
   if (found->unreadable && !options.has_peers) return Error{ErrorCode::io, found->text};
   Opened opened;
   std::unique_ptr<BlockStore> store(new BlockStore(disk, place, options));
   store->files_ = std::move(found->files);
   store->height_ = found->height;
+  store->first_ = start.first;
+  if (start.snapshot && start.snapshot->height < start.first)
+    store->previous_ = start.snapshot->hash;
   // If no known block is missing, append() has synced all but the last one.
   store->known_durable_ = known_durable;
   if (known_durable > Height(0) && found->height >= known_durable) {
@@ -273,106 +274,12 @@ Result<Height> BlockStore::sync() {
   return synced_;
 }
 
-std::size_t BlockStore::file_of(Height height) const {
-  const auto after =
-      std::upper_bound(files_.begin(), files_.end(), height,
-                       [](Height wanted, const BlockFile& file) { return wanted < file.first; });
-  return static_cast<std::size_t>(after - files_.begin()) - 1;
-}
-
-Result<File*> BlockStore::reader(std::size_t file) {
-  if (reader_ == nullptr || reader_file_ != file) {
-    auto opened = disk_.open(path_of(files_[file].first), Disk::Access::read);
-    if (!opened) return opened.error();
-    reader_ = std::move(*opened);
-    reader_file_ = file;
-  }
-  return reader_.get();
-}
-
-Result<std::string> BlockStore::read_bytes(std::size_t file, std::uint64_t offset,
-                                           std::uint64_t bytes) {
-  auto source = reader(file);
-  if (!source) return source.error();
-  std::string data(std::min(bytes, files_[file].end - offset), '\0');
-  const auto count = (*source)->read_at(offset, data);
-  if (!count) return count.error();
-  data.resize(*count);
-  return data;
-}
-
-Error BlockStore::damaged(const BlockFile& file, std::uint64_t offset, Height height) const {
-  return {ErrorCode::damaged, path_of(file.first) + " at offset " + std::to_string(offset) +
-                                  ", height " + std::to_string(height.value()) +
-                                  ": the block is not what was written"};
-}
-
-// Follows the frames from the nearest indexed one. Returns the position of `height`, or that of the
-// first frame before it with a damaged header.
-Result<BlockStore::FramePlace> BlockStore::approach(std::size_t file, Height height) {
-  const BlockFile& in = files_[file];
-  const FrameIndex::Mark mark = in.frames.at_or_before(height.value() - in.first.value());
-  std::uint64_t offset = mark.offset;
-  Height at = in.first.plus(mark.frame);
-  if (at == height) return FramePlace{at, offset};
-  const auto data = read_bytes(file, mark.offset, FrameIndex::kStrideBytes + kFrameHeaderBytes);
-  if (!data) return data.error();
-  for (; at < height; at = at.next()) {
-    const std::string_view rest =
-        std::string_view(*data).substr(std::min(offset - mark.offset, data->size()));
-    const auto header = decode_frame_header(rest);
-    if (!header || header->height != at) return FramePlace{at, offset};
-    offset += kFrameHeaderBytes + header->length;
-  }
-  return FramePlace{at, offset};
-}
-
-Result<std::uint64_t> BlockStore::offset_of(std::size_t file, Height height) {
-  const auto place = approach(file, height);
-  if (!place) return place.error();
-  if (place->height != height) return damaged(files_[file], place->offset, place->height);
-  return place->offset;
-}
-
-Result<std::vector<SharedBytes>> BlockStore::read(Height first, std::size_t bytes_max) {
-  std::vector<SharedBytes> blocks;
-  if (first == Height(0) || first > height_) return blocks;
-  const std::size_t index = file_of(first);
-  const BlockFile& file = files_[index];
-  const auto start = offset_of(index, first);
-  if (!start) return start.error();
-  auto data = read_bytes(index, *start, std::max(bytes_max, kReadBytesMin));
-  if (!data) return data.error();
-  const auto header = decode_frame_header(*data);
-  if (header && kFrameHeaderBytes + header->length > data->size()) {
-    data = read_bytes(index, *start, kFrameHeaderBytes + header->length);
-    if (!data) return data.error();
-  }
-  const SharedBytes frames(std::move(*data));
-  const Height last = file.first.plus(file.frames.count() - 1);
-  std::size_t offset = 0;
-  for (Height height = first; height <= last; height = height.next()) {
-    const std::string_view rest = frames.view().substr(offset);
-    const bool is_first = height == first;
-    if (!is_first && offset + kFrameHeaderBytes > bytes_max) break;
-    const auto frame = decode_frame_header(rest);
-    if (!frame || frame->height != height) return damaged(file, *start + offset, height);
-    const std::size_t end = offset + kFrameHeaderBytes + frame->length;
-    if (!is_first && end > bytes_max) break;
-    const std::string_view block = rest.substr(kFrameHeaderBytes, frame->length);
-    if (block.size() != frame->length || crc32c(block) != frame->block_crc) {
-      return damaged(file, *start + offset, height);
-    }
-    blocks.push_back(frames.slice(offset + kFrameHeaderBytes, frame->length));
-    offset = end;
-  }
-  return blocks;
-}
-
 Result<void> BlockStore::quarantine_from(Height first) {
   if (failed_) return failure_;
-  if (first > height_) return {};
   invariant(first > Height(0), "block 0 is genesis and in no file");
+  if (files_.empty()) return {};
+  first = std::max(first, files_.front().first);
+  if (first > height_) return {};
   known_durable_ = std::max(known_durable_, synced_);
   const std::size_t index = file_of(first);
   BlockFile& file = files_[index];
@@ -391,13 +298,52 @@ Result<void> BlockStore::quarantine_from(Height first) {
   const auto headed = open_head();
   if (!headed) return fail(headed.error());
   synced_ = std::min(synced_, height_);
-  if (files_.empty()) unsynced_bytes_ = 0;
+  if (files_.empty()) {
+    unsynced_bytes_ = 0;
+    return {};
+  }
+  // The new head may be a file that the start did not read, and may lack blocks.
+  if (auto indexed = index_file(files_.size() - 1); !indexed) return fail(indexed.error());
+  return quarantine_from(files_.back().first.plus(files_.back().frames.count()));
+}
+
+Result<void> BlockStore::prune(Height through, Timestamp now) {
+  if (failed_) return failure_;
+  const HistoryPolicy& policy = options_.history;
+  if (!policy.prunes()) return {};
+  std::uint64_t bytes = extent().bytes;
+  std::size_t count = 0;
+  // Keep a synced block, so that a crash leaves the file at which the history starts.
+  const Height first_max = std::min(through.next(), synced_);
+  for (std::size_t next = 1; next < files_.size() && files_[next].first <= first_max; ++next) {
+    const bool is_too_much = policy.bytes_max && bytes > *policy.bytes_max;
+    bytes -= files_[next - 1].end;
+    if (!is_too_much) {
+      if (!policy.age_max) break;
+      // All blocks of a file are older than the first one of the next file.
+      const auto ended = began(next);
+      if (!ended) continue;
+      const auto age_max =
+          static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
+      if (*ended > now || now.microseconds() - ended->microseconds() < age_max) break;
+    }
+    count = next;
+  }
+  if (count == 0) return {};
+  const auto recorded = write_first_block(disk_, place_.directory, files_[count].first);
+  if (!recorded) return fail(recorded.error());
+  files_.erase(files_.begin(), files_.begin() + static_cast<std::ptrdiff_t>(count));
+  first_ = files_.front().first;
+  previous_.reset();
+  reader_.reset();
   return {};
 }
 
 BlockStore::Extent BlockStore::extent() const {
   Extent extent;
   extent.height = height_;
+  extent.first = first_;
+  extent.previous = previous_;
   for (const BlockFile& file : files_) {
     extent.files.push_back({file.first, file.end});
     extent.bytes += file.end;

@@ -85,7 +85,14 @@ bool BlockThread::is_urgent() const {
 }
 
 void BlockThread::load(Height first, std::size_t bytes_max, Loaded loaded) {
-  enqueue(Load{first, bytes_max, std::move(loaded)});
+  call([first, bytes_max, loaded = std::move(loaded)](BlockStore& store) -> Result<void> {
+    loaded(store.read(first, bytes_max));
+    return {};
+  });
+}
+
+void BlockThread::call(std::function<Result<void>(BlockStore&)> work) {
+  enqueue(Call{std::move(work)});
 }
 
 void BlockThread::verify(Verified verified) {
@@ -192,8 +199,9 @@ bool BlockThread::run_task(Append& task) {
   return true;
 }
 
-bool BlockThread::run_task(Load& task) {
-  task.loaded(store_->read(task.first, task.bytes_max));
+bool BlockThread::run_task(Call& task) {
+  const auto done = task.work(*store_);
+  if (!done && done.error().code != ErrorCode::disk_full) fail(done.error());
   return true;
 }
 

@@ -66,6 +66,8 @@ class BlockThread {
   void sync(std::function<void(Height)> done = {});
   // See BlockStore::quarantine_from. A failure is fatal.
   void quarantine_from(Height first, std::function<void()> done);
+  // Runs `work` with the store, also while the disk is full. An error is fatal, except disk_full.
+  void call(std::function<Result<void>(BlockStore&)> work);
   // Completes all operations, except writes to a full disk, syncs, and ends the threads. Call
   // nothing else afterwards. Idempotent.
   void stop();
@@ -80,11 +82,6 @@ class BlockThread {
     std::vector<ledger::Block> blocks;
     std::size_t bytes = 0;
   };
-  struct Load {
-    Height first;
-    std::size_t bytes_max = 0;
-    Loaded loaded;
-  };
   struct Verify {
     Verified verified;
   };
@@ -95,7 +92,10 @@ class BlockThread {
     Height first;
     std::function<void()> done;
   };
-  using Task = std::variant<Append, Load, Verify, Sync, Quarantine>;
+  struct Call {
+    std::function<Result<void>(BlockStore&)> work;
+  };
+  using Task = std::variant<Append, Call, Verify, Sync, Quarantine>;
 
   void run();
   void run_verifier();
@@ -105,7 +105,7 @@ class BlockThread {
   void run_tasks();
   // False if the disk is full: repeat the task.
   bool run_task(Append& task);
-  bool run_task(Load& task);
+  bool run_task(Call& task);
   bool run_task(Verify& task);
   bool run_task(Sync& task);
   bool run_task(Quarantine& task);

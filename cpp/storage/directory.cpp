@@ -100,7 +100,8 @@ bool parse(std::string_view text, std::vector<NodeId>& nodes) {
 
 // Whether a subdirectory is not empty.
 Result<bool> has_content(Disk& disk, const DirectoryPaths& paths) {
-  for (const std::string& part : {paths.log(), paths.blocks(), paths.quarantine()}) {
+  for (const std::string& part :
+       {paths.log(), paths.blocks(), paths.snapshots(), paths.quarantine()}) {
     const auto there = disk.exists(part);
     if (!there) return there.error();
     if (!*there) continue;
@@ -128,12 +129,6 @@ Result<void> write_identity(Disk& disk, const DirectoryPaths& paths, const Ident
   const auto renamed = disk.rename(fresh, paths.identity());
   if (!renamed) return renamed.error();
   return disk.sync_directory(paths.root);
-}
-
-std::string parent_of(const std::string& path) {
-  const std::size_t slash = path.find_last_of('/');
-  if (slash == std::string::npos) return ".";
-  return slash == 0 ? "/" : path.substr(0, slash);
 }
 
 }  // namespace
@@ -304,7 +299,8 @@ Result<void> DataDirectory::quarantine_identity(Disk& disk) {
 }
 
 Result<void> DataDirectory::create(Disk& disk, const Identity& identity) {
-  for (const std::string& part : {paths_.log(), paths_.blocks(), paths_.quarantine()}) {
+  for (const std::string& part :
+       {paths_.log(), paths_.blocks(), paths_.snapshots(), paths_.quarantine()}) {
     const auto made = disk.make_directories(part);
     if (!made) return made.error();
   }

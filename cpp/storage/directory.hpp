@@ -4,6 +4,7 @@
 //   <dir>/lock         flock(2) of the running process; holds its pid
 //   <dir>/log/         the write-ahead log (storage/log_format.hpp)
 //   <dir>/blocks/      the chain (storage/block_file.hpp)
+//   <dir>/snapshots/   the state at recent checkpoints (storage/snapshot_file.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
 //
 //   identity := "paxledger-data-directory 3" LF      format version
@@ -54,6 +55,7 @@ struct DirectoryPaths {
   [[nodiscard]] std::string lock() const { return root + "/lock"; }
   [[nodiscard]] std::string log() const { return root + "/log"; }
   [[nodiscard]] std::string blocks() const { return root + "/blocks"; }
+  [[nodiscard]] std::string snapshots() const { return root + "/snapshots"; }
   [[nodiscard]] std::string quarantine() const { return root + "/quarantine"; }
   [[nodiscard]] std::string never_started() const { return root + ".never-started"; }
 };

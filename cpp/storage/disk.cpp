@@ -4,6 +4,12 @@
 
 namespace paxledger::storage {
 
+std::string parent_of(const std::string& path) {
+  const std::size_t slash = path.find_last_of('/');
+  if (slash == std::string::npos) return ".";
+  return slash == 0 ? "/" : path.substr(0, slash);
+}
+
 Result<std::string> read_file(Disk& disk, const std::string& path, std::uint64_t bytes_max) {
   auto file = disk.open(path, Disk::Access::read);
   if (!file) return file.error();

@@ -43,6 +43,9 @@ class File {
   // and does not delay the syncs of other files. Only a hint.
   virtual void start_writeback(std::uint64_t offset, std::uint64_t bytes) = 0;
 
+  // Whether the file is known to have no name any more, not even a hard link in a backup.
+  virtual bool is_unlinked() { return false; }
+
   // Returns once all earlier writes, and the file's size, survive a power loss (fdatasync).
   virtual Result<void> sync() = 0;
 };
@@ -79,6 +82,8 @@ class Disk {
   // holds the lock (the message names it), io.
   virtual Result<std::unique_ptr<FileLock>> lock(const std::string& path) = 0;
 };
+
+[[nodiscard]] std::string parent_of(const std::string& path);
 
 // Reads a file, but at most `bytes_max`.
 Result<std::string> read_file(Disk& disk, const std::string& path,

@@ -117,6 +117,11 @@ class PosixFile final : public File {
                             static_cast<off_t>(bytes), SYNC_FILE_RANGE_WRITE);
   }
 
+  bool is_unlinked() override {
+    struct stat status {};
+    return ::fstat(descriptor_.number(), &status) == 0 && status.st_nlink == 0;
+  }
+
   Result<void> sync() override {
     // Do not repeat it after EINTR: the second result would not cover the first call.
     if (::fdatasync(descriptor_.number()) != 0) return sync_error("sync of", path_, errno);

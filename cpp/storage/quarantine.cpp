@@ -62,6 +62,14 @@ Result<std::string> copy_to_quarantine(Disk& disk, const std::string& directory,
   return path;
 }
 
+Result<void> quarantine_durably(Disk& disk, const std::string& directory, const std::string& name,
+                                const std::string& quarantine) {
+  const auto moved = move_to_quarantine(disk, directory, name, quarantine);
+  if (!moved) return moved.error();
+  const auto settled = disk.sync_directory(quarantine);
+  return settled ? disk.sync_directory(directory) : settled;
+}
+
 Result<void> clean_quarantine(Disk& disk, const std::string& quarantine, std::uint64_t bytes_max) {
   const auto names = disk.list(quarantine);
   if (!names) return names.error();

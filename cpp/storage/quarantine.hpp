@@ -20,6 +20,10 @@ Result<std::string> move_to_quarantine(Disk& disk, const std::string& directory,
 Result<std::string> copy_to_quarantine(Disk& disk, const std::string& directory,
                                        const std::string& name, const std::string& quarantine);
 
+// Moves a file, and syncs both directories.
+Result<void> quarantine_durably(Disk& disk, const std::string& directory, const std::string& name,
+                                const std::string& quarantine);
+
 // Limit of the quarantine after a repair.
 inline constexpr std::uint64_t kQuarantineBytesMax = std::uint64_t{256} << 20;
 

@@ -3,12 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/snapshot_recovery.hpp"
+
 namespace paxledger::storage {
 
 namespace {
 
 void add(std::vector<Notice>& to, std::vector<Notice> from) {
   std::move(from.begin(), from.end(), std::back_inserter(to));
+}
+
+void add_damage(RecoveredStorage& recovered, const std::string& damage) {
+  if (!damage.empty()) recovered.damage += (recovered.damage.empty() ? "" : "; ") + damage;
 }
 
 Result<void> recover_log(Disk& disk, const LogPlace& place, const StorageOptions& options,
@@ -37,7 +43,8 @@ Result<void> recover_log(Disk& disk, const LogPlace& place, const StorageOptions
 }  // namespace
 
 Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& options,
-                                         const BlockConsumer& consume, const Progress& progress) {
+                                         const BlockConsumer& consume, const Progress& progress,
+                                         const SnapshotConsumer& snapshot) {
   const Identity wanted{.cluster = options.cluster,
                         .cluster_name = options.cluster_name,
                         .node = options.node,
@@ -49,7 +56,8 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
   RecoveredStorage recovered{.directory = std::move(*directory)};
   recovered.notices = recovered.directory.notices();
   // A backup may lack empty directories. Missing files are found below.
-  for (const std::string& part : {paths.log(), paths.blocks(), paths.quarantine()}) {
+  for (const std::string& part :
+       {paths.log(), paths.blocks(), paths.snapshots(), paths.quarantine()}) {
     const auto made = disk.make_directories(part);
     if (!made) return made.error();
   }
@@ -59,11 +67,20 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
   const auto log = recover_log(disk, log_place, options, recovered, report);
   if (!log) return log.error();
 
+  recovered.damage = report.damage;
+  auto snapshots = recover_snapshots(disk, options, snapshot);
+  if (!snapshots) return snapshots.error();
+  add(recovered.notices, std::move(snapshots->notices));
+  add_damage(recovered, snapshots->damage);
+
   const BlockPlace block_place{paths.blocks(), paths.quarantine(), options.cluster};
-  auto blocks =
-      BlockStore::open(disk, block_place, options.blocks, report.blocks_through, consume, progress);
+  const Height known_durable = std::max(report.blocks_through, snapshots->pruned_through);
+  auto blocks = BlockStore::open(disk, block_place, options.blocks, known_durable, consume,
+                                 progress, snapshots->start);
   if (!blocks) return blocks.error();
+  if (auto finished = finish_snapshots(disk, paths, *snapshots); !finished) return finished.error();
   recovered.blocks = std::move(blocks->store);
+  recovered.snapshots = std::make_unique<SnapshotStore>(disk, paths, std::move(snapshots->heights));
   add(recovered.notices, std::move(blocks->report.notices));
   const Height height = recovered.blocks->height();
   if (!blocks->report.damage.empty()) {
@@ -72,10 +89,7 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
          "the blocks are damaged or cannot be read: " + blocks->report.damage});
     recovered.repair_through = blocks->report.known_through;
   }
-  recovered.damage = report.damage;
-  if (!blocks->report.damage.empty()) {
-    recovered.damage += (recovered.damage.empty() ? "" : "; ") + blocks->report.damage;
-  }
+  add_damage(recovered, blocks->report.damage);
   recovered.log_complete_above = report.complete_above;
   recovered.durable = std::move(report.state);
   recovered.durable.trim(slot_of(height));

@@ -13,6 +13,7 @@
 #include "storage/disk.hpp"
 #include "storage/log.hpp"
 #include "storage/notice.hpp"
+#include "storage/snapshot_store.hpp"
 #include "wire/log_record.hpp"
 
 namespace paxledger::storage {
@@ -27,13 +28,21 @@ struct StorageOptions {
   Incarnation fresh_incarnation;  // a random number, for a new directory or log
   LogOptions log;
   BlockStoreOptions blocks;
+  // Also read the blocks below the snapshot. Set it after a read or a verification found damage.
+  bool checks_all_blocks = false;
 };
 
-// The fields after `blocks` are those of engine::Recovered.
+struct SnapshotConsumer {
+  SnapshotLoader load;          // replaces the state. If empty, snapshots count as unreadable
+  std::function<void()> reset;  // the loaded snapshot is not used: return to the empty state
+};
+
+// The fields after `snapshots` are those of engine::Recovered.
 struct RecoveredStorage {
   DataDirectory directory;  // holds the lock: keep it as long as the log and the blocks
   std::unique_ptr<Log> log;
   std::unique_ptr<BlockStore> blocks;
+  std::unique_ptr<SnapshotStore> snapshots;
 
   // Without acceptances up to the height of the blocks, because those slots are decided.
   paxos::DurableState durable;
@@ -45,11 +54,13 @@ struct RecoveredStorage {
   std::vector<Notice> notices;
 };
 
-// Opens or creates the directory, reads the log, and passes every block to `consume` in order. If
-// `consume` refuses a block, the chain is damaged there. Errors: those of DataDirectory::open,
-// Log::open and BlockStore::open. Damage of log or blocks is no error.
+// Opens or creates the directory, reads the log, passes the newest usable snapshot to `snapshot`,
+// and every later block to `consume` in order. If `consume` refuses a block, the chain is damaged
+// there. Errors: those of DataDirectory::open, Log::open, recover_snapshots and BlockStore::open.
+// Damage that peers can repair is no error.
 [[nodiscard]] Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& options,
                                                        const BlockConsumer& consume,
-                                                       const Progress& progress);
+                                                       const Progress& progress,
+                                                       const SnapshotConsumer& snapshot = {});
 
 }  // namespace paxledger::storage

@@ -6,6 +6,7 @@
 
 #include "ledger/block.hpp"
 #include "storage/block_file.hpp"
+#include "storage/height_files.hpp"
 #include "storage/log.hpp"
 #include "storage/log_scan.hpp"
 
@@ -22,13 +23,14 @@ class Verifier {
         place_(place),
         progress_(progress),
         known_durable_(known_durable),
-        keeps_hashes_(keeps_hashes) {
-    report_.hash = ledger::genesis(place.cluster);
-    previous_ = report_.hash;
-  }
+        keeps_hashes_(keeps_hashes) {}
 
   Result<VerifyReport> run(const BlockStore::Extent& extent) {
     total_ = extent.bytes;
+    next_ = report_.first = extent.first;
+    previous_ = extent.first == Height(1) ? ledger::genesis(place_.cluster) : extent.previous;
+    report_.height = Height(extent.first.value() - 1);
+    report_.hash = previous_.value_or(Digest());
     for (std::size_t i = 0; i < extent.files.size(); ++i) {
       const auto checked = check_file(extent.files[i], i + 1 == extent.files.size());
       if (!checked) return checked.error();
@@ -102,6 +104,8 @@ class Verifier {
       problem(path_, 0,
               "the file continues from block hash " + header->previous.hex() +
                   ", but the block before has " + previous_->hex());
+    } else if (first == report_.first) {
+      previous_ = header->previous;
     }
     return true;
   }
@@ -193,7 +197,7 @@ class Verifier {
   std::optional<Height> known_durable_;
   bool keeps_hashes_;
   VerifyReport report_;
-  Height next_{1};
+  Height next_;
   std::optional<Digest> previous_;  // unknown after a problem
   std::string path_;
   std::uint64_t total_ = 0;
@@ -205,7 +209,11 @@ Result<BlockStore::Extent> extent_on_disk(Disk& disk, const std::string& directo
   BlockStore::Extent extent;
   const auto firsts = list_block_files(disk, directory);
   if (!firsts) return firsts.error();
+  const auto start = read_first_block(disk, directory);
+  if (!start) return start.error();
+  extent.first = *start;
   for (const Height first : *firsts) {
+    if (first < extent.first) continue;
     auto file = disk.open(directory + "/" + block_file_name(first), Disk::Access::read);
     if (!file) return file.error();
     const auto size = (*file)->size();
@@ -215,6 +223,64 @@ Result<BlockStore::Extent> extent_on_disk(Disk& disk, const std::string& directo
   }
   return extent;
 }
+
+// Adds the problems of the snapshots to a report about the blocks.
+class SnapshotVerifier {
+ public:
+  SnapshotVerifier(Disk& disk, std::string directory, const SnapshotLoader& load)
+      : disk_(disk), directory_(std::move(directory)), load_(load) {}
+
+  // Adds to `extent` what the snapshots tell about the blocks.
+  Result<void> read(BlockStore::Extent& extent) {
+    const auto there = disk_.exists(directory_);
+    if (!there || !*there) return there ? Result<void>() : there.error();
+    for (const std::string_view suffix : {kSnapshotSuffix, kReceivedSuffix}) {
+      const auto heights = list_heights(disk_, directory_, suffix);
+      if (!heights) return heights.error();
+      for (const Height height : *heights) {
+        if (height.next() < extent.first) continue;
+        const std::string path = directory_ + "/" + height_name(height, suffix);
+        has_any_ = true;
+        if (suffix == kSnapshotSuffix) extent.height = height;
+        const auto checked = read_one(path, height, extent);
+        if (checked) continue;
+        if (checked.error().code != ErrorCode::damaged) return checked.error();
+        problems_.push_back({path, 0, Height(0), checked.error().message});
+      }
+    }
+    return {};
+  }
+
+  void add_to(VerifyReport& report) {
+    for (const auto& [path, head] : heads_) {
+      if (!report.intact() || head.height < report.first || head.height > report.height) continue;
+      if (report.hashes[head.height.value() - report.first.value()] == head.hash) continue;
+      problems_.push_back({path, 0, head.height, "the snapshot was made after another block"});
+    }
+    if (!has_any_ && report.first > Height(1)) {
+      problems_.push_back(
+          {directory_, 0, Height(0), "blocks are pruned, but there is no snapshot"});
+    }
+    report.problems.insert(report.problems.end(), problems_.begin(), problems_.end());
+  }
+
+ private:
+  Result<void> read_one(const std::string& path, Height height, BlockStore::Extent& extent) {
+    if (!load_) return check_snapshot(disk_, path, height);
+    const auto head = load_snapshot(disk_, path, height, load_);
+    if (!head) return head.error();
+    if (height.next() == extent.first) extent.previous = head->hash;
+    heads_.emplace_back(path, *head);
+    return {};
+  }
+
+  Disk& disk_;
+  std::string directory_;
+  const SnapshotLoader& load_;
+  bool has_any_ = false;
+  std::vector<std::pair<std::string, ChainHead>> heads_;
+  std::vector<Problem> problems_;
+};
 
 // Verifies a directory whose first log segment may not exist yet. A node that lost its disk may
 // still have earlier blocks.
@@ -240,8 +306,8 @@ Result<VerifyReport> verify_blocks(Disk& disk, const BlockPlace& place,
   return Verifier(disk, place, progress, std::nullopt, false).run(extent);
 }
 
-Result<VerifyReport> verify_directory(Disk& disk, const std::string& root,
-                                      const Progress& progress) {
+Result<VerifyReport> verify_directory(Disk& disk, const std::string& root, const Progress& progress,
+                                      const SnapshotLoader& load) {
   auto directory = DataDirectory::inspect(disk, root);
   if (!directory) {
     if (directory.error().code != ErrorCode::damaged) return directory.error();
@@ -259,10 +325,13 @@ Result<VerifyReport> verify_directory(Disk& disk, const std::string& root,
   const auto scan =
       scan_log(disk, {paths.log(), paths.quarantine(), identity.cluster, identity.node});
   if (!scan) return scan.error();
-  const auto extent = extent_on_disk(disk, paths.blocks());
+  auto extent = extent_on_disk(disk, paths.blocks());
   if (!extent) return extent.error();
+  SnapshotVerifier snapshots(disk, paths.snapshots(), load);
+  if (auto read = snapshots.read(*extent); !read) return read.error();
   auto report = Verifier(disk, place, progress, scan->report.blocks_through, true).run(*extent);
   if (!report) return report.error();
+  snapshots.add_to(*report);
   for (const LogDamage& damage : scan->damages) {
     report->problems.push_back({damage.file, damage.offset, Height(0), damage.text});
   }

@@ -11,6 +11,7 @@
 #include "storage/block_store.hpp"
 #include "storage/directory.hpp"
 #include "storage/disk.hpp"
+#include "storage/snapshot_file.hpp"
 
 namespace paxledger::storage {
 
@@ -25,6 +26,7 @@ struct VerifyReport {
   std::uint64_t files = 0;
   std::uint64_t blocks = 0;  // intact ones
   std::uint64_t bytes = 0;
+  Height first{1};                 // the blocks below it are pruned
   Height height;                   // of the last intact block
   Digest hash;                     // of the last intact block, or genesis
   std::vector<Problem> problems;   // at most kProblemsMax; the last one tells if there are more
@@ -42,9 +44,11 @@ inline constexpr std::size_t kProblemsMax = 1000;
                                                  const BlockStore::Extent& extent,
                                                  const Progress& progress);
 
-// The same for the whole data directory of a stopped node, including its identity and log. Locks
-// the directory meanwhile. Errors: configuration (no such directory, in use, newer format), io.
+// The same for the whole data directory of a stopped node, including its identity, log and
+// snapshots. Without `load` it checks only the frames of snapshots. Locks the directory meanwhile.
+// Errors: configuration (no such directory, in use, newer format), io.
 [[nodiscard]] Result<VerifyReport> verify_directory(Disk& disk, const std::string& root,
-                                                    const Progress& progress);
+                                                    const Progress& progress,
+                                                    const SnapshotLoader& load = {});
 
 }  // namespace paxledger::storage

@@ -1,0 +1,40 @@
+// The thread that writes snapshots, and archives and removes old files.
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+#include "storage/large_files.hpp"
+
+namespace paxledger::storage {
+
+// Runs tasks in order, at a low priority. run() is thread-safe and does not wait.
+class SnapshotThread {
+ public:
+  // `pace` fails with shutting_down once stop() was called.
+  using Task = std::function<void(const Pace& pace)>;
+
+  SnapshotThread();
+  ~SnapshotThread();
+  SnapshotThread(const SnapshotThread&) = delete;
+  SnapshotThread& operator=(const SnapshotThread&) = delete;
+
+  void run(Task task);
+  // Abandons the running task. Waiting and later tasks never run. Idempotent.
+  void stop();
+
+ private:
+  void work();
+  Task take();
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::deque<Task> tasks_;
+  bool stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace paxledger::storage
