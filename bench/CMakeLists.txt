@@ -4,3 +4,6 @@ target_link_libraries(paxledger_writes PRIVATE paxledger_options paxledger::engi
                       paxledger::storage)
 set_target_properties(paxledger_writes PROPERTIES RUNTIME_OUTPUT_DIRECTORY
                       ${PROJECT_BINARY_DIR}/bench)
+
+add_executable(paxledger_proofs EXCLUDE_FROM_ALL proofs.cpp)
+target_link_libraries(paxledger_proofs PRIVATE paxledger::kv)

@@ -44,12 +44,13 @@ class Load:
     keys: int = 10_000
     seconds: float = 5
     warm_up: float = 1
+    rate: int = 0  # requests per second instead of `outstanding`; only for Paxledger
 
     def options(self) -> list[str]:
         """The options of both load generators: `paxledger bench` and `etcd_load`."""
         return [
             f"--workload={self.workload}",
-            f"--outstanding={self.outstanding}",
+            f"--rate={self.rate}" if self.rate else f"--outstanding={self.outstanding}",
             f"--connections={self.connections}",
             f"--value-bytes={self.value_bytes}",
             f"--keys={self.keys}",
@@ -226,11 +227,13 @@ class System(ABC):
 
 
 class Paxledger(System):
-    """Nodes of the build in `programs`, with default settings."""
+    """Nodes of the build in `programs`, with `settings` as lines of cluster.yaml."""
 
     first_start_options = ("--initialise",)
 
-    def __init__(self, folder: Path, nodes: int = 3, programs: Path = ROOT / "build/bin") -> None:
+    def __init__(
+        self, folder: Path, nodes: int = 3, programs: Path = ROOT / "build/bin", settings: str = ""
+    ) -> None:
         super().__init__(folder, nodes)
         self.programs = programs.resolve()
         self.http = {node: free_port() for node in self.ports}
@@ -239,7 +242,7 @@ class Paxledger(System):
             f'http: "127.0.0.1:{self.http[node]}"}}'
             for node, port in self.ports.items()
         ]
-        text = "\n".join(["cluster: bench", "data_dir: data", "nodes:", *lines])
+        text = "\n".join(["cluster: bench", "data_dir: data", settings, "nodes:", *lines])
         (folder / "cluster.yaml").write_text(text + "\n", encoding="utf-8")
 
     def command(self, node: int) -> list[str]:

@@ -9,6 +9,7 @@
 #   paxledger::cli11    CLI11                        #include <CLI/CLI.hpp>
 #   paxledger::crc32c   ISA-L                        #include <isa-l/crc.h>, crc32_iscsi()
 #   paxledger::http     GNU libmicrohttpd            #include <microhttpd.h>
+#   paxledger::sodium   libsodium                    #include <sodium.h>
 #   OpenSSL::Crypto, Threads::Threads                under their own names
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -38,6 +39,9 @@ target_compile_definitions(paxledger_dep_msgpack INTERFACE MSGPACK_NO_BOOST
                                                            MSGPACK_DEFAULT_API_VERSION=3)
 # Without inlining, GCC takes the zone's own operators new and delete for mismatched ones.
 target_compile_options(paxledger_dep_msgpack INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+
+pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
+paxledger_dependency(sodium PkgConfig::libsodium)
 
 find_package(yaml-cpp REQUIRED)
 if(TARGET yaml-cpp::yaml-cpp)

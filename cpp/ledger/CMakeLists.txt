@@ -1,1 +1,1 @@
-paxledger_module(ledger DEPS base PRIVATE_LIBS OpenSSL::Crypto)
+paxledger_module(ledger DEPS base PRIVATE_LIBS OpenSSL::Crypto paxledger::sodium)

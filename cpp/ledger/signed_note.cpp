@@ -1,10 +1,9 @@
 #include "ledger/signed_note.hpp"
 
-#include <openssl/evp.h>
+#include <sodium.h>
 
 #include <algorithm>
 #include <charconv>
-#include <memory>
 #include <set>
 
 #include "base/byte_reader.hpp"
@@ -13,9 +12,6 @@
 
 namespace paxledger::ledger {
 namespace {
-
-using Key = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
-using Context = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
 
 constexpr std::size_t kNoteBytesMax = 16'384;
 constexpr std::size_t kKeyIdBytes = 4;
@@ -30,15 +26,16 @@ unsigned char* output(std::string& bytes) {
 
 std::string to_base64(std::string_view bytes) {
   std::string text((bytes.size() + 2) / 3 * 4, '\0');
-  EVP_EncodeBlock(output(text), input(bytes), static_cast<int>(bytes.size()));
+  sodium_bin2base64(text.data(), text.size() + 1, input(bytes), bytes.size(),
+                    sodium_base64_VARIANT_ORIGINAL);
   return text;
 }
 
 // Returns `size` bytes for any text. The parsers below encode what they read again, and compare.
 std::string from_base64(std::string_view text, std::size_t size) {
-  std::string bytes(text.size(), '\0');
-  if (!text.empty()) EVP_DecodeBlock(output(bytes), input(text), static_cast<int>(text.size()));
-  bytes.resize(size);
+  std::string bytes(size, '\0');
+  sodium_base642bin(output(bytes), size, text.data(), text.size(), nullptr, nullptr, nullptr,
+                    sodium_base64_VARIANT_ORIGINAL);
   return bytes;
 }
 
@@ -87,13 +84,14 @@ std::string signature_line(const Signature& signature) {
          to_base64(key_id(signature.node, signature.public_key) + signature.bytes);
 }
 
-Key secret_key(const Digest& secret) {
-  Key key(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, secret.bytes.data(),
-                                       secret.bytes.size()),
-          &EVP_PKEY_free);
-  invariant(key != nullptr, "OpenSSL offers Ed25519");
-  return key;
-}
+// Ed25519 draws no random numbers, so it works without sodium_init().
+struct KeyPair {
+  explicit KeyPair(const Digest& seed) {
+    crypto_sign_seed_keypair(output(public_key), output(secret_key), seed.bytes.data());
+  }
+  std::string public_key = std::string(kPublicKeyBytes, '\0');
+  std::string secret_key = std::string(crypto_sign_SECRETKEYBYTES, '\0');
+};
 
 Error unverified(std::string message) {
   return {ErrorCode::unverified, std::move(message)};
@@ -102,34 +100,23 @@ Error unverified(std::string message) {
 }  // namespace
 
 std::string public_key_of(const Digest& secret) {
-  std::string key(kPublicKeyBytes, '\0');
-  std::size_t size = key.size();
-  invariant(EVP_PKEY_get_raw_public_key(secret_key(secret).get(), output(key), &size) == 1,
-            "a secret key has a public key");
-  return key;
+  return KeyPair(secret).public_key;
 }
 
 Signature sign(const Checkpoint& checkpoint, NodeId node, const Digest& secret) {
-  const Key key = secret_key(secret);
-  const Context context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
+  const KeyPair keys(secret);
   const std::string text = signed_text(checkpoint);
   std::string bytes(kSignatureBytes, '\0');
-  std::size_t size = bytes.size();
-  invariant(EVP_DigestSignInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
-                EVP_DigestSign(context.get(), output(bytes), &size, input(text), text.size()) == 1,
-            "OpenSSL signs with Ed25519");
-  return {node, public_key_of(secret), std::move(bytes)};
+  crypto_sign_detached(output(bytes), nullptr, input(text), text.size(), input(keys.secret_key));
+  return {node, keys.public_key, std::move(bytes)};
 }
 
 bool is_signed(const Checkpoint& checkpoint, const Signature& signature) {
   const auto& [node, public_key, bytes] = signature;
-  const Key key(
-      EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, input(public_key), public_key.size()),
-      &EVP_PKEY_free);
-  const Context context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
   const std::string text = signed_text(checkpoint);
-  return key && EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr, key.get()) == 1 &&
-         EVP_DigestVerify(context.get(), input(bytes), bytes.size(), input(text), text.size()) == 1;
+  return public_key.size() == kPublicKeyBytes && bytes.size() == kSignatureBytes &&
+         crypto_sign_verify_detached(input(bytes), input(text), text.size(), input(public_key)) ==
+             0;
 }
 
 std::string verifier_key(NodeId node, std::string_view public_key) {

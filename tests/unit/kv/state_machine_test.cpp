@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 #include "unit/kv/machine_client.hpp"
 
@@ -57,6 +58,21 @@ TEST_F(StateMachineMap, ReadGivesValueAndRevisionAndSharesLargeValues) {
   client.remove("k");
   EXPECT_EQ(found.value.view(), value);
   EXPECT_EQ(client.read("absent").code, ErrorCode::not_found);
+}
+
+TEST_F(StateMachineMap, KeepsTheNewestReceiptsOfWritesThatSucceeded) {
+  const auto write = [this](CommandKind kind) {
+    client.acknowledge(client.last());
+    Command command = client.command(kind, "k", "v");
+    command.receipt = true;
+    return client.apply(command).code;
+  };
+  for (std::size_t i = 0; i <= kReceiptsMax; ++i) write(CommandKind::put);
+  EXPECT_EQ(write(CommandKind::compare_and_put), ErrorCode::compare_failed);
+  EXPECT_FALSE(machine.find(numbered_key(kReceiptPrefix, 1)));
+  EXPECT_EQ(parse_receipt(machine.find(numbered_key(kReceiptPrefix, 2))->value)->key, "k");
+  EXPECT_EQ(machine.key_count(), 1U);
+  EXPECT_EQ(client.put(numbered_key(kReceiptPrefix, 1), "forged").code, ErrorCode::bad_request);
 }
 
 TEST_F(StateMachineMap, CompareAndPutWritesOnlyAtTheExpectedRevision) {

@@ -111,18 +111,18 @@ TEST(PeerMessages, AreRefusedWithAFieldTooFewOrTooMany) {
     --fewer[head];
     EXPECT_FALSE(decode(fewer).ok()) << "kind " << kind;
     std::string unknown = data;
-    unknown[head + 1] = '\x13';
+    unknown[head + 1] = '\x7f';
     EXPECT_FALSE(decode(unknown).ok()) << "kind " << kind;
   }
 }
 
 TEST(PeerMessages, OfAnotherVersionAreKnownByTheirFirstItems) {
   // Whatever follows the version, it is not looked at.
-  const auto preamble = decode_preamble(SharedBytes(std::string("\x93\x05\xc1\xc1")));
+  const auto preamble = decode_preamble(SharedBytes(std::string("\x93\x63\xc1\xc1")));
   ASSERT_TRUE(preamble.ok());
-  EXPECT_EQ(preamble->version, 5U);
+  EXPECT_EQ(preamble->version, 99U);
   std::string data = packet_of(Nack{});
-  data[1] = '\x05';
+  data[1] = '\x63';
   EXPECT_FALSE(decode(data).ok());
 }
 

@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Measure what a long history and a large state cost, on three nodes.
+
+    .venv/bin/python bench/history.py start | snapshot | soak [--minutes N]
+
+start     how long a node takes to start with a million keys and 10 million commands
+snapshot  the latency of writes while a million keys are written to a snapshot, and in between
+soak      disk, memory, latency and start-up time during an hour of writing, with `history: 1GB`
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import statistics
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from pathlib import Path
+
+import matplotlib.pyplot as plt
+from clusters import ROOT, Load, Paxledger, http_answer, wait_for
+
+MILLION_KEYS = Load(keys=1_000_000, outstanding=1000, warm_up=0)
+STEADY = Load(rate=10_000, connections=4, warm_up=0.2)
+
+
+def fill(system: Paxledger) -> None:
+    """Write a million keys: before a load of gets, the generator writes every key."""
+    system.run(replace(MILLION_KEYS, workload="get", seconds=0.1))
+
+
+def start_seconds(system: Paxledger) -> float:
+    """Kill a follower and start it; return the time until it has read its disk and answers."""
+    node = system.follower()
+    system.kill(node)
+    begin = time.perf_counter()
+    system.start(node)
+    wait_for(lambda: http_answer(system.http[node], "/status"), f"node {node}")
+    taken = time.perf_counter() - begin
+    system.wait_until_ready()
+    return taken
+
+
+def is_writing_snapshot(system: Paxledger) -> bool:
+    """Whether any node has an incomplete snapshot."""
+    return any(file.suffix != ".snapshot" for file in system.folder.glob("data/*/snapshots/*"))
+
+
+def measure_start(system: Paxledger) -> None:
+    """Start a node at several distances from its newest snapshot."""
+    fill(system)
+    commands = MILLION_KEYS.keys
+    while commands < 10_000_000:
+        commands += system.run(MILLION_KEYS)["completed"]
+    for _ in range(6):
+        commands += system.run(replace(MILLION_KEYS, seconds=1))["completed"]
+        wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+        print(f"{commands:,} commands: starts in {start_seconds(system):.2f} s", flush=True)
+
+
+def measure_snapshot(system: Paxledger, minutes: float) -> None:
+    """Compare the seconds in which a snapshot is written with the others."""
+    fill(system)
+    p99: dict[bool, list[float]] = {False: [], True: []}
+    end = time.monotonic() + 60 * minutes
+    with ThreadPoolExecutor() as threads:
+        while time.monotonic() < end:
+            load = threads.submit(system.run, replace(STEADY, keys=MILLION_KEYS.keys, seconds=1))
+            writing = [is_writing_snapshot(system)]
+            while not load.done():
+                time.sleep(0.1)
+                writing.append(is_writing_snapshot(system))
+            p99[statistics.mode(writing)].append(load.result()["latency_ms"]["p99"])
+    for name, values in zip(("without a snapshot", "during a snapshot"), p99.values(), strict=True):
+        print(f"{name}: p99 {statistics.median(values):.2f} ms, median of {len(values)} seconds")
+
+
+def disk_gb(system: Paxledger) -> float:
+    """The size of the files of one node."""
+    size = 0
+    for file in (system.folder / "data/node-1").rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            size += file.stat().st_size
+    return size / 1e9
+
+
+def measure_soak(system: Paxledger, minutes: int) -> None:
+    """Print one line per minute, and draw them. One follower is restarted each minute."""
+    names = ("disk of a node, GB", "most memory of a node, MiB", "p50, ms", "p99, ms", "start, s")
+    print("minute | failed |", " | ".join(names))
+    rows = []
+    for minute in range(1, minutes + 1):
+        found = system.run(replace(STEADY, seconds=60))
+        memory = max(process.memory_info().rss for process in system.processes.values()) / 2**20
+        latency = found["latency_ms"]
+        rows.append(
+            (disk_gb(system), memory, latency["p50"], latency["p99"], start_seconds(system))
+        )
+        print(minute, found["failed"], *(f"{each:.2f}" for each in rows[-1]), sep=" | ", flush=True)
+    figure, axes = plt.subplots(1, len(names), figsize=(14, 2.6), layout="constrained")
+    for axis, name, values in zip(axes, names, zip(*rows, strict=True), strict=True):
+        axis.plot(range(1, minutes + 1), values)
+        axis.set(title=name, xlabel="minute", ylim=(0, 1.2 * max(values)))
+    (ROOT / "build/bench").mkdir(exist_ok=True)
+    figure.savefig(ROOT / "build/bench/soak.png", dpi=90)
+
+
+def main() -> None:
+    """Run the program."""
+    parser = argparse.ArgumentParser(description="Measure what a long history costs.")
+    parser.add_argument("what", choices=("start", "snapshot", "soak"))
+    parser.add_argument("--minutes", type=int, help="default: 3 for snapshot, 60 for soak")
+    parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
+    options = parser.parse_args()
+    settings = "history: 1GB" if options.what == "soak" else ""
+    with (
+        tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder,
+        Paxledger(Path(folder) / "nodes", 3, options.programs, settings) as system,
+    ):
+        if options.what == "start":
+            measure_start(system)
+        elif options.what == "snapshot":
+            measure_snapshot(system, options.minutes or 3)
+        else:
+            measure_soak(system, options.minutes or 60)
+
+
+if __name__ == "__main__":
+    main()

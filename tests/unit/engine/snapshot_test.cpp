@@ -1,0 +1,118 @@
+#include "engine/snapshot.hpp"
+
+#include <gtest/gtest.h>
+
+#include "engine/membership_change.hpp"
+#include "engine_fixture.hpp"
+#include "kv/state_keys.hpp"
+#include "ledger/signed_note.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+class SnapshotTest : public ::testing::Test {
+ protected:
+  SnapshotTest() { apply(encode_change(paxos::Membership::of(1))); }
+
+  AppliedState::Applied apply(const SharedBytes& command) {
+    time_us += 40'000;
+    const ledger::Proposal proposal{Timestamp(time_us), Round(1), NodeId(1), time_us};
+    return state.apply_batch(*decode_batch(encode_batch(proposal, 0, {command})));
+  }
+  // Returns the block that logs it.
+  ledger::Block take_checkpoint() {
+    apply(kv::leader_command(kv::CommandKind::begin_checkpoint));
+    ledger::SignedCheckpoint record = state.open_checkpoint()->record;
+    record.checkpoint.state = state.open_checkpoint()->tree.digest();
+    record.signatures = {{NodeId(1), std::string(32, 'k'), std::string(64, 's')}};
+    return apply(kv::leader_command(kv::CommandKind::checkpoint, encode_checkpoint(record))).block;
+  }
+  // Sessions are opened, used twice with one sequence, closed, and left to expire.
+  SharedBytes draw_command() {
+    using kv::CommandKind;
+    const std::uint64_t last = state.store().last_session().value();
+    kv::Command command{.kind = CommandKind::open_session, .session = SessionId(1)};
+    const std::string key = std::to_string(prng.below(9));
+    if (last > 4 && !prng.chance(1, 9)) {
+      command = {CommandKind::close_session, SessionId(last - prng.below(4)),
+                 Sequence(prng.between(3, 9)), Sequence(prng.below(3))};
+      if (!prng.chance(1, 20)) {
+        command.kind = prng.chance(1, 4) ? CommandKind::remove : CommandKind::put;
+        command.key = key;
+        command.receipt = command.kind == CommandKind::put && prng.chance(1, 9);
+      }
+    }
+    return SharedBytes(kv::encode_command(command));
+  }
+  // Flips a bit of byte number `flipped`, if there are so many.
+  static Result<AppliedState> restore(const StateCopy& copy, std::size_t flipped = SIZE_MAX) {
+    SnapshotDecoder decoder(kCluster);
+    for (SnapshotEncoder encoder(copy, 200); auto piece = encoder.next();) {
+      if (flipped < piece->size()) (*piece)[flipped] ^= 1;
+      flipped -= piece->size();
+      if (const auto added = decoder.add(*piece); !added) return added.error();
+    }
+    return decoder.finish();
+  }
+
+  AppliedState state{kCluster};
+  Prng prng{Seed{1}};
+  std::uint64_t time_us = 0;
+};
+
+TEST_F(SnapshotTest, ARestoredStateContinuesAsTheOriginal) {
+  for (int round = 0; round < 100; ++round) {
+    const ledger::Block logged = take_checkpoint();
+    AppliedState restored = *restore(*state.logged_checkpoint());
+    EXPECT_TRUE(restored.is_unconfirmed());
+    ASSERT_TRUE(restored.apply_block(logged));
+    EXPECT_FALSE(restored.is_unconfirmed() || restored.wrong_at());
+    for (int i = 0; i < 30; ++i) {
+      const auto applied = apply(draw_command());
+      ASSERT_EQ(restored.apply_block(applied.block)->results, applied.results);
+    }
+    ASSERT_TRUE(
+        restored.apply_block(apply(leader_command(kv::CommandKind::begin_checkpoint)).block));
+    ASSERT_EQ(restored.store().tree().digest(), state.store().tree().digest());
+    take_checkpoint();
+  }
+}
+
+TEST_F(SnapshotTest, AnyChangedByteIsFoundWithoutAChecksum) {
+  for (int i = 0; i < 30; ++i) apply(draw_command());
+  take_checkpoint();
+  const StateCopy& copy = *state.logged_checkpoint();
+  // A node takes the signatures from the log, not from its snapshot.
+  const std::size_t signatures = ledger::encode_checkpoint({copy.record.checkpoint, {}}).size();
+  const std::size_t entries = ledger::encode_checkpoint(copy.record).size();
+  for (std::size_t i = 0; i < entries + copy.tree.encoded_bytes(); ++i) {
+    if (i == signatures) i = entries;
+    ASSERT_FALSE(restore(copy, i)) << i;
+  }
+}
+
+TEST_F(SnapshotTest, TheLogContradictsAConsistentForgery) {
+  const ledger::Block logged = take_checkpoint();
+  StateCopy forged = *state.logged_checkpoint();
+  forged.tree.write("mallory", "admin", Revision(1));
+  forged.record.checkpoint.state = forged.tree.digest();
+  AppliedState restored = *restore(forged);
+  ASSERT_TRUE(restored.apply_block(logged));
+  EXPECT_EQ(restored.wrong_at(), forged.height());
+}
+
+TEST_F(SnapshotTest, ConsistencyProofsReachBackABoundedNumberOfCheckpoints) {
+  take_checkpoint();
+  const Height first = state.checkpoint_height();
+  take_checkpoint();
+  const ledger::Checkpoint second = state.logged_checkpoint()->record.checkpoint;
+  for (std::uint64_t i = 1; i < AppliedState::kSummariesMax; ++i) take_checkpoint();
+  const StateCopy& newest = *state.logged_checkpoint();
+  EXPECT_TRUE(
+      verify_extends(second, newest.record.checkpoint, *prove_consistency(newest, second.height)));
+  EXPECT_EQ(prove_consistency(newest, first).error().code, ErrorCode::pruned);
+  EXPECT_EQ(*prove_consistency(newest, second.height.next()), "");
+}
+
+}  // namespace
+}  // namespace paxledger::engine

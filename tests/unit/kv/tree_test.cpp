@@ -1,0 +1,145 @@
+#include "kv/tree.hpp"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "base/prng.hpp"
+#include "kv/command.hpp"
+#include "kv/proof.hpp"
+
+namespace paxledger::kv {
+namespace {
+
+using PlainMap = std::map<std::string, std::string>;
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+// Few and extreme bytes, so that keys repeat and are prefixes of one another.
+std::string draw_key(Prng& prng) {
+  std::string key(prng.below(5), '\0');
+  for (char& byte : key) byte = "\x00\x01\x61\x80\xff"[prng.below(5)];
+  return key;
+}
+
+void change_both(Tree& tree, PlainMap& map, Prng& prng) {
+  const std::string key = draw_key(prng);
+  if (prng.chance(1, 3)) {
+    tree.remove(key);
+    map.erase(key);
+  } else {
+    map[key] = std::to_string(prng.next()) + std::string(prng.chance(1, 9) ? 600 : 0, 'v');
+    tree.put({key, map[key]});
+  }
+}
+
+Pairs pairs_in(const PlainMap& map, const KeyRange& range) {
+  Pairs pairs(map.begin(), map.end());
+  std::erase_if(pairs, [&](const auto& pair) { return !range.contains(pair.first); });
+  return pairs;
+}
+
+Pairs pairs_of(const std::vector<Entry>& entries) {
+  Pairs pairs;
+  for (const Entry& entry : entries) pairs.emplace_back(entry.key, entry.value);
+  return pairs;
+}
+
+KeyRange draw_range(Prng& prng) {
+  if (prng.chance(1, 3)) return KeyRange::of_key(draw_key(prng));
+  if (prng.chance(1, 2)) return KeyRange::of_prefix(draw_key(prng));
+  return {draw_key(prng), draw_key(prng)};
+}
+
+TEST(Tree, AndItsCopiesBehaveAsPlainMaps) {
+  Prng prng(Seed{1});
+  std::vector<std::pair<Tree, PlainMap>> copies(6);
+  for (int step = 0; step < 20'000; ++step) {
+    auto& [tree, map] = copies[prng.below(copies.size())];
+    change_both(tree, map, prng);
+    const std::string key = draw_key(prng);
+    ASSERT_EQ(tree.find(key).has_value(), map.contains(key));
+    if (!prng.chance(1, 20)) continue;
+
+    std::vector<Entry> entries;
+    for (auto cursor = tree.seek(key); const auto entry = cursor.next();) entries.push_back(*entry);
+    ASSERT_EQ(pairs_of(entries), pairs_in(map, {key, ""}));
+    Tree fresh;
+    for (const auto& [each, value] : map) fresh.put({each, value});
+    ASSERT_EQ(tree.size(), map.size());
+    ASSERT_EQ(tree.encoded_bytes(), fresh.encoded_bytes());
+    ASSERT_EQ(tree.digest(), fresh.digest());
+    copies[prng.below(copies.size())] = copies[prng.below(copies.size())];
+  }
+}
+
+TEST(Tree, CountsTheVersionsOfAKeySinceItWasCreated) {
+  Tree tree;
+  EXPECT_TRUE(tree.write("k", "a", Revision(3)));
+  EXPECT_FALSE(tree.write("k", "b", Revision(7)));
+  EXPECT_EQ(tree.find("k"), (Entry{"k", "b", Revision(3), Revision(7), 2}));
+  tree.remove("k");
+  tree.write("k", "c", Revision(9));
+  EXPECT_EQ(tree.find("k"), (Entry{"k", "c", Revision(9), Revision(9), 1}));
+}
+
+TEST(Tree, FindsABitThatFlippedInMemory) {
+  for (const std::size_t size : {1U, 1000U}) {
+    Tree tree;
+    for (const char* key : {"a", "b", "c"}) tree.put({key, std::string(size, 'v')});
+    static_cast<void>(tree.digest());
+    EXPECT_TRUE(tree.is_intact());
+    *const_cast<char*>(tree.find("b")->value.data()) ^= 1;
+    EXPECT_FALSE(tree.is_intact());
+  }
+}
+
+TEST(Tree, ProvesTheDeepestPossibleKeyWithinOneReply) {
+  const std::string deepest(kKeyBytesMax, '\0');
+  Tree tree;
+  tree.put({deepest, "v"});
+  for (std::size_t size = kKeyBytesMax; size-- > 0;) {
+    const std::string prefix(size, '\0');
+    for (int bit = 0; bit < 8; ++bit) tree.put({prefix + static_cast<char>(1 << bit), ""});
+    tree.put({prefix, ""});
+  }
+  const Digest digest = tree.digest();
+  const std::string proof = prove_range(tree, KeyRange::of_key(deepest));
+  EXPECT_LT(proof.size(), 1'400'000U);
+  EXPECT_EQ(verify_range(proof, digest, KeyRange::of_key(deepest))->size(), 1U);
+}
+
+TEST(RangeProof, GivesAllEntriesOfARangeOrIsRefused) {
+  Prng prng(Seed{2});
+  Tree tree;
+  PlainMap map;
+  for (int step = 0; step < 6000; ++step) {
+    if (step % 100 == 0) std::tie(tree, map) = std::pair<Tree, PlainMap>();
+    change_both(tree, map, prng);
+    const Digest digest = tree.digest();
+    const KeyRange range = first_page(tree, draw_range(prng), prng.below(2000));
+    std::string proof = prove_range(tree, range);
+    ASSERT_EQ(pairs_of(*verify_range(proof, digest, range)), pairs_in(map, range));
+
+    const KeyRange other = draw_range(prng);
+    if (const auto entries = verify_range(proof, digest, other)) {
+      ASSERT_EQ(pairs_of(*entries), pairs_in(map, other));
+    }
+    if (proof.empty()) continue;
+    ASSERT_FALSE(verify_range(proof.substr(0, prng.below(proof.size())), digest, range));
+    proof[prng.below(proof.size())] ^= static_cast<char>(1 << prng.below(8));
+    ASSERT_FALSE(verify_range(proof, digest, range));
+  }
+}
+
+TEST(RangeProof, ShowsNoKeyOutsideAPrefixThatHasKeys) {
+  Tree tree;
+  for (const char* key : {"a.secret", "a/m", "a/n", "a0secret", "secret"}) tree.put({key, "v"});
+  static_cast<void>(tree.digest());
+  for (const KeyRange& range : {KeyRange::of_prefix("a/"), KeyRange::of_key("a/"),
+                                KeyRange::of_key("a/\xff"), KeyRange{"a/z", "a0"}}) {
+    EXPECT_EQ(prove_range(tree, range).find("secret"), std::string::npos) << range.from;
+  }
+}
+
+}  // namespace
+}  // namespace paxledger::kv
