@@ -32,7 +32,7 @@ spec:
               exec paxledgerd --bind 0.0.0.0 --node "$node" $found
           ports:
             - {name: http, containerPort: 7301}
-          startupProbe:  # a node reads its whole history before it listens
+          startupProbe:  # a node reads its snapshot before it listens
             {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 10, failureThreshold: 30}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5}

@@ -50,6 +50,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "sim",
             "ledger",
             "engine/membership_change.hpp",
+            "engine/snapshot.hpp",
             "kv/command.hpp",
             "kv/user.hpp",
             "net/curve.hpp",

@@ -10,7 +10,7 @@ namespace {
 Result<std::optional<Divergence>> compare(const std::vector<ComparedChain>& chains, std::size_t a,
                                           std::size_t b) {
   std::optional<Divergence> found;
-  std::uint64_t same = 0;
+  std::uint64_t same = std::max(chains[a].first, chains[b].first) - 1;
   std::uint64_t different = std::min(chains[a].height, chains[b].height) + 1;
   for (std::uint64_t at = different - 1; at > same; at = same + (different - same) / 2) {
     const auto hash = chains[a].hash_at(at);

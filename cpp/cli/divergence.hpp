@@ -15,10 +15,11 @@ namespace paxledger::cli {
 // A chain that is intact in itself.
 struct ComparedChain {
   std::uint64_t height = 0;
-  std::function<Result<std::string>(std::uint64_t height)> hash_at;  // from 1 to `height`
+  std::function<Result<std::string>(std::uint64_t height)> hash_at;  // from `first` to `height`
+  std::uint64_t first = 1;  // the blocks below it are pruned
 };
 
-// The first block in which a chain differs from another one.
+// The first block in which a chain differs from another one, of those that both have.
 struct Divergence {
   std::size_t other = 0;
   std::uint64_t height = 0;

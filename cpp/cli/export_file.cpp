@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <istream>
 #include <optional>
@@ -31,7 +32,7 @@ std::optional<std::string> from_hex(std::string_view hex) {
 }
 
 // The size of the block in a line, once it is appended to the chain.
-Result<std::uint64_t> append_line(ledger::Chain& chain, const std::string& line) {
+Result<std::uint64_t> append_line(ledger::Chain& chain, Height first, const std::string& line) {
   const Json json = parse(line);
   const auto bytes = from_hex(get_or(json, "bytes", std::string()));
   if (!bytes) return Error{ErrorCode::damaged, "`bytes` is not hexadecimal"};
@@ -45,14 +46,22 @@ Result<std::uint64_t> append_line(ledger::Chain& chain, const std::string& line)
       return Error{ErrorCode::damaged, "`" + name + "` does not match `bytes`"};
     }
   }
-  if (auto linked = chain.append(*block); !linked) return linked.error();
+  if (auto linked = link_exported(chain, first, *block); !linked) return linked.error();
   return bytes->size();
 }
 
 }  // namespace
 
-void write_export_header(std::ostream& out, std::string_view cluster) {
-  out << dump({{"paxledger_chain", kFormatVersion}, {"cluster", cluster}}) << "\n";
+void write_export_header(std::ostream& out, std::string_view cluster, Height first) {
+  Json header{{"paxledger_chain", kFormatVersion}, {"cluster", cluster}};
+  if (first > Height(1)) header["first_block"] = first.value();
+  out << dump(header) << "\n";
+}
+
+Result<void> link_exported(ledger::Chain& chain, Height first, const ledger::Block& block) {
+  if (chain.height().next() < first)
+    chain = ledger::Chain(Height(first.value() - 1), block.header.previous);
+  return chain.append(block);
 }
 
 void write_export_block(std::ostream& out, const ledger::Block& block) {
@@ -70,9 +79,10 @@ Result<ExportSummary> verify_export(std::istream& in) {
     summary.problem = fmt::format("line 1: not an export of version {}", kFormatVersion);
     return summary;
   }
+  summary.first = std::max(Height(1), Height(get_or(header, "first_block", std::uint64_t{1})));
   ledger::Chain chain(ledger::cluster_id(get_or(header, "cluster", std::string())));
   for (std::uint64_t number = 2; std::getline(in, line); ++number) {
-    const auto size = append_line(chain, line);
+    const auto size = append_line(chain, summary.first, line);
     if (!size) {
       summary.problem = fmt::format("line {}: {}", number, size.error().message);
       break;
@@ -80,7 +90,7 @@ Result<ExportSummary> verify_export(std::istream& in) {
     summary.bytes += *size;
   }
   if (in.bad()) return Error{ErrorCode::io, "cannot read the whole file"};
-  summary.height = chain.height();
+  summary.height = std::max(chain.height(), Height(summary.first.value() - 1));
   summary.hash = chain.hash();
   return summary;
 }

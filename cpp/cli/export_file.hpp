@@ -1,7 +1,7 @@
 // The file that `paxledger export` writes (docs/reference/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 1, "cluster": name}
+//   header := {"paxledger_chain": 1, "cluster": name [, "first_block": height]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
 // Only `bytes` (ledger/block.hpp) is verified; all else follows from it.
@@ -15,14 +15,19 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "ledger/block.hpp"
+#include "ledger/chain.hpp"
 
 namespace paxledger::cli {
 
-void write_export_header(std::ostream& out, std::string_view cluster);
+void write_export_header(std::ostream& out, std::string_view cluster, Height first = Height(1));
 void write_export_block(std::ostream& out, const ledger::Block& block);
+
+// Appends a block of an export that starts at `first`. The link to a pruned block is not checked.
+Result<void> link_exported(ledger::Chain& chain, Height first, const ledger::Block& block);
 
 // The intact blocks of a file.
 struct ExportSummary {
+  Height first{1};
   Height height;
   Digest hash;
   std::uint64_t bytes = 0;

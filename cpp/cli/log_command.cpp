@@ -55,7 +55,12 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   const auto head = read_height(client, *call);
   if (!head) return head.error();
   const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
-  const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.last) + 1);
+  const auto oldest = read_first_height(client, *call);
+  if (!oldest) return oldest.error();
+  // If --to names a pruned block, let the node say so.
+  const std::uint64_t lowest = arguments.to ? std::min(oldest->value(), last) : oldest->value();
+  const std::uint64_t first =
+      arguments.from.value_or(std::max(lowest, last - std::min(last, arguments.last) + 1));
   Json blocks = Json::array();
   Rows rows = {{"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"}};
   const auto read = read_blocks(client, *call, Height(first), Height(last),
@@ -89,23 +94,34 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
   const std::string cluster = get_or(parse(found->value.view()), "cluster", std::string());
   const auto head = read_height(*connection->client, call);
   if (!head) return head.error();
+  const auto first = read_first_height(*connection->client, call);
+  if (!first) return first.error();
+  if (*first > std::max(*head, Height(1)))
+    return Error{ErrorCode::pruned,
+                 "the node has only a snapshot yet; choose another one with --node"};
 
   std::ofstream out(file, std::ios::binary | std::ios::trunc);
-  write_export_header(out, cluster);
+  write_export_header(out, cluster, *first);
   ledger::Chain chain(ledger::cluster_id(cluster));
-  const auto read = read_blocks(*connection->client, call, Height(1), *head,
+  const auto read = read_blocks(*connection->client, call, *first, *head,
                                 [&](const ledger::Block& block) -> Result<void> {
-                                  if (auto linked = chain.append(block); !linked) return linked;
+                                  if (auto linked = link_exported(chain, *first, block); !linked)
+                                    return linked;
                                   write_export_block(out, block);
                                   return {};
                                 });
   if (!read) return read.error();
   out.flush();
   if (!out) return Error{ErrorCode::io, "cannot write " + file};
+  const std::string pruned =
+      *first > Height(1) ? fmt::format("; those below {} are pruned", first->value()) : "";
   return print(options,
-               {{"file", file}, {"height", chain.height().value()}, {"head", chain.hash().hex()}},
-               fmt::format("exported {} blocks to {}; head {}", chain.height().value(), file,
-                           chain.hash().hex()));
+               {{"file", file},
+                {"first_block", first->value()},
+                {"height", chain.height().value()},
+                {"head", chain.hash().hex()}},
+               fmt::format("exported {} blocks to {}{}; head {}",
+                           head->value() + 1 - first->value(), file, pruned, chain.hash().hex()));
 }
 
 }  // namespace

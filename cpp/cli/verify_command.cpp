@@ -15,6 +15,8 @@
 #include "cli/export_file.hpp"
 #include "cli/format.hpp"
 #include "client/block_reader.hpp"
+#include "engine/snapshot.hpp"
+#include "ledger/checkpoint.hpp"
 #include "storage/posix_disk.hpp"
 #include "storage/verify.hpp"
 
@@ -31,6 +33,7 @@ struct VerifiedChain {
   std::string error;               // why it is repairing or not read
   std::uint64_t blocks = 0;        // the intact ones
   std::uint64_t bytes = 0;
+  std::uint64_t first = 1;  // the blocks below it are pruned
   std::uint64_t height = 0;
   std::string head;
   Json problems = Json::array();
@@ -55,6 +58,7 @@ VerifiedChain chain_of(const std::string& name, const client::Outcome& answer) {
   VerifiedChain chain{.name = name};
   chain.blocks = get_or(json, "blocks", std::uint64_t{0});
   chain.bytes = get_or(json, "bytes", std::uint64_t{0});
+  chain.first = get_or(json, "first_block", chain.first);
   chain.height = get_or(json, "height", chain.blocks);
   chain.head = get_or(json, "head", std::string());
   if (json.contains("problems")) chain.problems = json["problems"];
@@ -75,6 +79,7 @@ VerifiedChain chain_of(const std::string& name, const Result<storage::VerifyRepo
   VerifiedChain chain{.name = name};
   chain.blocks = report->blocks;
   chain.bytes = report->bytes;
+  chain.first = report->first.value();
   chain.height = report->height.value();
   chain.head = report->hash.hex();
   for (const auto& problem : report->problems) {
@@ -94,10 +99,12 @@ Result<void> compare(
   for (std::size_t i = 0; i < chains.size(); ++i) {
     if (chains[i].verdict != "intact") continue;
     intact.push_back(i);
-    compared.push_back({chains[i].height, [&, i](std::uint64_t height) {
+    compared.push_back({chains[i].height,
+                        [&, i](std::uint64_t height) {
                           return height == chains[i].height ? Result<std::string>(chains[i].head)
                                                             : hash_at(i, height);
-                        }});
+                        },
+                        std::max<std::uint64_t>(1, std::min(chains[i].first, chains[i].height))});
   }
   const auto divergences = find_divergences(compared, chains.size());
   if (!divergences) return divergences.error();
@@ -119,6 +126,8 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
     rows.push_back({chain.name, chain.verdict, std::to_string(chain.height),
                     chain.head.substr(0, kHashDigits), std::to_string(chain.blocks),
                     format_size(chain.bytes)});
+    if (chain.first > 1)
+      details += fmt::format("{}: the blocks below {} are pruned\n", chain.name, chain.first);
     if (!chain.error.empty()) details += fmt::format("{}: {}\n", chain.name, chain.error);
     for (const Json& problem : chain.problems) {
       const auto file = get_or(problem, "file", std::string());
@@ -142,6 +151,7 @@ ExitCode print_chains(const CommonOptions& options, const std::vector<VerifiedCh
                                         {"verdict", chain.verdict},
                                         {"blocks", chain.blocks},
                                         {"bytes", chain.bytes},
+                                        {"first_block", chain.first},
                                         {"height", chain.height},
                                         {"head", chain.head},
                                         {"problems", chain.problems}});
@@ -174,16 +184,32 @@ std::vector<std::string> data_directories(const std::string& root) {
   return found;
 }
 
+// Checks the entries against the checkpoint. The head ties the snapshot to the cluster's blocks.
+Result<storage::ChainHead> decode_snapshot(storage::SnapshotReader& reader) {
+  std::optional<engine::SnapshotDecoder> decoder;
+  const auto read = reader.read_all([&](const SharedBytes& piece) -> Result<void> {
+    if (!decoder) {
+      const auto record = ledger::decode_checkpoint(piece.view());
+      decoder.emplace(record ? record->checkpoint.cluster : ClusterId());
+    }
+    return decoder->add(piece.view());
+  });
+  if (!read) return read.error();
+  const auto state = decoder ? decoder->finish() : Error{ErrorCode::damaged, "it is empty"};
+  if (!state) return state.error();
+  return storage::ChainHead{state->height(), state->head().hash};
+}
+
 Result<ExitCode> verify_directories(const CommonOptions& options, const std::string& root) {
   storage::PosixDisk disk;
   std::vector<VerifiedChain> chains;
   std::vector<Result<storage::VerifyReport>> reports;
   for (const std::string& directory : data_directories(root)) {
-    reports.push_back(storage::verify_directory(disk, directory, {}));
+    reports.push_back(storage::verify_directory(disk, directory, {}, decode_snapshot));
     chains.push_back(chain_of(directory, reports.back()));
   }
   const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
-    return Result<std::string>(reports[i]->hashes[height - 1].hex());
+    return Result<std::string>(reports[i]->hashes[height - chains[i].first].hex());
   });
   if (!compared) return compared.error();
   return print_chains(options, chains);
@@ -195,7 +221,9 @@ Result<ExitCode> verify_file(const CommonOptions& options, const std::string& fi
   const auto summary = verify_export(in);
   if (!summary) return Error{summary.error().code, file + ": " + summary.error().message};
   VerifiedChain chain{.name = file};
-  chain.blocks = chain.height = summary->height.value();
+  chain.first = summary->first.value();
+  chain.height = summary->height.value();
+  chain.blocks = chain.height + 1 - chain.first;
   chain.bytes = summary->bytes;
   chain.head = summary->hash.hex();
   if (!summary->problem.empty()) {

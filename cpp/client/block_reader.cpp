@@ -36,6 +36,12 @@ Result<void> read_blocks(Client& client, const CallOptions& call, Height first, 
   return {};
 }
 
+Result<Height> read_first_height(Client& client, const CallOptions& call) {
+  const auto page = client.chain(Height(0), call).get();
+  if (!page) return page.error();
+  return page->first;
+}
+
 Result<Height> read_height(Client& client, const CallOptions& call) {
   // A page above every chain has no blocks, but the height.
   const auto page = client.chain(kHeightMax, call).get();

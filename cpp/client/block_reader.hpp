@@ -13,9 +13,12 @@ namespace paxledger::client {
 using BlockSink = std::function<Result<void>(const ledger::Block&)>;
 
 // Passes the blocks `first` … `last` of a node to `sink`, in order. The first error of `sink` ends
-// it. Errors: bad_request (the node has no such block), damaged, those of the call.
+// it. Errors: bad_request (the node has no such block), pruned, damaged, those of the call.
 [[nodiscard]] Result<void> read_blocks(Client& client, const CallOptions& call, Height first,
                                        Height last, const BlockSink& sink);
+
+// The height of the node's oldest block that is not pruned. Errors: those of the call.
+[[nodiscard]] Result<Height> read_first_height(Client& client, const CallOptions& call);
 
 // The height of the node's chain. Errors: those of the call.
 [[nodiscard]] Result<Height> read_height(Client& client, const CallOptions& call);

@@ -223,7 +223,9 @@ void Watcher::ask_for_blocks() {
   if (asked_for_blocks_ || !nodes_[tallest].answering || height <= newest_block_.value()) return;
   asked_for_blocks_ = true;
   const std::uint64_t count = newest_block_ == Height(0) ? kBlocksAtStart : kBlocksPerInterval;
-  const std::uint64_t first = std::max(newest_block_.value(), height - std::min(height, count)) + 1;
+  const std::uint64_t first =
+      std::max({newest_block_.value() + 1, height - std::min(height, count) + 1,
+                field(nodes_[tallest].status, "first_block", std::uint64_t{1})});
   const client::CallOptions call{.deadline = kStatusTimeout, .endpoint = tallest};
   db_.chain(Height(first), call, [answers = answers_](Result<wire::ChainReply> reply) {
     const std::lock_guard locked(answers->mutex);

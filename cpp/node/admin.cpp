@@ -163,6 +163,7 @@ std::string verify_json(const storage::VerifyReport& report, const RepairProgres
   json["files"] = report.files;
   json["blocks"] = report.blocks;
   json["bytes"] = report.bytes;
+  json["first_block"] = report.first.value();
   json["height"] = report.height.value();
   json["head"] = report.hash.hex();
   json["problems"] = Json::array();

@@ -10,6 +10,7 @@
 #include "base/bytes.hpp"
 #include "base/utf8.hpp"
 #include "ledger/block.hpp"
+#include "node/quantities.hpp"
 #include "node/yaml_section.hpp"
 
 namespace paxledger::node {
@@ -266,17 +267,39 @@ void read_data_dir(YamlDocument& document, const YamlSection& top, Configuration
   target.data_dir = (target.file.parent_path() / data_dir).lexically_normal();
 }
 
+void read_history(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  std::string text = "keep";
+  top.read("history", text);
+  if (const auto age = parse_duration(text)) {
+    target.history.age_max = *age;
+  } else if (const auto bytes = parse_size(text); bytes && text.ends_with('B')) {
+    target.history.bytes_max = *bytes;  // with a unit only: "30" may be meant as days
+  } else if (text != "keep") {
+    document.fail(top.mark_of("history"),
+                  "found \"" + text +
+                      "\" for history, expected keep, an age such as 30d, or a size such as 100GB");
+  }
+  if (!top.at("archive_dir")) return;
+  top.read("archive_dir", text);
+  target.history.archive_dir = (target.file.parent_path() / text).lexically_normal();
+  if (text.empty() || target.history.archive_dir / "" == target.data_dir / "") {
+    document.fail(top.mark_of("archive_dir"),
+                  "found \"" + text + "\" for archive_dir, expected a folder other than data_dir");
+  }
+}
+
 void read_document(YamlDocument& document, const YAML::Node& root, Configuration& configuration) {
   if (root.IsNull()) {
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
     return;
   }
   const YamlSection top(document, root, "the configuration",
-                        {"cluster", "data_dir", "nodes", "nodes_version", "timing", "limits",
-                         "ledger", "fault_injection", "secret"});
+                        {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
+                         "timing", "limits", "ledger", "fault_injection", "secret"});
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_data_dir(document, top, configuration);
+  read_history(document, top, configuration);
   std::size_t version = 0;
   top.read_count("nodes_version", version, 0, UINT32_MAX);
   configuration.nodes_version = version;
@@ -329,6 +352,11 @@ const NodeEntry* Configuration::find_key(std::string_view key) const {
 
 std::filesystem::path Configuration::node_directory(NodeId id) const {
   return data_dir / ("node-" + std::to_string(id.value()));
+}
+
+std::filesystem::path Configuration::archive_directory(NodeId id) const {
+  if (history.archive_dir.empty()) return {};
+  return history.archive_dir / node_directory(id).filename();
 }
 
 NodeEntry Configuration::listening(NodeId id) const {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,6 +46,13 @@ struct ServiceSettings {
   std::size_t block_file_bytes = std::size_t{64} << 20;
 };
 
+// Which blocks a node keeps: all, unless there is a limit.
+struct HistorySettings {
+  std::optional<Duration> age_max;
+  std::optional<std::uint64_t> bytes_max;
+  std::filesystem::path archive_dir;  // absolute; empty: pruned files are deleted
+};
+
 // Invariants of a value that read_configuration gave:
 //  1. nodes has 1 … 9 entries, sorted by id, without a repeated id or address.
 //  2. All nodes have keys, or none has. Without keys every address is on the loopback interface.
@@ -62,6 +70,7 @@ struct Configuration {
   engine::Timing timing;
   engine::Limits limits;
   ServiceSettings service;
+  HistorySettings history;
   std::uint8_t work_bits = 0;
   bool fault_injection = false;
   std::string bind;  // where this process listens, of `paxledgerd --bind`; empty: at its addresses
@@ -74,6 +83,8 @@ struct Configuration {
   // Null if no node has this public key.
   [[nodiscard]] const NodeEntry* find_key(std::string_view key) const;
   [[nodiscard]] std::filesystem::path node_directory(NodeId id) const;  // data_dir/node-ID
+  // archive_dir/node-ID, or empty.
+  [[nodiscard]] std::filesystem::path archive_directory(NodeId id) const;
   [[nodiscard]] std::filesystem::path nodes_file() const { return data_dir / "nodes.yaml"; }
   // The cluster and its nodes as a configuration, without any secret.
   [[nodiscard]] std::string nodes_text() const;

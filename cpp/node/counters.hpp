@@ -18,6 +18,11 @@ struct Counters {
   std::uint64_t commands_applied = 0;            // in those blocks
   std::uint64_t catch_up_blocks_sent = 0;
   std::uint64_t catch_up_blocks_received = 0;
+  std::uint64_t snapshots_written = 0;
+  std::uint64_t snapshots_received = 0;
+  std::uint64_t snapshot_bytes_sent = 0;
+  std::uint64_t snapshot_failures = 0;
+  std::uint64_t pruning_failures = 0;
   std::uint64_t peer_messages_in = 0;
   std::uint64_t peer_messages_out = 0;
   std::uint64_t client_messages_in = 0;

@@ -11,6 +11,7 @@
 #include "engine/io.hpp"
 #include "net/wakeup.hpp"
 #include "node/report.hpp"
+#include "storage/snapshot_store.hpp"
 #include "storage/verify.hpp"
 
 namespace paxledger::node {
@@ -34,7 +35,32 @@ struct ChainVerified {
   RequestKey request;
   bool while_repairing = false;  // blocks were missing when the verification started
   Result<storage::VerifyReport> report;
+  std::vector<storage::Problem> snapshot_problems;  // these files are in quarantine now
 };
+
+// Writing a snapshot ended, or the newest one was lost.
+struct SnapshotsUpdated {
+  enum class Cause : std::uint8_t { written, failed, corrupt_memory, lost };
+  Cause cause = Cause::written;
+};
+
+// A frame of a snapshot was read for the peer `to`.
+struct SnapshotRead {
+  NodeId to;
+  Result<storage::SnapshotFrame> frame;
+};
+
+// A frame of a peer's snapshot was stored.
+struct SnapshotReceived {
+  Height height;
+  Result<storage::SnapshotStore::Received> state;
+};
+
+struct PruningFailed {
+  Error error;
+};
+
+using SnapshotEvent = std::variant<SnapshotsUpdated, SnapshotRead, SnapshotReceived, PruningFailed>;
 
 // A copy of the state was hashed and signed.
 struct StateSigned {
@@ -47,7 +73,8 @@ struct ReportWanted {
   std::promise<Report> answer;
 };
 
-using Event = std::variant<BlocksRead, BlocksDurable, ChainVerified, StateSigned, ReportWanted>;
+using Event = std::variant<BlocksRead, BlocksDurable, ChainVerified, SnapshotEvent, StateSigned,
+                           ReportWanted>;
 using EventMailbox = net::Mailbox<Event>;
 
 }  // namespace paxledger::node

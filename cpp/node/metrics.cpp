@@ -171,6 +171,19 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("log_records_total", "Records written to the log.", log.records);
   text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
+  text.gauge("first_block", "Height of the oldest block that is not pruned.",
+             report.first_block.value());
+  text.gauge("history_bytes", "Size of the block files that are not pruned.", report.history_bytes);
+  const Counters& counters = report.counters;
+  text.counter("snapshots_written_total", "Snapshots written.", counters.snapshots_written);
+  text.counter("snapshots_received_total", "Snapshots fetched from peers.",
+               counters.snapshots_received);
+  text.counter("snapshot_sent_bytes_total", "Bytes of snapshots sent to peers.",
+               counters.snapshot_bytes_sent);
+  text.counter("snapshot_failures_total", "Snapshots that could not be stored, or were lost.",
+               counters.snapshot_failures);
+  text.counter("pruning_failures_total", "Failed attempts to remove or archive old files.",
+               counters.pruning_failures);
   text.family("log_sync_seconds", "Duration of a write of the log with its sync.", "histogram");
   std::uint64_t below = 0;
   for (const LatencyBucket& bucket : log.latencies) {

@@ -220,8 +220,9 @@ void Node::run() {
 }
 
 Node::Ready Node::wait() {
-  Instant deadline = is_reopening() ? now_ + kReopeningPoll
-                                    : std::min(replica_->next_deadline(), peers_->next_deadline());
+  Instant deadline =
+      is_reopening() ? now_ + kReopeningPoll
+                     : std::min({replica_->next_deadline(), peers_->next_deadline(), prune_at_});
   if (stop_by_) deadline = std::min(deadline, *stop_by_);
   for (const ReadQueue* queue : {&local_reads_, &linearizable_reads_}) {
     deadline = std::min(deadline, queue->can_begin() ? now_ : queue->next_expiry());
@@ -403,6 +404,7 @@ void Node::carry_out(engine::Output& out) {
   for (const engine::Notice& notice : out.notices) {
     spdlog::log(level_of(notice.level), "{}", notice.text);
   }
+  carry_out_snapshots(out);
   if (out.diverged_at) {
     const Height first = repair_from(*out.diverged_at);
     repair_wanted_ = {first,

@@ -78,6 +78,11 @@ class Node {
     std::optional<Height> first;  // quarantine from here on; nothing: reading finds the damage
     std::string reason;
     std::string place;  // of the damage; added to the reason unless reading finds it again
+    enum class Kind : std::uint8_t {
+      blocks,   // they are damaged or diverged, and come from peers
+      state,    // it is built again from the blocks; `first` applies to snapshots only
+      install,  // a peer's snapshot is complete
+    } kind = Kind::blocks;
   };
 
   // node.cpp: start, the loop, stop
@@ -120,17 +125,28 @@ class Node {
   // done there is no storage_: the node refuses requests, answers HTTP, and ignores its peers. The
   // new replica does not vote until its peers sent what is missing.
   void repair(const RepairRequest& request);
+  std::variant<NodeStorage::Opened, StartFailure> reopen(std::unique_ptr<NodeStorage> old,
+                                                         const RepairRequest& request,
+                                                         Height known);
   [[nodiscard]] bool is_reopening() const { return reopened_.valid(); }
   void poll_while_reopening(const Ready& ready);
   void finish_reopening();
   // The first block to quarantine after a divergence at or below `at`.
   [[nodiscard]] Height repair_from(Height at);
 
+  // node_snapshots.cpp
+  void carry_out_snapshots(engine::Output& out);
+  void take(SnapshotsUpdated& event, engine::Output& out);
+  void take(SnapshotRead& event, engine::Output& out);
+  void take(SnapshotReceived& event, engine::Output& out);
+  void take(PruningFailed& event, engine::Output& out);
+
   // node_events.cpp: events of other threads
   void take_events(engine::Output& out);
   void take(BlocksRead& event, engine::Output& out);
   void take(ChainVerified& event);
   void take(ReportWanted& event);
+  void log_disk_error(std::string_view what, const Error& error);
   [[nodiscard]] Report report() const;
   // Called by the thread of the HTTP server.
   std::optional<Report> ask_for_report();
@@ -207,7 +223,8 @@ class Node {
   BlockReads block_reads_;
   net::LogPacer peer_errors_;
   net::LogPacer refused_keys_{std::chrono::minutes(1)};  // a removed node tries for ever
-  net::LogPacer read_errors_;
+  net::LogPacer disk_errors_;
+  Instant prune_at_;
   std::size_t verifications_under_way_ = 0;
   std::optional<RepairRequest> repair_wanted_;
   std::uint64_t repairs_in_a_row_ = 0;

@@ -165,11 +165,6 @@ void Node::take_one(net::ConnectionId connection, wire::ScanRequest& request) {
 
 void Node::take_one(net::ConnectionId connection, wire::ChainRequest& request) {
   ++counters_.chain_requests;
-  if (request.first == Height(0)) {
-    refuse(connection, request.id,
-           Error{ErrorCode::bad_request, "invalid height 0: the first block has height 1"});
-    return;
-  }
   if (refuse_unread(connection, request.id)) return;
   if (!block_reads_.has_room_for_client()) {
     refuse(connection, request.id,

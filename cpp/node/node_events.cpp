@@ -36,11 +36,19 @@ void Node::take_events(engine::Output& out) {
       replica_->step(engine::BlocksSynced{synced->through}, now_, out);
     } else if (auto* verified = std::get_if<ChainVerified>(&event)) {
       take(*verified);
+    } else if (auto* snapshot = std::get_if<SnapshotEvent>(&event)) {
+      std::visit([&](auto& one) { take(one, out); }, *snapshot);
     } else if (auto* state = std::get_if<StateSigned>(&event)) {
       if (state->replica == replicas_started_) replica_->step(std::move(state->result), now_, out);
     } else {
       take(std::get<ReportWanted>(event));
     }
+  }
+}
+
+void Node::log_disk_error(std::string_view what, const Error& error) {
+  if (const auto held_back = disk_errors_.allow(now_)) {
+    spdlog::error("{}: {} ({} more since the last line)", what, error.message, *held_back);
   }
 }
 
@@ -51,13 +59,18 @@ void Node::take(BlocksRead& event, engine::Output& out) {
   const auto request = for_client ? pending_requests_.take(event.request) : std::nullopt;
   if (!event.blocks.ok()) {
     const Error& error = event.blocks.error();
-    if (request)
-      refuse(request->connection, request->id, Error{ErrorCode::repairing, error.message});
+    const bool is_pruned = error.code == ErrorCode::pruned;
+    if (request) {
+      refuse(request->connection, request->id,
+             is_pruned ? error : Error{ErrorCode::repairing, error.message});
+    }
     if (error.code == ErrorCode::damaged) {
       repair_wanted_ = {std::nullopt, error.message, {}};
-    } else if (const auto held_back = read_errors_.allow(now_)) {
-      spdlog::error("cannot read a block: {} ({} more since the last line)", error.message,
-                    *held_back);
+    } else if (!is_pruned) {
+      log_disk_error("cannot read a block", error);
+    } else if (!for_client) {
+      replica_->step(engine::BlocksLoaded{.to = event.to, .first = event.first, .pruned = true},
+                     now_, out);
     }
     return;
   }
@@ -83,7 +96,7 @@ void Node::take(ChainVerified& event) {
     }
   }
   const bool intact = event.report.ok() && event.report->intact();
-  if (intact && event.while_repairing && !status.repairing) {
+  if (intact && event.while_repairing && !status.repairing && event.snapshot_problems.empty()) {
     // The repair ended meanwhile and added blocks, so read all of them.
     storage_->verify(event.request, false);
     return;
@@ -98,6 +111,10 @@ void Node::take(ChainVerified& event) {
     }
     spdlog::error("cannot verify: {}", event.report.error().message);
     return;
+  }
+  for (const storage::Problem& problem : event.snapshot_problems) {
+    spdlog::error("quarantined {}: {}", problem.file, problem.text);
+    event.report->problems.push_back(problem);
   }
   if (request) {
     RepairProgress repair;
@@ -185,6 +202,8 @@ Report Node::report() const {
   if (storage_) {
     report.log = storage_->log_report();
     report.block_bytes = storage_->block_bytes();
+    report.first_block = storage_->snapshots().first_block();
+    report.history_bytes = storage_->snapshots().history_bytes();
   }
   report.pending_sends = pending_sends_.tickets();
   report.client_requests = pending_requests_.size();

@@ -1,5 +1,6 @@
 // Repair of damaged or diverged history: quarantines it, reads the directory again, and starts a
-// new replica, which fetches the missing blocks from its peers.
+// new replica, which fetches the missing blocks from its peers. A wrong state is rebuilt, and a
+// peer's snapshot is installed, in the same way.
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
@@ -33,12 +34,16 @@ Height Node::repair_from(Height at) {
 }
 
 void Node::repair(const RepairRequest& request) {
-  if (configuration_.nodes.size() == 1) {
-    spdlog::error("cannot repair without peers: {}{}", request.reason, request.place);
-    return;
+  if (request.kind == RepairRequest::Kind::install) {
+    spdlog::info("{}", request.reason);
+  } else if (request.kind == RepairRequest::Kind::state) {
+    spdlog::error("rebuilding the state from the disk: {}", request.reason);
+  } else if (configuration_.nodes.size() == 1) {
+    return spdlog::error("cannot repair without peers: {}{}", request.reason, request.place);
+  } else {
+    spdlog::error("repairing history from peers: {}{}", request.reason, request.place);
+    last_repair_ = now_;
   }
-  spdlog::error("repairing history from peers: {}{}", request.reason, request.place);
-  last_repair_ = now_;
   block_reads_ = BlockReads();
   local_reads_ = ReadQueue(kLocalReadBytes);
   linearizable_reads_ = ReadQueue(kLinearizableReadBytes);
@@ -46,19 +51,33 @@ void Node::repair(const RepairRequest& request) {
   fail_pending(ErrorCode::timeout, ErrorCode::repairing, "the node is repairing its history");
   flush_replies();
 
-  reopened_ = std::async(
-      std::launch::async, [this, request, known = height(), old = std::move(storage_)]() mutable {
-        if (request.first && *request.first <= known) old->quarantine_from(*request.first);
-        old.reset();
-        auto opened = NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open,
-                                        log_durable_event_, *events_);
-        if (auto* found = std::get_if<NodeStorage::Opened>(&opened)) {
-          std::string& damage = found->recovered.damage;
-          damage = request.reason + (damage.empty() ? request.place : "; " + damage);
-          found->recovered.repair_through = std::max(found->recovered.repair_through, known);
-        }
-        return opened;
-      });
+  Height known = height();
+  if (request.kind == RepairRequest::Kind::install)
+    known = std::max(known, replica_->status(now_).repair_through);
+  reopened_ =
+      std::async(std::launch::async, &Node::reopen, this, std::move(storage_), request, known);
+}
+
+// Runs in its own thread. The node had the blocks up to `known`.
+std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<NodeStorage> old,
+                                                             const RepairRequest& request,
+                                                             Height known) {
+  const bool of_blocks = request.kind == RepairRequest::Kind::blocks;
+  if (request.first) old->snapshots().quarantine_from(*request.first);
+  if (of_blocks && request.first && *request.first <= known) old->quarantine_from(*request.first);
+  old.reset();
+  auto opened = NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open,
+                                  log_durable_event_, *events_, of_blocks && !request.first);
+  auto* found = std::get_if<NodeStorage::Opened>(&opened);
+  if (found == nullptr) return opened;
+  engine::Recovered& recovered = found->recovered;
+  recovered.repair_through = std::max(recovered.repair_through, known);
+  if (request.kind == RepairRequest::Kind::state) recovered.applied.check_state();
+  if (request.kind != RepairRequest::Kind::install) {
+    std::string& damage = recovered.damage;
+    damage = request.reason + (damage.empty() ? request.place : "; " + damage);
+  }
+  return opened;
 }
 
 void Node::poll_while_reopening(const Ready& ready) {

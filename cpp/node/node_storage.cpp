@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "engine/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "storage/fatal.hpp"
@@ -53,7 +54,22 @@ storage::StorageOptions storage_options(const Configuration& configuration, Node
       configuration.service.log_segment_bytes / storage::kSectorBytes * storage::kSectorBytes;
   options.blocks.file_bytes = configuration.service.block_file_bytes;
   options.blocks.has_peers = configuration.nodes.size() > 1;
+  options.blocks.history = {configuration.history.age_max, configuration.history.bytes_max};
   return options;
+}
+
+storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedState& state) {
+  const auto load = [cluster,
+                     &state](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
+    engine::SnapshotDecoder decoder(cluster);
+    const auto read =
+        reader.read_all([&](const SharedBytes& piece) { return decoder.add(piece.view()); });
+    auto loaded = read ? decoder.finish() : read.error();
+    if (!loaded) return loaded.error();
+    state = std::move(*loaded);
+    return storage::ChainHead{state.height(), state.head().hash};
+  };
+  return {load, [cluster, &state] { state = engine::AppliedState(cluster); }};
 }
 
 StartFailure start_failure(const Error& error) {
@@ -89,8 +105,9 @@ bool NodeStorage::is_empty(storage::Disk& disk, const Configuration& configurati
 
 std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
     storage::Disk& disk, const Configuration& configuration, NodeId self, storage::OpenMode mode,
-    const net::Wakeup& log_durable_event, EventMailbox& events) {
-  const auto options = storage_options(configuration, self, mode);
+    const net::Wakeup& log_durable_event, EventMailbox& events, bool checks_all_blocks) {
+  auto options = storage_options(configuration, self, mode);
+  options.checks_all_blocks = checks_all_blocks;
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
   ProgressLine progress(began);
@@ -101,9 +118,12 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
     return {};
   };
   auto found = storage::recover_storage(
-      disk, options, apply,
-      [&](std::uint64_t done, std::uint64_t total) { progress(done, total); });
+      disk, options, apply, [&](std::uint64_t done, std::uint64_t total) { progress(done, total); },
+      snapshot_consumer(configuration.cluster_id, recovered.applied));
   if (!found.ok()) return start_failure(found.error());
+  recovered.snapshot = found->snapshots->newest();
+  if (recovered.snapshot > Height(0))
+    spdlog::info("loaded the snapshot of height {}", recovered.snapshot.value());
   spdlog::info(
       "restored height {} in {} ms", recovered.applied.height().value(),
       std::chrono::duration_cast<std::chrono::milliseconds>(monotonic_now() - began).count());
@@ -117,7 +137,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   std::unique_ptr<NodeStorage> opened(new NodeStorage(disk, std::move(found->directory),
                                                       log_durable_event,
                                                       events));  // NOLINT: private constructor
-  opened->start(std::move(found->log), std::move(found->blocks));
+  opened->start(*found, configuration.archive_directory(self).string());
   return Opened{std::move(opened), std::move(recovered), std::move(found->notices)};
 }
 
@@ -132,17 +152,20 @@ NodeStorage::~NodeStorage() {
   stop();
 }
 
-void NodeStorage::start(std::unique_ptr<storage::Log> log,
-                        std::unique_ptr<storage::BlockStore> blocks) {
+void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
+  const auto extent = found.blocks->extent();
   const auto durable = [this](Ticket ticket) {
     durable_.store(ticket.value());
     log_durable_event_.wake();
   };
-  log_ = std::make_unique<storage::LogThread>(disk_, std::move(log), storage::LogThreadOptions{},
-                                              durable, end_the_node);
+  log_ = std::make_unique<storage::LogThread>(disk_, std::move(found.log),
+                                              storage::LogThreadOptions{}, durable, end_the_node);
   blocks_ = std::make_unique<storage::BlockThread>(
-      disk_, std::move(blocks), storage::BlockThreadOptions{},
+      disk_, std::move(found.blocks), storage::BlockThreadOptions{},
       [this](Height synced) { log_->trim(synced); }, end_the_node);
+  snapshots_ =
+      std::make_unique<SnapshotTasks>(disk_, directory_.paths(), std::move(archive),
+                                      std::move(found.snapshots), *blocks_, extent, events_);
 }
 
 void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> records) {
@@ -177,17 +200,17 @@ void NodeStorage::read_for_peer(const engine::LoadBlocks& wanted) {
 }
 
 void NodeStorage::read_for_client(RequestKey request, Height first, std::size_t bytes_max) {
-  blocks_->load(first, bytes_max, [this, request, first](auto blocks) {
-    const bool taken = events_.push(BlocksRead{kNobody, request, first, std::move(blocks)});
+  blocks_->call([this, request, first, bytes_max](storage::BlockStore& blocks) -> Result<void> {
+    const Height from = first == Height(0) ? blocks.first() : first;
+    const bool taken =
+        events_.push(BlocksRead{kNobody, request, from, blocks.read(from, bytes_max)});
     invariant(taken, "the event loop bounds the reads that it asks for");
+    return {};
   });
 }
 
 void NodeStorage::verify(RequestKey request, bool while_repairing) {
-  blocks_->verify([this, request, while_repairing](Result<storage::VerifyReport> report) {
-    const bool taken = events_.push(ChainVerified{request, while_repairing, std::move(report)});
-    invariant(taken, "the event loop bounds the verifications that it asks for");
-  });
+  snapshots_->verify(request, while_repairing);
 }
 
 void NodeStorage::quarantine_from(Height first) {
@@ -198,6 +221,7 @@ void NodeStorage::quarantine_from(Height first) {
 }
 
 void NodeStorage::stop() {
+  if (snapshots_) snapshots_->stop();
   if (blocks_) blocks_->stop();
   if (log_) log_->stop();
 }

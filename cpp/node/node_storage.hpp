@@ -1,4 +1,4 @@
-// The data directory of a running node: the log, the blocks, and their threads.
+// The data directory of a running node: the log, the blocks, the snapshots, and their threads.
 #pragma once
 
 #include <atomic>
@@ -18,11 +18,13 @@
 #include "net/wakeup.hpp"
 #include "node/configuration.hpp"
 #include "node/events.hpp"
+#include "node/snapshot_tasks.hpp"
 #include "storage/block_thread.hpp"
 #include "storage/directory.hpp"
 #include "storage/disk.hpp"
 #include "storage/log_thread.hpp"
 #include "storage/notice.hpp"
+#include "storage/recovery.hpp"
 
 namespace paxledger::node {
 
@@ -54,11 +56,9 @@ class NodeStorage {
 
   // Opens and reads the directory of node `self`, and logs its progress every second. Wakes
   // `log_durable_event` when tickets become durable. All references must outlive the result.
-  static std::variant<Opened, StartFailure> open(storage::Disk& disk,
-                                                 const Configuration& configuration, NodeId self,
-                                                 storage::OpenMode mode,
-                                                 const net::Wakeup& log_durable_event,
-                                                 EventMailbox& events);
+  static std::variant<Opened, StartFailure> open(
+      storage::Disk& disk, const Configuration& configuration, NodeId self, storage::OpenMode mode,
+      const net::Wakeup& log_durable_event, EventMailbox& events, bool checks_all_blocks = false);
 
   ~NodeStorage();
   NodeStorage(const NodeStorage&) = delete;
@@ -75,9 +75,12 @@ class NodeStorage {
 
   // Each answers by a BlocksRead or ChainVerified event.
   void read_for_peer(const engine::LoadBlocks& wanted);
+  // From the first block on disk if `first` is 0.
   void read_for_client(RequestKey request, Height first, std::size_t bytes_max);
   // `while_repairing` comes back in the event.
   void verify(RequestKey request, bool while_repairing);
+
+  [[nodiscard]] SnapshotTasks& snapshots() const { return *snapshots_; }
 
   // Moves the blocks from `first` on out of the way, durably, and waits for it.
   void quarantine_from(Height first);
@@ -91,7 +94,7 @@ class NodeStorage {
  private:
   NodeStorage(storage::Disk& disk, storage::DataDirectory directory,
               const net::Wakeup& log_durable_event, EventMailbox& events);
-  void start(std::unique_ptr<storage::Log> log, std::unique_ptr<storage::BlockStore> blocks);
+  void start(storage::RecoveredStorage& found, std::string archive);
 
   storage::Disk& disk_;
   storage::DataDirectory directory_;
@@ -100,6 +103,7 @@ class NodeStorage {
   std::atomic<std::uint64_t> durable_ = 0;
   std::unique_ptr<storage::LogThread> log_;  // outlives blocks_, whose thread trims it
   std::unique_ptr<storage::BlockThread> blocks_;
+  std::unique_ptr<SnapshotTasks> snapshots_;
 };
 
 }  // namespace paxledger::node

@@ -17,11 +17,19 @@ struct Unit {
 
 constexpr std::array kDurationUnits{
     Unit{"us", 1'000},           Unit{"ms", 1'000'000},        Unit{"s", 1'000'000'000},
-    Unit{"min", 60'000'000'000}, Unit{"h", 3'600'000'000'000},
+    Unit{"min", 60'000'000'000}, Unit{"h", 3'600'000'000'000}, Unit{"d", 86'400'000'000'000},
 };
 constexpr std::array kSizeUnits{
-    Unit{"B", 1},      Unit{"KiB", 1ull << 10}, Unit{"MiB", 1ull << 20}, Unit{"GiB", 1ull << 30},
-    Unit{"kB", 1'000}, Unit{"KB", 1'000},       Unit{"MB", 1'000'000},   Unit{"GB", 1'000'000'000},
+    Unit{"B", 1},
+    Unit{"KiB", 1ull << 10},
+    Unit{"MiB", 1ull << 20},
+    Unit{"GiB", 1ull << 30},
+    Unit{"kB", 1'000},
+    Unit{"KB", 1'000},
+    Unit{"MB", 1'000'000},
+    Unit{"GB", 1'000'000'000},
+    Unit{"TB", 1'000'000'000'000},
+    Unit{"TiB", 1ull << 40},
 };
 
 // The quantity in base units, rounded to the nearest; nothing if `text` is no number with a unit.

@@ -1,7 +1,8 @@
 // Durations and sizes as people write them in cluster.yaml and on the command line.
 //
-//   duration := number unit      unit := "us" | "ms" | "s" | "min" | "h"
-//   size     := number [ unit ]  unit := "B" | "KiB" | "MiB" | "GiB" | "kB" | "KB" | "MB" | "GB"
+//   duration := number unit      unit := "us" | "ms" | "s" | "min" | "h" | "d"
+//   size     := number [ unit ]  unit := "B" | "KiB" | "MiB" | "GiB" | "TiB"
+//                                     | "kB" | "KB" | "MB" | "GB" | "TB"
 //   number   := digits [ "." digits ]
 //
 // A size without a unit counts bytes; a duration always needs its unit. Spaces may stand between

@@ -128,6 +128,7 @@ std::string status_json(const Report& report) {
   json["chosen"] = status.chosen.value();
   json["height"] = status.head.height.value();
   json["head"] = status.head.hash.hex();
+  json["first_block"] = report.first_block.value();
   const auto reason = not_ready_because(report);
   json["ready"] = !reason.has_value();
   json["not_ready_reason"] = reason.value_or("");

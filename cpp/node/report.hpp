@@ -40,6 +40,8 @@ struct Report {
   std::string damage;  // found on disk and not repaired yet
   Counters counters;
   LogReport log;
+  Height first_block;                              // on disk; 0 while the directory is read again
+  std::uint64_t history_bytes = 0;                 // of the block files
   std::uint64_t block_bytes = 0;                   // written to the block files
   std::uint64_t pending_sends = 0;                 // log writes whose messages wait for the disk
   std::uint64_t client_requests = 0;               // unanswered requests of clients of this node

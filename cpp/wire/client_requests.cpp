@@ -100,9 +100,8 @@ std::optional<Error> check(const ScanRequest& m) {
   return Error{ErrorCode::bad_request, "count_max is " + std::to_string(m.count_max) +
                                            "; expected 1 to " + std::to_string(kScanCountMax)};
 }
-std::optional<Error> check(const ChainRequest& m) {
-  if (m.first >= Height(1)) return std::nullopt;
-  return Error{ErrorCode::bad_request, "the first block is at height 1"};
+std::optional<Error> check(const ChainRequest& /*m*/) {
+  return std::nullopt;
 }
 std::optional<Error> check(const AdminRequest& /*m*/) {
   return std::nullopt;

@@ -134,7 +134,7 @@ class AsyncClient(Asynchronous):
 
     async def chain(
         self,
-        first: int = 1,
+        first: int | None = None,
         last: int | None = None,
         *,
         node: int | None = None,

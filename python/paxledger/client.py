@@ -190,7 +190,7 @@ class Client(Blocking):
 
     def chain(
         self,
-        first: int = 1,
+        first: int | None = None,
         last: int | None = None,
         *,
         node: int | None = None,
@@ -199,13 +199,14 @@ class Client(Blocking):
         """Yield the blocks of the chain, each verified by itself and against the one before.
 
         Args:
-            first: The first height.
+            first: The first height; by default the oldest block that is not pruned.
             last: The last height; by default the head of the chain when reading begins.
             node: As for `get`.
             timeout: Seconds for each page of blocks.
 
         Raises:
             CorruptionError: A block is damaged, or does not link to the one before.
+            Pruned: The node no longer has a block.
 
         Example:
             >>> _ = db.put("k", "v")

@@ -350,16 +350,19 @@ class Cluster(BaseCluster):
             raise BadRequest(f"node {node} is {state}; start it with cluster.start({node})")
         return node, Client(self._address)
 
-    def chain(self, node: NodeName | None = None, first: int = 1, last: int | None = None) -> Chain:
+    def chain(
+        self, node: NodeName | None = None, first: int | None = None, last: int | None = None
+    ) -> Chain:
         """Return the chain of a node, verified.
 
         Args:
             node: By default the leader.
-            first: The first height.
+            first: The first height; by default the oldest block that is not pruned.
             last: The last height; by default the newest.
 
         Raises:
             CorruptionError: A block is damaged, or does not link to the one before.
+            Pruned: The node no longer has a block.
             BadRequest: The node does not run.
 
         Example:

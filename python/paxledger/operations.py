@@ -399,7 +399,7 @@ class Operations:
         def finish(outcome: Outcome) -> ChainPage:
             if outcome.code:
                 raise _error(outcome, "chain", f"from height {first}")
-            return ChainPage(outcome.height, outcome.value)
+            return ChainPage(outcome.height, outcome.value, outcome.revision)
 
         return Call(start, finish)
 
@@ -451,6 +451,7 @@ class ChainPage(NamedTuple):
 
     head: int
     blocks: list[bytes]
+    first: int = 1
 
 
 class BlockReader:
@@ -460,18 +461,22 @@ class BlockReader:
     if the client knows the cluster's name.
 
     Attributes:
-        next: The height to ask for.
+        next: The height to ask for; 0 for the oldest block of the node.
         done: Whether that was all.
     """
 
-    def __init__(self, first: int, last: int | None, genesis: bytes | None) -> None:
-        self.next = whole(first, "first", 1, _U64_MAX)
+    def __init__(self, first: int | None, last: int | None, genesis: bytes | None) -> None:
+        self.next = 0 if first is None else whole(first, "first", 1, _U64_MAX)
         self._last = None if last is None else whole(last, "last", 0, _U64_MAX)
-        self._head = Head(0, genesis) if first == 1 and genesis is not None else None
+        self._genesis = genesis
+        self._head: Head | None = None
         self.done = self._last is not None and self.next > self._last
 
     def take(self, page: ChainPage) -> list[Block]:
         """Return the blocks of the next page. Raises CorruptionError."""
+        self.next = self.next or page.first
+        if self.next == 1 and self._genesis is not None:
+            self._head = Head(0, self._genesis)
         # Without `last`, reading ends where the chain ended when it began.
         self._last = page.head if self._last is None else min(self._last, page.head)
         blocks = []

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 from lab_cluster import _three, lab_cluster
 
-from paxledger import audit, errors, sim
+from cluster_fixtures import MakeCluster
+from paxledger import Client, audit, errors, sim
 from paxledger.chain import Block, Chain, Operation
 from paxledger.cluster import Cluster
-from waiting import scaled
+from waiting import scaled, wait_until
 
 __all__ = ["_three", "lab_cluster"]
 
@@ -83,3 +84,20 @@ def test_a_valid_block_of_another_history_breaks_the_next_link(chain: Chain) -> 
         Chain(chain, genesis=bytes(32)).verify()
     assert chain.diff(other) == other.diff(chain) == 4
     assert chain.diff(chain[:3]) is None, "a shorter chain does not differ"
+
+
+def test_a_pruned_chain_is_read_from_its_first_block(make_cluster: MakeCluster) -> None:
+    limits = "limits: {log_segment: 4MiB, block_file: 1MiB, checkpoint_bytes: 256KiB}\n"
+    nodes = make_cluster(1, settings=limits + "history: 1MB\n").start()
+    node = nodes.node(1)
+    with Client(node.endpoint) as db:
+        wait_until(
+            "it prunes", lambda: db.put("k", "v" * 100_000) and node.status()["first_block"] > 1
+        )
+    nodes.stop()
+    nodes.config.write_text(nodes.yaml(True, limits))  # the first block stays where it is
+    nodes.start()
+    with Client(node.endpoint) as db:
+        assert Chain(db.chain())[0].height == node.status()["first_block"]
+        with pytest.raises(errors.Pruned):
+            next(db.chain(1))

@@ -43,6 +43,13 @@ TEST(Divergence, AChainThatEndsBeforeOthersPartSupportsNeither) {
   }
 }
 
+TEST(Divergence, PrunedBlocksAreNotCompared) {
+  ComparedChain pruned = chain(100, 'b', 20);
+  pruned.first = 60;
+  EXPECT_EQ(heights({chain(90), pruned}), (Heights{60, 60}));
+  EXPECT_EQ(heights({chain(50), pruned}), (Heights{0, 0}));
+}
+
 TEST(Divergence, IsFoundAtEveryHeight) {
   for (std::uint64_t at = 1; at <= 33; ++at) {
     EXPECT_EQ(heights({chain(33), chain(40, 'b', at)}), (Heights{at, at}));

@@ -56,6 +56,17 @@ std::string node_line(int id, const std::string& peer, const std::string& client
          ", http: " + http + "}\n";
 }
 
+TEST(Configuration, HistoryIsKeptOrLimitedByAgeOrSize) {
+  const HistorySettings kept = parse_with("history: keep")->history;
+  EXPECT_FALSE(kept.age_max || kept.bytes_max);
+  EXPECT_EQ(parse_with("history: 30d")->history.age_max, std::chrono::hours(720));
+  EXPECT_EQ(parse_with("history: 100GB")->history.bytes_max, 100'000'000'000U);
+  EXPECT_EQ(parse_with("archive_dir: old")->archive_directory(NodeId(2)),
+            "/etc/paxledger/old/node-2");
+  expect_refusal(std::string(kThreeNodes) + "history: 30", "6:10", {"30d", "100GB"});
+  expect_refusal(std::string(kThreeNodes) + "archive_dir: data/", "6:14", {"data_dir"});
+}
+
 TEST(Configuration, ReadsTheSmallestFileWithDefaultsForTheRest) {
   const auto configuration = parse(kThreeNodes);
   ASSERT_TRUE(configuration.ok()) << configuration.error().message;

@@ -145,19 +145,18 @@ TEST(ClientRequests, OverTheirLimitsAreRefusedWithTheReason) {
       GetRequest{1, 100, {}, bytes("")}, GetRequest{2, 100, {}, bytes(long_key)},
       ScanRequest{3, 100, {}, bytes(long_key), bytes(""), 10},
       ScanRequest{4, 100, {}, bytes(""), bytes(""), 0},
-      ScanRequest{5, 100, {}, bytes(""), bytes(""), 4097}, ChainRequest{6, Height(0), 10, 100},
+      ScanRequest{5, 100, {}, bytes(""), bytes(""), 4097},
       GetRequest{7, 100, {}, bytes(long_key.substr(1))}}));
   ASSERT_TRUE(packet.ok());
   EXPECT_EQ(packet->defect, Defect::none) << "these are of this protocol";
   ASSERT_EQ(packet->requests.size(), 1U);
   EXPECT_EQ(id_of(packet->requests[0]), 7U);
-  ASSERT_EQ(packet->refusals.size(), 6U);
+  ASSERT_EQ(packet->refusals.size(), 5U);
   EXPECT_EQ(packet->refusals[0].code, ErrorCode::bad_request);
   EXPECT_EQ(packet->refusals[1].code, ErrorCode::too_large);
   EXPECT_EQ(packet->refusals[2].code, ErrorCode::too_large);
   EXPECT_EQ(packet->refusals[3].code, ErrorCode::bad_request);
   EXPECT_EQ(packet->refusals[4].code, ErrorCode::bad_request);
-  EXPECT_EQ(packet->refusals[5].code, ErrorCode::bad_request);
   EXPECT_THAT(packet->refusals[1].message, HasSubstr("4097 bytes; the limit is 4096"));
 
   const auto large =

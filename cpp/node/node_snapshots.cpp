@@ -1,0 +1,78 @@
+// Snapshots and pruning: passes the replica's wishes to the disk, and the results back.
+#include <spdlog/spdlog.h>
+
+#include <utility>
+
+#include "node/clock.hpp"
+#include "node/node.hpp"
+
+namespace paxledger::node {
+namespace {
+
+constexpr Duration kPruningInterval = std::chrono::seconds(1);
+
+}  // namespace
+
+// Precondition: the new blocks of `out` were handed to storage.
+void Node::carry_out_snapshots(engine::Output& out) {
+  SnapshotTasks& tasks = storage_->snapshots();
+  if (out.snapshot) tasks.write(std::move(*out.snapshot), replica_->status(now_).repairing);
+  for (const engine::LoadSnapshot& wanted : out.snapshot_loads) {
+    if (block_reads_.begin_for_peer()) tasks.read(wanted);  // otherwise the peer asks again
+  }
+  if (out.snapshot_piece) tasks.receive(*out.snapshot_piece);
+  if (now_ >= prune_at_) {
+    prune_at_ = now_ + kPruningInterval;
+    tasks.prune(replica_->retention(now_), wall_now());
+  }
+  if (out.wrong_state_at) {
+    repair_wanted_ = {.first = out.wrong_state_at,
+                      .reason = "its state differs from the majority's at height " +
+                                std::to_string(out.wrong_state_at->value()),
+                      .kind = RepairRequest::Kind::state};
+  }
+}
+
+void Node::take(SnapshotsUpdated& event, engine::Output& out) {
+  using Cause = SnapshotsUpdated::Cause;
+  if (event.cause == Cause::corrupt_memory) {
+    repair_wanted_ = {.reason = "its memory is corrupt: the state no longer matches its hashes",
+                      .kind = RepairRequest::Kind::state};
+  }
+  ++(event.cause == Cause::written ? counters_.snapshots_written : counters_.snapshot_failures);
+  replica_->step(engine::SnapshotsChanged{storage_->snapshots().newest()}, now_, out);
+  prune_at_ = now_;
+}
+
+void Node::take(SnapshotRead& event, engine::Output& out) {
+  block_reads_.end_for_peer();
+  if (!event.frame) return log_disk_error("cannot send a snapshot", event.frame.error());
+  const storage::SnapshotFrame& frame = *event.frame;
+  counters_.snapshot_bytes_sent += frame.bytes.size();
+  replica_->step(
+      engine::SnapshotLoaded{event.to, {frame.height, frame.offset, frame.bytes, frame.is_last()}},
+      now_, out);
+}
+
+void Node::take(SnapshotReceived& event, engine::Output& out) {
+  if (!event.state) {
+    // Without an answer the replica starts again after a timeout.
+    ++counters_.snapshot_failures;
+    return log_disk_error("cannot store a peer's snapshot", event.state.error());
+  }
+  if (!event.state->complete) {
+    return replica_->step(engine::SnapshotStored{event.height, event.state->next}, now_, out);
+  }
+  ++counters_.snapshots_received;
+  repair_wanted_ = {
+      .reason = "received the snapshot of height " + std::to_string(event.height.value()),
+      .kind = RepairRequest::Kind::install};
+}
+
+void Node::take(PruningFailed& event, engine::Output& /*out*/) {
+  ++counters_.pruning_failures;
+  log_disk_error("cannot remove or archive old files", event.error);
+  prune_at_ = now_ + 10 * kPruningInterval;
+}
+
+}  // namespace paxledger::node

@@ -1,0 +1,151 @@
+#include "node/snapshot_tasks.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "engine/snapshot.hpp"
+#include "node/clock.hpp"
+#include "storage/pruning.hpp"
+#include "storage/quarantine.hpp"
+
+namespace paxledger::node {
+
+SnapshotTasks::SnapshotTasks(storage::Disk& disk, storage::DirectoryPaths paths,
+                             std::string archive, std::unique_ptr<storage::SnapshotStore> store,
+                             storage::BlockThread& blocks,
+                             const storage::BlockStore::Extent& extent, EventMailbox& events)
+    : disk_(disk),
+      paths_(std::move(paths)),
+      archive_(std::move(archive)),
+      store_(std::move(store)),
+      blocks_(blocks),
+      events_(events),
+      first_block_(extent.first),
+      history_bytes_(extent.bytes) {}
+
+void SnapshotTasks::push(Event event) {
+  const bool taken = events_.push(std::move(event));
+  invariant(taken, "the event loop bounds the work that it asks for");
+}
+
+void SnapshotTasks::report_loss(Height newest_before) {
+  if (newest() < newest_before) push(SnapshotsUpdated{SnapshotsUpdated::Cause::lost});
+}
+
+void SnapshotTasks::write(engine::StateCopy copy, bool is_repairing) {
+  // The snapshot thread takes the tree out, because destroying it may take long.
+  const auto shared = std::make_shared<engine::StateCopy>(std::move(copy));
+  blocks_.sync([this, shared, is_repairing](Height /*synced*/) {
+    thread_.run([this, shared, is_repairing](const storage::Pace& pace) {
+      const SnapshotsUpdated updated = write_now(std::move(*shared), pace);
+      if (updated.cause == SnapshotsUpdated::Cause::written && !is_repairing) {
+        (void)storage::clean_quarantine(disk_, paths_.quarantine());  // may hold a large snapshot
+      }
+      push(updated);
+    });
+  });
+}
+
+SnapshotsUpdated SnapshotTasks::write_now(engine::StateCopy copy, const storage::Pace& pace) {
+  const Instant began = monotonic_now();
+  const Height height = copy.height();
+  if (!copy.tree.is_intact()) return {SnapshotsUpdated::Cause::corrupt_memory};
+  engine::SnapshotEncoder encoder(std::move(copy), storage::kSnapshotPieceBytes);
+  const auto bytes = store_->write(
+      height, [&encoder] { return encoder.next(); }, pace);
+  if (!bytes) {
+    if (bytes.error().code != ErrorCode::shutting_down) {
+      spdlog::error("cannot write the snapshot of height {}: {}", height.value(),
+                    bytes.error().message);
+    }
+    return {SnapshotsUpdated::Cause::failed};
+  }
+  spdlog::info("wrote the snapshot of height {}: {} KiB in {} ms", height.value(), *bytes >> 10,
+               (monotonic_now() - began) / std::chrono::milliseconds(1));
+  return {SnapshotsUpdated::Cause::written};
+}
+
+void SnapshotTasks::read(const engine::LoadSnapshot& wanted) {
+  blocks_.call([this, wanted](storage::BlockStore& /*blocks*/) -> Result<void> {
+    const Height before = newest();
+    push(SnapshotRead{wanted.to, store_->read(wanted.height, wanted.offset)});
+    report_loss(before);
+    return {};
+  });
+}
+
+void SnapshotTasks::receive(const paxos::SnapshotPiece& piece) {
+  if (is_receiving_.exchange(true)) return;
+  blocks_.call([this, piece](storage::BlockStore& /*blocks*/) -> Result<void> {
+    auto received = store_->receive({piece.height, piece.offset, piece.bytes});
+    is_receiving_ = false;
+    push(SnapshotReceived{piece.height, std::move(received)});
+    return {};
+  });
+}
+
+void SnapshotTasks::prune(const engine::Retention& retention, Timestamp now) {
+  if (is_pruning_.exchange(true)) return;
+  thread_.run([this, retention, now](const storage::Pace& pace) {
+    const Height before = newest();
+    const auto unneeded = store_->trim(retention.in_use, pace);
+    report_loss(before);
+    if (!unneeded) report_pruning(unneeded.error());
+    const Height through = unneeded ? std::min(*unneeded, retention.majority) : Height(0);
+    blocks_.call([this, through, now](storage::BlockStore& blocks) {
+      return prune_blocks(blocks, through, now);
+    });
+  });
+}
+
+Result<void> SnapshotTasks::prune_blocks(storage::BlockStore& blocks, Height through,
+                                         Timestamp now) {
+  auto pruned = verifications_ == 0 ? blocks.prune(through, now) : Result<void>();
+  if (!pruned) report_pruning(pruned.error());
+  history_bytes_ = blocks.extent().bytes;
+  if (first_block_.exchange(blocks.first()) != blocks.first()) {
+    spdlog::info("pruned the blocks below {}", blocks.first().value());
+  }
+  thread_.run([this](const storage::Pace& pace) {
+    const auto swept = storage::sweep_blocks(disk_, paths_.blocks(), first_block_, archive_, pace);
+    if (!swept) report_pruning(swept.error());
+    is_pruning_ = false;
+  });
+  return pruned;
+}
+
+void SnapshotTasks::report_pruning(const Error& error) {
+  if (error.code != ErrorCode::shutting_down) push(PruningFailed{error});
+}
+
+void SnapshotTasks::verify(RequestKey request, bool while_repairing) {
+  ++verifications_;
+  blocks_.verify([this, request, while_repairing](Result<storage::VerifyReport> report) {
+    --verifications_;
+    thread_.run([this, event = ChainVerified{request, while_repairing, std::move(report)}](
+                    const storage::Pace& /*pace*/) mutable {
+      const Height before = newest();
+      if (auto problems = store_->verify()) {
+        event.snapshot_problems = std::move(*problems);
+      } else if (event.report && event.report->intact()) {
+        event.report = problems.error();
+      }
+      report_loss(before);
+      push(std::move(event));
+    });
+  });
+}
+
+void SnapshotTasks::quarantine_from(Height first) {
+  stop();
+  blocks_.call([this, first](storage::BlockStore& /*blocks*/) -> Result<void> {
+    const auto moved = store_->quarantine_from(first);
+    // Fatal also on a full disk: the next start would use the snapshot.
+    return moved ? moved : Error{ErrorCode::io, moved.error().message};
+  });
+}
+
+}  // namespace paxledger::node

@@ -1,0 +1,69 @@
+// The disk work for snapshots and pruning, spread over the threads of a node.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "engine/io.hpp"
+#include "node/events.hpp"
+#include "storage/block_thread.hpp"
+#include "storage/snapshot_store.hpp"
+#include "storage/snapshot_thread.hpp"
+
+namespace paxledger::node {
+
+// Long work runs in the snapshot thread. Pieces of a transfer pass through the block thread, so
+// that they do not wait for it. No call but stop() waits for the disk.
+//
+// Invariant: no block file is pruned while the blocks are verified.
+class SnapshotTasks {
+ public:
+  // `archive` may be empty. Call stop(), and then stop `blocks`, before destroying this.
+  SnapshotTasks(storage::Disk& disk, storage::DirectoryPaths paths, std::string archive,
+                std::unique_ptr<storage::SnapshotStore> store, storage::BlockThread& blocks,
+                const storage::BlockStore::Extent& extent, EventMailbox& events);
+
+  // Syncs the blocks first. Answers by SnapshotsUpdated.
+  void write(engine::StateCopy copy, bool is_repairing);
+  // Answers by SnapshotRead.
+  void read(const engine::LoadSnapshot& wanted);
+  // Answers by SnapshotReceived. Drops the piece if the last one is not stored yet.
+  void receive(const paxos::SnapshotPiece& piece);
+  // Removes old snapshots and block files, unless that is still under way.
+  void prune(const engine::Retention& retention, Timestamp now);
+  // Verifies blocks and snapshots. Answers by ChainVerified.
+  void verify(RequestKey request, bool while_repairing);
+  // Stops, and quarantines the snapshots from `first` on before later work of the block thread.
+  void quarantine_from(Height first);
+  // Abandons the long work.
+  void stop() { thread_.stop(); }
+
+  [[nodiscard]] Height newest() const { return store_->newest(); }
+  [[nodiscard]] Height first_block() const { return first_block_; }
+  // Of the block files, at the last prune().
+  [[nodiscard]] std::uint64_t history_bytes() const { return history_bytes_; }
+
+ private:
+  SnapshotsUpdated write_now(engine::StateCopy copy, const storage::Pace& pace);
+  Result<void> prune_blocks(storage::BlockStore& blocks, Height through, Timestamp now);
+  void report_pruning(const Error& error);
+  void report_loss(Height newest_before);
+  void push(Event event);
+
+  storage::Disk& disk_;
+  const storage::DirectoryPaths paths_;
+  const std::string archive_;
+  const std::unique_ptr<storage::SnapshotStore> store_;
+  storage::BlockThread& blocks_;
+  EventMailbox& events_;
+  std::atomic<Height> first_block_;
+  std::atomic<std::uint64_t> history_bytes_;
+  std::atomic<bool> is_pruning_ = false;
+  std::atomic<bool> is_receiving_ = false;
+  std::atomic<int> verifications_ = 0;
+  storage::SnapshotThread thread_;
+};
+
+}  // namespace paxledger::node
