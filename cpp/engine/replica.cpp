@@ -122,6 +122,11 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
   election_.on_round(acceptor_.promised().round);
   if (membership() != first_) election_.begin_epoch(membership(), now);
   find_peers();
+  // The snapshot of a peer is a copy of its whole history, and no second vote for it.
+  if (applied_.is_unconfirmed()) {
+    history_votes_.on_copied(Height(1));
+    history_votes_.on_copied(applied_.height());
+  }
   snapshots_.newest = recovered.snapshot;
   snapshots_.history_bytes = applied_.restored_bytes();
   // If the blocks are wrong, rebuilding from them does not help. Let the peers contradict them

@@ -9,9 +9,9 @@ namespace paxledger::sim {
 namespace {
 
 // Where a sync or a write fails.
-const char* random_directory(Prng& random) {
-  static constexpr const char* kDirectories[] = {"/log/", "/blocks/", "/"};
-  return kDirectories[random.below(3)];
+const char* random_directory(Prng& random, const NodeDisk& disk) {
+  static constexpr const char* kDirectories[] = {"/log/", "/blocks/", "/", "/snapshots/"};
+  return kDirectories[random.below(disk.snapshot() == Height(0) ? 3 : 4)];
 }
 
 }  // namespace
@@ -64,10 +64,10 @@ void Simulation::carry_out(const Fault& fault) {
       world_->disk(node).flip_bit(random);
       break;
     case FaultKind::fail_sync:
-      world_->disk(node).disk().fail_sync_of(random_directory(random));
+      world_->disk(node).disk().fail_sync_of(random_directory(random, world_->disk(node)));
       break;
     case FaultKind::fail_write:
-      world_->disk(node).disk().fail_write_of(random_directory(random));
+      world_->disk(node).disk().fail_write_of(random_directory(random, world_->disk(node)));
       break;
     case FaultKind::fail_reads:
       fail_reads(node, fault.duration);

@@ -28,6 +28,7 @@ kv::Command command_of(const Operation& operation) {
   command.argument = operation.expected.value();
   command.key = operation.key;
   command.value = operation.value;
+  command.receipt = operation.receipt;
   return command;
 }
 
@@ -181,6 +182,10 @@ void Clients::begin(std::size_t index, World& world) {
   if (!operation.is_read() && operation.kind != Kind::remove) {
     operation.value = "v" + std::to_string(++values_);
   }
+  if (work_.proofs_permille > 0 && prng_.chance(work_.proofs_permille, 1000)) {
+    operation.receipt = !operation.value.empty();
+    ask_for_proof(client, operation.key, world);
+  }
   const bool is_command = operation.kind != Kind::get && operation.kind != Kind::get_local;
   const std::uint64_t sequence = is_command ? client.next++ : ++reads_;
   if (is_command) {
@@ -190,6 +195,17 @@ void Clients::begin(std::size_t index, World& world) {
   client.operations[sequence] = {.place = history_.size(), .floor = done_};
   history_.push_back(std::move(operation));
   attempt(index, sequence, world);
+}
+
+// The world checks the answer.
+void Clients::ask_for_proof(Client& client, const std::string& key, World& world) {
+  const NodeId node = choose_node(client, world);
+  if (node == kNobody) return;
+  engine::Prove prove;
+  prove.range = prng_.chance(2, 3) ? kv::KeyRange::of_key(key) : kv::KeyRange::of_prefix("key");
+  prove.known = std::exchange(client.checkpoint, world.checkpoints().logged());
+  prove.bytes_max = prng_.between(1, 500);
+  (void)world.prove(node, prove, timeout());
 }
 
 Kind Clients::draw_kind() {

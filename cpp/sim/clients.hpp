@@ -68,7 +68,8 @@ class Clients {
     std::map<std::uint64_t, Open> operations;  // by sequence; reads without one above all others
     std::map<std::string, Revision> seen;      // of each key; 0: it was not there
     NodeId favourite{1};
-    Instant heard;  // when the last command that was answered was begun, or the opening
+    Height checkpoint;  // the newest when it last asked for a proof
+    Instant heard;      // when the last command that was answered was begun, or the opening
     // The last open_session, and its random number.
     RequestKey opening;
     SessionId opening_number;
@@ -89,6 +90,7 @@ class Clients {
   void send_late_copies(const Client& client, World& world);
   void send_copy(const kv::Command& command, World& world);
   void begin(std::size_t index, World& world);
+  void ask_for_proof(Client& client, const std::string& key, World& world);
   [[nodiscard]] Operation::Kind draw_kind();
   void attempt(std::size_t index, std::uint64_t sequence, World& world);
   void finish(Client& client, std::uint64_t sequence, const World& world);

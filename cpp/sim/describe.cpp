@@ -24,6 +24,15 @@ std::string describe_commands(const std::vector<std::string_view>& commands) {
   return text + "]";
 }
 
+std::string describe_checkpoint(std::string_view bytes) {
+  const auto record = ledger::decode_checkpoint(bytes);
+  if (!record) return " (damaged)";
+  std::string text = " height=" + number(record->checkpoint.height.value()) +
+                     " state=" + brief(record->checkpoint.state) + " signed by";
+  for (const auto& signature : record->signatures) text += " " + name(signature.node);
+  return text;
+}
+
 const char* yes_no(bool value) {
   return value ? "yes" : "no";
 }
@@ -86,10 +95,18 @@ struct DescribeMessage {
   }
 
   std::string operator()(const paxos::TakeOver& m) const { return ballot(m.ballot); }
-  std::string operator()(const paxos::CheckpointWanted&) const { return {}; }
-  std::string operator()(const paxos::CheckpointVote&) const { return {}; }
-  std::string operator()(const paxos::FetchSnapshot&) const { return {}; }
-  std::string operator()(const paxos::SnapshotPiece&) const { return {}; }
+  std::string operator()(const paxos::CheckpointWanted& m) const {
+    return " at-least=" + number(m.at_least.value());
+  }
+  std::string operator()(const paxos::CheckpointVote& m) const {
+    return describe_checkpoint(m.value.view());
+  }
+  std::string operator()(const paxos::FetchSnapshot& m) const {
+    return " height=" + number(m.height.value()) + " offset=" + number(m.offset);
+  }
+  std::string operator()(const paxos::SnapshotPiece& m) const {
+    return (*this)(paxos::FetchSnapshot{m.height, m.offset}) + (m.last ? " last" : "");
+  }
 
   static std::string ballot(const paxos::Ballot& b) { return " ballot=" + to_string(b); }
   static std::string slot(Slot s) { return " slot=" + number(s.value()); }
@@ -129,6 +146,12 @@ std::string describe_command(std::string_view bytes) {
         for (const auto& voter : next->voters()) text += " " + name(voter.node);
       }
       return text;
+    case kv::CommandKind::begin_checkpoint:
+      return text;
+    case kv::CommandKind::checkpoint:
+      return text + describe_checkpoint(command.value);
+    case kv::CommandKind::raise_revision:
+      return text + " " + number(command.argument);
     case kv::CommandKind::open_session:
     case kv::CommandKind::close_session:
       return text + " " + number(command.session.value());
@@ -178,6 +201,11 @@ std::string describe(const engine::Reply& reply) {
   if (!result.value.empty()) text += " value=" + printable(result.value.view(), 24);
   if (!reply.message.empty()) text += " (" + reply.message + ")";
   return text;
+}
+
+std::string describe_proof(const engine::Reply& reply) {
+  if (std::get<kv::CommandResult>(reply.what).code != ErrorCode::ok) return describe(reply);
+  return "ok, with a proof at checkpoint " + number(reply.height.value());
 }
 
 std::string describe(const engine::Status& status) {

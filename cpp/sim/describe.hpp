@@ -25,6 +25,8 @@ namespace paxledger::sim {
 [[nodiscard]] std::string describe(const paxos::DurableRecord& record);
 // e.g. "ok revision=3 value=555".
 [[nodiscard]] std::string describe(const engine::Reply& reply);
+// The reply to engine::Prove, e.g. "ok, with a proof at checkpoint 4".
+[[nodiscard]] std::string describe_proof(const engine::Reply& reply);
 [[nodiscard]] std::string describe(const engine::Status& status);
 // The first eight hexadecimal digits.
 [[nodiscard]] std::string brief(const Digest& digest);

@@ -56,6 +56,8 @@ Subject subject_of(const paxos::Message& message) {
           subject.slot = slot_of(body.first);
         } else if constexpr (std::is_same_v<Body, paxos::ReadIndexReply>) {
           subject.slot = body.index;
+        } else if constexpr (requires { body.height; }) {
+          subject.slot = slot_of(body.height);
         } else if constexpr (requires { body.ballot; }) {
           subject.ballot = body.ballot;
         }

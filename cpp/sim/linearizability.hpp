@@ -38,6 +38,7 @@ struct Operation {
   Revision expected;  // of compare_and_put; 0: the key is not there
   SessionId session;  // of a command
   Sequence sequence;
+  bool receipt = false;
 
   NodeId node;  // that was asked last
   std::uint64_t attempts = 0;

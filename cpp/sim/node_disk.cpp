@@ -5,6 +5,7 @@
 
 #include "base/invariant.hpp"
 #include "ledger/chain.hpp"
+#include "storage/block_file.hpp"
 #include "storage/verify.hpp"
 
 namespace paxledger::sim {
@@ -50,6 +51,9 @@ storage::StorageOptions NodeDisk::storage_options() {
   options.fresh_incarnation = Incarnation(node_.value() * std::uint64_t{1'000'000} + ++drawn_);
   options.log.segment_bytes = options_.segment_bytes;
   options.blocks.file_bytes = options_.block_file_bytes;
+  if (options_.history_bytes > 0) options.blocks.history.bytes_max = options_.history_bytes;
+  if (options_.history_age > Duration(0)) options.blocks.history.age_max = options_.history_age;
+  options.checks_all_blocks = checks_all_blocks_;
   return options;
 }
 
@@ -59,24 +63,25 @@ storage::BlockPlace NodeDisk::block_place() const {
 
 // --- starting ---------------------------------------------------------------------------------
 
-Result<storage::RecoveredStorage> NodeDisk::recover(const storage::BlockConsumer& consume) {
-  return storage::recover_storage(*disk_, storage_options(), consume, {});
+Result<storage::RecoveredStorage> NodeDisk::recover(engine::AppliedState& state) {
+  const auto apply = [&](const ledger::Block& block) -> Result<void> {
+    const auto applied = state.apply_block(block);
+    return applied ? Result<void>() : applied.error();
+  };
+  const auto reset = [&] { state = engine::AppliedState(cluster_); };
+  return storage::recover_storage(*disk_, storage_options(), apply, {}, {loader(state), reset});
 }
 
 Result<engine::Recovered> NodeDisk::start() {
   invariant(!open(), "a node starts after it ended");
   engine::Recovered recovered(cluster_);
-  const auto apply = [&](const ledger::Block& block) -> Result<void> {
-    const auto applied = recovered.applied.apply_block(block);
-    return applied ? Result<void>() : applied.error();
-  };
   bool verified_intact = false;
   if (has_flipped_bits()) {
     note_flips();
     const auto report = storage::verify_directory(*disk_, root_, {});
     verified_intact = report.ok() && report->intact();
   }
-  auto found = recover(apply);
+  auto found = recover(recovered.applied);
   if (!found) {
     torn_ = true;  // a file that was cut off may be long again, with old blocks behind new ones
     disk_->restart();
@@ -94,6 +99,10 @@ Result<engine::Recovered> NodeDisk::start() {
   if (std::exchange(log_flipped_, false) && is_renewed) log_lost_ = true;
   incarnation_ = identity().incarnation;
   failure_.reset();
+  has_received_ = checks_all_blocks_ = false;
+  remembered_.snapshot = snapshot_;
+  note_snapshots();
+  recovered.snapshot = snapshot_;
   writes_without_spare_ = 0;
 
   remembered_.durable = std::exchange(durable_, {});
@@ -119,10 +128,16 @@ Result<engine::Recovered> NodeDisk::start() {
 
 // Notes what the next start may lose.
 void NodeDisk::note_flips() {
+  blocks_lost_ = blocks_lost_ || lacks_snapshot_;
   for (const auto& flip : disk_->flips()) {
     log_flipped_ = log_flipped_ || flip.path == paths().identity() ||
                    flip.path.starts_with(paths().log() + "/");
+    if (flip.path.starts_with(paths().snapshots() + "/")) {
+      snapshot_ = Height(0);
+      blocks_lost_ = blocks_lost_ || options_.prunes();
+    }
     if (!flip.path.starts_with(paths().blocks() + "/")) continue;
+    snapshot_ = Height(0);  // it is given up if blocks below it are damaged
     blocks_lost_ = true;
     looks_torn_ = looks_torn_ || has_zero_sector(disk_->content(flip.path));
   }
@@ -226,10 +241,13 @@ void NodeDisk::trim_log() {
 
 Result<std::vector<SharedBytes>> NodeDisk::load(Height first, std::size_t bytes_max) {
   if (!flush_blocks()) return *failure_;
-  return storage_->blocks->read(first, bytes_max);
+  auto blocks = storage_->blocks->read(first, bytes_max);
+  if (!blocks && blocks.error().code == ErrorCode::damaged) suspect_old_blocks();
+  return blocks;
 }
 
 void NodeDisk::quarantine_blocks(Height first) {
+  quarantine_snapshots(first);
   if (failure_ || !flush_blocks()) return;
   unwritten_.clear();
   if (!check(storage_->blocks->quarantine_from(first))) return;
@@ -289,9 +307,10 @@ void NodeDisk::end(Prng& chaos, const End& how) {
   go_down(chaos, how);
   // The node may end again while it recovers. Flipped bits are left for the start that succeeds,
   // which has to report them.
-  while (!has_flipped_bits() && chaos.chance(1, 4)) {
+  while (!has_flipped_bits() && chaos.chance(has_received_ ? 3 : 1, 4)) {
     disk_->crash_at(disk_->operations() + chaos.below(40));
-    static_cast<void>(recover({}).ok());
+    engine::AppliedState state(cluster_);
+    static_cast<void>(recover(state).ok());
     go_down(chaos, how);
   }
 }
@@ -318,13 +337,23 @@ std::vector<ledger::Block> NodeDisk::read_blocks() const {
     blocks.push_back(block);
     return {};
   };
-  const auto found = storage::recover_blocks(*disk_, place, Height(0), consume, {}, 0);
+  storage::BlockStart start;
+  const auto first = storage::read_first_block(*disk_, place.directory);
+  if (first && *first > Height(1)) {
+    const std::string path = place.directory + "/" + storage::block_file_name(*first);
+    if (!*disk_->exists(path)) return {};
+    const auto header = storage::decode_block_file_header(disk_->content(path));
+    if (!header) return {};
+    start = {*first, storage::ChainHead{Height(first->value() - 1), header->previous}};
+  }
+  const auto found = storage::recover_blocks(*disk_, place, Height(0), consume, {}, 0, start);
   return found ? blocks : std::vector<ledger::Block>();
 }
 
 std::size_t NodeDisk::block_count() const {
-  if (!open()) return read_blocks().size();
-  return storage_->blocks->height().value() + unwritten_.size();
+  if (open()) return storage_->blocks->height().value() + unwritten_.size();
+  const std::vector<ledger::Block> blocks = read_blocks();
+  return (blocks.empty() ? snapshot_ : blocks.back().header.height).value();
 }
 
 std::vector<SharedBytes> NodeDisk::blocks() const {

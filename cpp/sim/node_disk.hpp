@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +20,7 @@
 #include "engine/io.hpp"
 #include "engine/replica.hpp"
 #include "paxos/records.hpp"
+#include "sim/agreed_history.hpp"
 #include "sim/simulated_disk.hpp"
 #include "storage/block_recovery.hpp"
 #include "storage/log_queue.hpp"
@@ -30,6 +32,12 @@ namespace paxledger::sim {
 struct DiskOptions {
   std::uint64_t segment_bytes = 16'384;  // a multiple of 512, at least 8 KiB
   std::uint64_t block_file_bytes = std::uint64_t{64} << 20;
+  std::size_t snapshot_piece_bytes = storage::kSnapshotPieceBytes;
+  // How much history a node keeps; 0: no limit.
+  std::uint64_t history_bytes = 0;
+  Duration history_age{0};
+
+  [[nodiscard]] bool prunes() const { return history_bytes > 0 || history_age > Duration(0); }
 };
 
 // What the last start could rely on: the records that were reported durable, and those that were
@@ -38,7 +46,8 @@ struct Remembered {
   paxos::DurableState durable;           // as far as it is known to be kept
   std::vector<engine::Persist> pending;  // each of them whole or not at all, in this order
   Height synced;
-  Height decided;  // at the start before; of slots up to it the log may say more than `durable`
+  Height snapshot;  // the newest that was reported durable; 0 if it may be damaged
+  Height decided;   // at the start before; of slots up to it the log may say more than `durable`
   // Parts of it are gone, and the checker knows: what was lost, damaged, or quarantined on purpose.
   bool log_lost = false;
   bool blocks_lost = false;
@@ -101,6 +110,22 @@ class NodeDisk {
   // Quarantines the blocks from `first` on, as they are not the cluster's.
   void quarantine_blocks(Height first);
 
+  // The next start also reads the blocks below the snapshot.
+  void suspect_old_blocks() { checks_all_blocks_ = true; }
+
+  // --- snapshots. Precondition: open().
+
+  // Syncs the blocks first. snapshot() tells whether it succeeded.
+  void write_snapshot(const engine::StateCopy& copy);
+  Result<paxos::SnapshotPiece> load_piece(Height height, std::uint64_t offset);
+  // Returns the offset that is wanted next.
+  Result<std::uint64_t> store_piece(const paxos::SnapshotPiece& piece);
+  // The last piece is stored. The next start installs the snapshot.
+  [[nodiscard]] bool has_received() const { return has_received_; }
+  void prune(const engine::Retention& retention, Timestamp now);
+  void quarantine_snapshots(Height first);
+  [[nodiscard]] Height first_block() const { return storage_->blocks->first(); }
+
   // The first operation that failed since the start. The process ends.
   [[nodiscard]] const std::optional<Error>& failure() const { return failure_; }
 
@@ -112,27 +137,39 @@ class NodeDisk {
   void crash(Prng* chaos, std::optional<SimulatedDisk::Unsynced> unsynced = {});
   // Only the process ends. With `chaos`, during any disk operation.
   void kill(Prng* chaos);
+  // Stops `work` at a random disk operation, or before a snapshot is installed; crash() or kill()
+  // must follow. False if the work was complete before.
+  bool interrupt(const std::function<void()>& work, Prng& chaos);
   // Loses everything.
   void wipe();
   // One bit of one file flips, whether the node runs or not; nothing if there is nothing to flip. A
   // log has one flipped bit at most: a mark and another byte of its last frame together look like a
   // torn tail (docs/decisions/0003).
   std::optional<SimulatedDisk::Flip> flip_bit(Prng& random);
-  // Whether a bit is flipped in a file that counts, and no start has quarantined that file.
+  // Whether a bit is flipped in a file that counts, and no start has quarantined that file. Or the
+  // only snapshot of a pruned history had one.
   [[nodiscard]] bool has_flipped_bits() const;
   // A bit of the block above `keep` flips, if there is one. Precondition: !open().
   void damage_blocks(Height keep);
-  // Replaces the blocks from `from` on by others that link correctly. Precondition: !open().
-  void forge_blocks(Height from);
+  // Replaces the blocks from `from` on by others that link correctly, and removes the snapshots of
+  // these. Precondition: !open().
+  void forge_blocks(Height from, const AgreedHistory& history);
+  // Changes `key` in the newest snapshot, and all digests and checksums with it. Precondition:
+  // !open(), and there is an intact snapshot.
+  void forge_snapshot(const std::string& key);
 
   // --- looking
 
   [[nodiscard]] const paxos::DurableState& durable() const { return durable_; }
   // The log holds every acceptance above this slot.
   [[nodiscard]] Slot trimmed() const { return trimmed_; }
-  [[nodiscard]] std::size_t block_count() const;
+  [[nodiscard]] std::size_t block_count() const;               // with the pruned ones
+  [[nodiscard]] Height snapshot() const { return snapshot_; }  // the newest durable one
+  [[nodiscard]] std::vector<Height> snapshots() const;         // the files, rising
+  // The first problem that a verification of all files finds, or nothing.
+  [[nodiscard]] std::string find_damage() const;
   [[nodiscard]] Height synced() const { return synced_; }
-  // blocks()[h - 1] is the encoded block of height h. Reads all files.
+  // The encoded blocks that are not pruned. Reads all files.
   [[nodiscard]] std::vector<SharedBytes> blocks() const;
   [[nodiscard]] SimulatedDisk& disk() { return *disk_; }
   [[nodiscard]] storage::DirectoryPaths paths() const { return {root_}; }
@@ -142,7 +179,9 @@ class NodeDisk {
   [[nodiscard]] std::vector<ledger::Block> read_blocks() const;
   [[nodiscard]] storage::StorageOptions storage_options();
   [[nodiscard]] storage::BlockPlace block_place() const;
-  Result<storage::RecoveredStorage> recover(const storage::BlockConsumer& consume);
+  Result<storage::RecoveredStorage> recover(engine::AppliedState& state);
+  [[nodiscard]] storage::SnapshotLoader loader(engine::AppliedState& state) const;
+  void note_snapshots();
   bool check(const Result<void>& result);
   bool prepare_spare();
   void write_group();
@@ -177,12 +216,16 @@ class NodeDisk {
   std::deque<engine::Persist> pending_;  // what both hold, with what leaves after it
   std::size_t writes_without_spare_ = 0;
   std::vector<ledger::Block> unwritten_;  // handed over, not yet in a file
+  bool has_received_ = false;
+  bool checks_all_blocks_ = false;
 
   // For the checker only; the node does not see this.
   paxos::DurableState durable_;
   Slot trimmed_;
   Height synced_;
   Height decided_at_start_;
+  Height snapshot_;
+  bool lacks_snapshot_ = false;  // for its pruned blocks
   bool log_lost_ = false;
   bool blocks_lost_ = false;
   bool log_flipped_ = false;  // a start may find the log damaged

@@ -3,16 +3,27 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "engine/snapshot.hpp"
 #include "ledger/chain.hpp"
 #include "sim/node_disk.hpp"
+#include "storage/height_files.hpp"
 
 namespace paxledger::sim {
+
+namespace {
+
+std::string snapshot_path(const storage::DirectoryPaths& paths, Height height) {
+  return paths.snapshots() + "/" + storage::height_name(height, storage::kSnapshotSuffix);
+}
+
+}  // namespace
 
 void NodeDisk::wipe() {
   invariant(!open(), "a disk is lost while the node is down");
   disk_ = std::make_unique<SimulatedDisk>();
   log_lost_ = blocks_lost_ = true;
-  repair_through_ = Height(0);
+  repair_through_ = snapshot_ = Height(0);
+  has_received_ = lacks_snapshot_ = false;
 }
 
 std::optional<SimulatedDisk::Flip> NodeDisk::flip_bit(Prng& random) {
@@ -20,11 +31,12 @@ std::optional<SimulatedDisk::Flip> NodeDisk::flip_bit(Prng& random) {
   const auto flips = disk_->flips();
   const bool log_flipped =
       std::any_of(flips.begin(), flips.end(), [&](const auto& flip) { return in_log(flip.path); });
-  // Most flips hit the end of the log and the blocks.
-  const std::uint64_t part = random.below(8);
+  // Most flips hit the end of the log, the blocks and the snapshots.
+  const std::uint64_t part = random.below(snapshot_ == Height(0) ? 8 : 14);
   const std::string wanted = part < 4   ? paths().log() + "/"
                              : part < 7 ? paths().blocks() + "/"
-                                        : root_ + "/";
+                             : part < 8 ? root_ + "/"
+                                        : paths().snapshots() + "/";
   std::vector<std::string> files;
   for (const std::string& path : disk_->paths()) {
     const bool may = !disk_->content(path).empty() && !(log_flipped && in_log(path));
@@ -51,17 +63,19 @@ bool NodeDisk::has_flipped_bits() const {
   const std::string log = paths().log() + "/";
   const std::string blocks = paths().blocks() + "/";
   const auto flips = disk_->flips();
-  return std::any_of(flips.begin(), flips.end(), [&](const auto& flip) {
-    return flip.path == paths().identity() || flip.path.starts_with(log) ||
-           flip.path.starts_with(blocks);
-  });
+  return lacks_snapshot_ || std::any_of(flips.begin(), flips.end(), [&](const auto& flip) {
+           return flip.path == paths().identity() || flip.path.starts_with(log) ||
+                  flip.path.starts_with(blocks) || flip.path.starts_with(paths().snapshots() + "/");
+         });
 }
 
 void NodeDisk::damage_blocks(Height keep) {
   invariant(!open(), "blocks are damaged while the node is down");
   const std::vector<ledger::Block> blocks = read_blocks();
-  if (keep.value() >= blocks.size()) return;
-  const std::string damaged = ledger::encode_block(blocks[keep.value()]);
+  const auto above = std::find_if(blocks.begin(), blocks.end(),
+                                  [&](const auto& block) { return block.header.height > keep; });
+  if (above == blocks.end()) return;
+  const std::string damaged = ledger::encode_block(*above);
   for (const std::string& path : disk_->paths()) {
     if (!path.starts_with(paths().blocks() + "/")) continue;
     const std::size_t found = disk_->content(path).find(damaged);
@@ -70,12 +84,13 @@ void NodeDisk::damage_blocks(Height keep) {
   blocks_lost_ = true;
 }
 
-void NodeDisk::forge_blocks(Height from) {
+void NodeDisk::forge_blocks(Height from, const AgreedHistory& history) {
   invariant(!open(), "history is forged while the node is down");
-  const std::vector<ledger::Block> old = read_blocks();
+  const Height last(block_count());
   std::vector<ledger::Block> forged;
   ledger::Chain chain(cluster_);
-  for (const ledger::Block& block : old) {
+  while (chain.height() < last) {
+    const ledger::Block& block = history.block(chain.height().next());
     if (block.header.height < from) {
       invariant(chain.append(block).ok(), "the simulated disk holds a chain");
       forged.push_back(block);
@@ -86,11 +101,34 @@ void NodeDisk::forge_blocks(Height from) {
   }
   disk_->lose(paths().blocks());
   const auto made = disk_->make_directories(paths().blocks());
-  auto opened = storage::BlockStore::open(*disk_, block_place(), {options_.block_file_bytes},
-                                          Height(0), {}, {});
+  auto opened =
+      storage::BlockStore::open(*disk_, block_place(), storage_options().blocks, Height(0), {}, {});
   invariant(
       made.ok() && opened.ok() && opened->store->append(forged).ok() && opened->store->sync().ok(),
       "history is forged while the disk works");
+  snapshot_ = Height(0);
+  for (const Height height : snapshots()) {
+    if (height >= from) disk_->lose(snapshot_path(paths(), height));
+  }
+  const std::vector<Height> kept = snapshots();
+  if (kept.empty() || has_flipped_bits()) return;
+  invariant(opened->store->prune(kept.front(), {}).ok(), "history is forged while the disk works");
+}
+
+void NodeDisk::forge_snapshot(const std::string& key) {
+  invariant(!open(), "a snapshot is forged while the node is down");
+  const Height height = snapshots().back();
+  engine::AppliedState state(cluster_);
+  const auto loaded =
+      storage::load_snapshot(*disk_, snapshot_path(paths(), height), height, loader(state));
+  invariant(loaded.ok(), "an intact snapshot is forged");
+  engine::StateCopy copy = *state.open_checkpoint();
+  copy.tree.write(key, "forged", Revision(1));
+  copy.record.checkpoint.state = copy.tree.digest();
+  engine::SnapshotEncoder encoder(std::move(copy), options_.snapshot_piece_bytes);
+  storage::SnapshotStore store(*disk_, paths(), {});
+  const auto written = store.write(height, [&] { return encoder.next(); });
+  invariant(written.ok(), "a snapshot is forged while the disk works");
 }
 
 }  // namespace paxledger::sim

@@ -38,6 +38,7 @@ void visit(In& in, WorkProfile& work) {
   in.number("think_us_max", work.think_us_max, 1, kDayUs);
   in.number("keys", work.keys, 1, kAny);
   in.number("reads_percent", work.reads_percent, 0, 100);
+  in.number("proofs_permille", work.proofs_permille, 0, 1000);
   in.number("session_ms", work.session_ms, kv::kSessionMillisecondsMin,
             kv::kSessionMillisecondsMax);
   in.number("close_permille", work.close_permille, 0, 1000);
@@ -55,6 +56,7 @@ void visit(In& in, engine::Limits& limits) {
   in.number("pending_requests_max", limits.pending_requests_max, 1, kAny);
   in.number("pending_bytes_max", limits.pending_bytes_max, 1, kAny);
   in.number("catch_up_bytes", limits.catch_up_bytes, 1, kAny);
+  in.number("checkpoint_bytes", limits.checkpoint_bytes, 1, 1 << 30);
 }
 
 template <class In>
@@ -70,6 +72,7 @@ template <class In>
 void visit(In& in, FaultProfile& faults) {
   in.number("every_ms", faults.every_ms, 1, kDayMs);
   in.number("pause_ms_max", faults.pause_ms_max, 1, kDayMs);
+  in.number("interrupt_permille", faults.interrupt_permille, 0, 1000);
   in.number("sequences_in_ten", faults.sequences_in_ten, 0, 10);
   for (const std::string_view kind : FaultProfile::kinds()) {
     bool on = faults.has(kind);
@@ -118,6 +121,10 @@ void visit(In& in, Plan& plan) {
   in.number("disk_us_max", profile.disk_us_max, 1, kHourUs);
   in.number("segment_bytes", options.disk.segment_bytes, 8192, 1 << 30);
   in.number("block_file_bytes", options.disk.block_file_bytes, 1, 1 << 30);
+  in.number("snapshot_piece_bytes", options.disk.snapshot_piece_bytes, 1, 1 << 20);
+  in.number("history_bytes", options.disk.history_bytes, 0, kAny);
+  in.time("history_ms", options.disk.history_age, std::chrono::milliseconds(1), 0, kDayMs);
+  in.number("task_us_max", profile.task_us_max, 1, kHourUs);
   in.part("faults", profile.faults);
   in.part("work", profile.work);
   in.script("script", plan.script, options.nodes);

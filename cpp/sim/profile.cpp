@@ -117,6 +117,25 @@ void draw_long_pauses(Prng& prng, Profile& profile) {
   profile.safety_phase = milliseconds(prng.between(4000, 9000));
 }
 
+// Runs with a checkpoint every few blocks. Most of them prune, so that nodes need snapshots of
+// peers.
+void draw_checkpoints(Prng& prng, std::uint64_t heartbeat_us, Profile& profile) {
+  profile.options.limits.checkpoint_bytes = prng.between(1, 4000);
+  DiskOptions& disk = profile.options.disk;
+  disk.block_file_bytes = prng.between(500, 5000);
+  disk.snapshot_piece_bytes = prng.between(100, 3000);
+  if (prng.chance(2, 3)) {
+    disk.history_bytes = prng.between(1, 5000);
+  } else if (prng.chance(1, 2)) {
+    disk.history_age = milliseconds(prng.between(1, 500));
+  }
+  profile.task_us_max = prng.between(50, heartbeat_us * (prng.chance(1, 4) ? 10 : 1));
+  if (prng.chance(1, 2)) profile.work.proofs_permille = prng.between(10, 200);
+  if (profile.faults.crashes && prng.chance(2, 3)) {
+    profile.faults.interrupt_permille = prng.between(50, 500);
+  }
+}
+
 struct FaultName {
   std::string_view name;
   bool FaultProfile::*flag;
@@ -191,6 +210,7 @@ Profile Profile::draw(Prng& prng) {
   profile.faults.disk_errors = prng.chance(1, 4);
   profile.faults.full_disks = prng.chance(1, 6);
   profile.faults.members = prng.chance(1, 3);
+  if (prng.chance(1, 2)) draw_checkpoints(prng, heartbeat_us, profile);
   return profile;
 }
 
@@ -229,6 +249,9 @@ std::string Profile::describe() const {
     if (faults.*each.flag) text += ", " + std::string(each.name);
   }
   if (work.close_permille > 0) text += ", closed sessions";
+  if (options.limits.checkpoint_bytes < engine::Limits().checkpoint_bytes) text += ", snapshots";
+  if (options.disk.prunes()) text += ", pruning";
+  if (work.proofs_permille > 0) text += ", proofs";
   return text;
 }
 

@@ -24,6 +24,7 @@ struct FaultProfile {
   std::uint64_t every_ms = 100;  // the longest time between two faults
   bool crashes = false;
   bool kills = false;
+  std::uint64_t interrupt_permille = 0;  // of background tasks that a crash may interrupt
   bool partitions = false;
   bool links = false;                  // single links lose, delay, duplicate and reorder messages
   bool disks = false;                  // a minority of disks is lost or damaged
@@ -57,6 +58,7 @@ struct WorkProfile {
   std::uint64_t think_us_max = 1000;  // between two turns of a client
   std::uint64_t keys = 1;
   std::uint64_t reads_percent = 40;
+  std::uint64_t proofs_permille = 0;  // of operations with a receipt, and a proof beside them
   std::uint64_t session_ms = 0;
   std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
   std::uint64_t timeout_ms_max = 1000;
@@ -66,6 +68,7 @@ struct Profile {
   Options options;
   NetworkProfile network;
   std::uint64_t disk_us_max = 1000;
+  std::uint64_t task_us_max = 1000;  // until a background task is done
   FaultProfile faults;
   WorkProfile work;
   Duration safety_phase{0};

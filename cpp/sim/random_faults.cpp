@@ -274,8 +274,8 @@ bool RandomFaults::tolerates(const std::vector<NodeId>& voters, NodeId lost) con
     if (node == lost || !world_.running(node) || world_.disk(node).has_flipped_bits()) return false;
     if (newest.contains(node)) return is_healthy(node);
     // The leader may take it for the incarnation that it was before a start.
-    const auto started = started_at_.find(node);
-    return started == started_at_.end() || world_.now() > started->second + std::chrono::seconds(2);
+    const auto started = world_.restarted_at(node);
+    return !started || world_.now() > *started + std::chrono::seconds(2);
   });
   return static_cast<std::size_t>(sound) >= voters.size() - (voters.size() - 1) / 2;
 }
@@ -285,9 +285,6 @@ bool RandomFaults::allows(const Fault& fault) {
     case FaultKind::lose_disk:
     case FaultKind::damage:
       return may_lose(fault.node);
-    case FaultKind::start:
-      started_at_[fault.node] = world_.now();
-      return true;
     case FaultKind::flip_bit:
       return world_.disk(fault.node).has_flipped_bits() || may_lose(fault.node);
     case FaultKind::set_voters:

@@ -90,7 +90,6 @@ class RandomFaults {
   // Voters that were asked for, and the epoch that this would end. Until it ends, any of them may
   // come.
   std::vector<std::pair<Epoch, std::vector<NodeId>>> wanted_;
-  std::map<NodeId, Instant> started_at_;  // the last time
 };
 
 }  // namespace paxledger::sim

@@ -189,6 +189,10 @@ void SafetyCheck::recovered(NodeId node, const Remembered& before, const engine:
              "finds blocks up to " + std::to_string(height.value()) + " of the " +
                  std::to_string(before.synced.value()) + " that were synced");
   }
+  if (found.snapshot < before.snapshot) {
+    violated("regress", node,
+             "has lost the snapshot of height " + std::to_string(before.snapshot.value()));
+  }
   if (before.log_lost) return;
   const Slot above = std::max(found.log_complete_above, slot_of(height));
   const Height durable = std::max({height, found.repair_through, before.synced});

@@ -36,7 +36,7 @@ namespace paxledger::sim {
 //  - promise: a node accepts nothing below a ballot that it promised.
 //  - proposal: a leader proposes only what a quorum of promises allows (Paxos Made Simple §2.2,
 //    P2c).
-//  - regress: a restart loses no promise, acceptance or synced block, and adds none.
+//  - regress: a restart loses no promise, acceptance, synced block or snapshot, and adds none.
 //  - damage: a start reports damaged data, and never reports intact data as damaged. Blocks that
 //    are read for other nodes are the decided ones.
 //  - chain: blocks come in height order without gaps, and equal heights have equal hashes.

@@ -87,6 +87,10 @@ Listeners Simulation::listeners() {
   listeners.sync_asked = [this](NodeId node) {
     after(disk_time(), [this, node] { serve_sync(node); });
   };
+  listeners.task_added = [this](NodeId node, std::uint64_t task) {
+    const std::uint64_t most = calm_ ? kCalmDiskUsMax : plan_.profile.task_us_max;
+    after(microseconds(disks_.between(1, most)), [this, node, task] { run_task(node, task); });
+  };
   listeners.answered = [this](const Answered& reply) { answered(reply); };
   return listeners;
 }
@@ -182,6 +186,17 @@ void Simulation::serve_sync(NodeId node) {
   } else if (world_->running(node)) {
     world_->serve_sync(node);
   }
+}
+
+void Simulation::run_task(NodeId node, std::uint64_t task) {
+  if (hold_while_paused(node, [this, node, task] { run_task(node, task); })) return;
+  if (!world_->running(node)) return;
+  const bool interrupts = !calm_ && disks_.chance(plan_.profile.faults.interrupt_permille, 1000);
+  world_->run_task(node, task, interrupts ? &disks_ : nullptr);
+  if (!interrupts || world_->running(node)) return;
+  after(milliseconds(disks_.between(1, 100)), [this, node] {
+    if (!calm_) start_node(node);
+  });
 }
 
 // --- clients --------------------------------------------------------------------------------

@@ -100,6 +100,7 @@ class Simulation {
   void complete(NodeId node);
   void serve_load(NodeId node);
   void serve_sync(NodeId node);
+  void run_task(NodeId node, std::uint64_t task);
   void wake_client(std::size_t client);
   void answered(const Answered& answered);
   [[nodiscard]] Duration disk_time();
@@ -124,7 +125,7 @@ class Simulation {
   [[nodiscard]] Instant end_of(Duration duration) const;
 
   [[nodiscard]] bool serves(std::string* why) const;
-  void probe_all();
+  void probe_all(bool with_proof = false);
   // Makes all nodes voters again.
   void restore_voters();
   Duration wait_for(const std::string& when, Duration limit,
@@ -132,7 +133,10 @@ class Simulation {
   [[nodiscard]] Duration recovery_limit(std::uint64_t missing_blocks) const;
   void await_recovery();
   void await_clients();
+  void await_checkpoint();
+  void verify_files();
   void await_rest();
+  void await_rebuild();
   NodeId leave_one_behind();
   void await_exposure(NodeId behind);
   void read_often(NodeId forged);

@@ -26,6 +26,12 @@ RunResult Simulation::finish(std::function<void()> poll) {
   const bool forges = plan_.profile.faults.forgery && world_->nodes().size() >= 3;
   if (!failed()) await_recovery();
   if (!failed()) await_clients();
+  if (world_->checkpoints().replayed().checkpoint_height() > Height(0)) {
+    if (!failed()) await_checkpoint();
+    if (!failed() && forges) await_rest();
+    if (!failed() && forges) await_rebuild();
+    if (!failed()) verify_files();
+  }
   if (!failed() && forges) await_rest();
   if (!failed() && forges) {
     const NodeId behind = timing_.chance(1, 2) ? leave_one_behind() : kNobody;
@@ -74,11 +80,22 @@ Duration Simulation::wait_for(const std::string& when, Duration limit,
   return limit;
 }
 
-void Simulation::probe_all() {
+void Simulation::probe_all(bool with_proof) {
+  // A node forgets its requests when it installs a snapshot.
+  std::erase_if(probes_, [this](const auto& probe) {
+    if (world_->is_open(probe.first)) return false;
+    probed_.erase(probe.second);
+    return true;
+  });
   for (const NodeId node : world_->nodes()) {
     if (!world_->running(node) || !probed_.insert(node).second) continue;
     probes_[world_->next_request()] = node;
-    (void)world_->read(node, "key0", engine::ReadConsistency::linearizable, kProbeTimeout);
+    if (with_proof) {
+      (void)world_->prove(node, {.range = kv::KeyRange::of_prefix("key"), .bytes_max = 1000},
+                          kProbeTimeout);
+    } else {
+      (void)world_->read(node, "key0", engine::ReadConsistency::linearizable, kProbeTimeout);
+    }
   }
 }
 
@@ -117,8 +134,14 @@ bool Simulation::serves(std::string* why) const {
 }
 
 Duration Simulation::recovery_limit(std::uint64_t missing_blocks) const {
-  return kRecoveryElectionTimeouts * plan_.profile.options.timing.election_timeout +
-         kRecoverySlack + static_cast<std::int64_t>(missing_blocks) * kRecoveryPerMissingBlock;
+  const Options& options = plan_.profile.options;
+  if (options.disk.prunes()) {
+    // A piece of a snapshot takes as long as a block.
+    missing_blocks += world_->checkpoints().replayed().store().tree().encoded_bytes() /
+                      options.disk.snapshot_piece_bytes;
+  }
+  return kRecoveryElectionTimeouts * options.timing.election_timeout + kRecoverySlack +
+         static_cast<std::int64_t>(missing_blocks) * kRecoveryPerMissingBlock;
 }
 
 // --- without faults -------------------------------------------------------------------------
@@ -132,6 +155,7 @@ void Simulation::await_recovery() {
   for (const NodeId node : world_->nodes()) {
     if (!world_->disk(node).has_flipped_bits()) continue;
     world_->kill(node, nullptr);
+    world_->disk(node).suspect_old_blocks();
     world_->restart(node);
   }
   // By then the leader knows who has lost a disk.
@@ -161,6 +185,58 @@ void Simulation::await_clients() {
   });
 }
 
+void Simulation::await_checkpoint() {
+  probed_.clear();
+  wait_for("10 election timeouts after proofs were asked for", recovery_limit(0),
+           [this](auto* why) {
+             probe_all(true);
+             if (world_->checkpoints().replayed().open_checkpoint())
+               *why = "a checkpoint stays open";
+             return why->empty() && serves(why);
+           });
+}
+
+// What pruning and installing have left must verify.
+void Simulation::verify_files() {
+  const auto nodes = world_->nodes();
+  const NodeId node = nodes[timing_.below(nodes.size())];
+  if (world_->disk(node).has_flipped_bits()) return;
+  const std::string damage = world_->disk(node).find_damage();
+  if (!damage.empty()) fail(RunVerdict::correctness, "damage: node " + name(node) + ": " + damage);
+}
+
+// --- a wrong state --------------------------------------------------------------------------
+
+// The state of one node changes, in memory or in its snapshot. It must find out by the next
+// checkpoint.
+void Simulation::await_rebuild() {
+  const auto nodes = world_->nodes();
+  const NodeId wrong = nodes[timing_.below(nodes.size())];
+  const NodeDisk& disk = world_->disk(wrong);
+  if (disk.snapshot() > Height(0) && !disk.has_flipped_bits() && timing_.chance(1, 2)) {
+    world_->kill(wrong, nullptr);
+    world_->forge_snapshot(wrong, "key0");
+    world_->restart(wrong);
+  } else {
+    world_->corrupt_memory(wrong);
+  }
+  Instant asks_at = world_->now();
+  const Duration limit = 2 * recovery_limit(world_->history().height().value());
+  wait_for("20 election timeouts after a state was changed", limit, [&](auto* why) {
+    probe_all(true);
+    if (!world_->has_wrong_state(wrong)) return serves(why);
+    *why = "node " + name(wrong) + " has not found out";
+    (void)world_->read(wrong, "key0", engine::ReadConsistency::local, kProbeTimeout);
+    if (world_->now() < asks_at || !probes_.empty()) return false;
+    // A proof after a write needs a new checkpoint.
+    asks_at = world_->now() + plan_.profile.options.timing.election_timeout;
+    (void)request(wrong, Operation::Kind::put, "key1", "later", kProbeTimeout);
+    probed_.clear();
+    return false;
+  });
+  if (!failed()) await_checkpoint();
+}
+
 // --- a forged history -----------------------------------------------------------------------
 //
 // When the cluster is at rest, the blocks of one node are rewritten. The node must find out,
@@ -172,6 +248,7 @@ void Simulation::await_clients() {
 void Simulation::await_rest() {
   clients_stopped_ = true;
   wait_for("long after the clients have gone", kClientsSettle, [this](auto* why) {
+    if (world_->checkpoints().replayed().open_checkpoint()) *why = "a checkpoint stays open";
     for (const NodeId node : world_->nodes()) {
       if (confirmed_[node] < world_->history().height()) {
         *why = "node " + name(node) + " does not confirm the newest block";

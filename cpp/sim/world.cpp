@@ -47,6 +47,9 @@ const NodeDisk& World::disk(NodeId id) const {
 bool World::running(NodeId id) const {
   return node(id).replica.has_value();
 }
+std::optional<Instant> World::restarted_at(NodeId id) const {
+  return node(id).restarted_at;
+}
 std::vector<NodeId> World::nodes() const {
   std::vector<NodeId> nodes;
   for (std::uint32_t i = 1; i <= options_.nodes; ++i) nodes.emplace_back(i);
@@ -119,6 +122,7 @@ void World::fire(NodeId id) {
   const std::uint64_t starts = n.starts;
   step(n, {engine::TimerFired{wall(n)}});
   if (n.replica && n.starts == starts) check_promptness(n, led);
+  if (n.replica) prune_if_due(n);
   // A timer that stays due would make the event loop spin.
   n.overdue_fires = n.replica && deadline(id) <= now_ ? n.overdue_fires + 1 : 0;
   if (n.overdue_fires == 100) safety_.violated("timer", id, "stays due after it was fired");
@@ -260,6 +264,8 @@ void World::settle(Node& n) {
     } else if (writes && n.wants_sync) {
       serve_sync(n.id);
       writes = !n.disk.full();
+    } else if (!n.tasks.empty()) {
+      run_task(n.id, n.tasks.begin()->first);
     } else {
       break;
     }
@@ -295,6 +301,7 @@ void World::handle(Node& n, engine::Output out) {
              describe_block(block);
     });
     if (!n.forged) safety_.block_decided(n.id, block);
+    report_violation(n, checkpoints_.follow(history()));
     if (block.header.height.value() == n.disk.block_count() + 1) n.disk.append_block(block);
   }
   for (auto& reply : out.replies) answer(n, std::move(reply));
@@ -306,6 +313,7 @@ void World::handle(Node& n, engine::Output out) {
     n.wants_sync = true;
     if (listeners_.sync_asked) listeners_.sync_asked(n.id);
   }
+  add_tasks(n, out);
   if (out.diverged_at) {
     note_fault(n.id, "diverged",
                name(n.id) + " finds that its chain is not the cluster's, at height " +
@@ -314,6 +322,8 @@ void World::handle(Node& n, engine::Output out) {
     if (end_if_failed(n)) return;
     n.forged = false;
     repair(n, "its chain is not that of the majority");
+  } else if (out.wrong_state_at) {
+    rebuild_state(n, *out.wrong_state_at);
   }
 }
 

@@ -22,6 +22,7 @@
 #include "engine/replica.hpp"
 #include "engine/settings.hpp"
 #include "kv/command.hpp"
+#include "sim/checkpoint_check.hpp"
 #include "sim/event.hpp"
 #include "sim/node_disk.hpp"
 #include "sim/promptness.hpp"
@@ -67,6 +68,8 @@ struct Request {
   std::string scan_after;
   std::size_t scan_max = 0;
   bool linearizable = false;
+  std::optional<engine::Prove> proof;
+  Height floor;  // was decided when the proof was asked for
   // Or a change of the voters:
   bool voters = false;
 };
@@ -84,10 +87,11 @@ struct Listeners {
   std::function<void(NodeId)> write_begun;  // the node's log has one more pending write
   std::function<void(NodeId)> load_asked;   // the node waits for one more BlocksLoaded
   std::function<void(NodeId)> sync_asked;   // the node waits for BlocksSynced
+  std::function<void(NodeId, std::uint64_t)> task_added;  // for run_task()
   std::function<void(const Answered&)> answered;
 };
 
-// Not thread-safe. violations() collects what breaks a rule of SafetyCheck or PromptnessCheck.
+// Not thread-safe. violations() collects what breaks a rule of one of the checkers.
 class World {
  public:
   World(Options options, Listeners listeners);
@@ -129,8 +133,7 @@ class World {
   void mend_all() { cut_.clear(); }
   [[nodiscard]] bool is_cut(NodeId from, NodeId to) const { return cut_.contains({from, to}); }
 
-  // --- disks. With an instant disk, writes complete, and blocks load and are synced, within the
-  // step.
+  // --- disks. With an instant disk, all disk work and all tasks complete within the step.
   void set_instant_disk(NodeId node, bool instant);
   // Completes the `count` oldest pending writes and reports only the last ticket (group commit).
   void complete_writes(NodeId node, std::size_t count);
@@ -139,6 +142,9 @@ class World {
   void serve_sync(NodeId node);
   // As NodeDisk::sync_blocks(); a node whose disk fails ends.
   void sync_blocks(NodeId node);
+  // Does one piece of background work, unless the node has ended since. With `chaos` the node may
+  // crash during it.
+  void run_task(NodeId node, std::uint64_t number, Prng* chaos = nullptr);
   [[nodiscard]] NodeDisk& disk(NodeId node);
   [[nodiscard]] const NodeDisk& disk(NodeId node) const;
 
@@ -153,9 +159,16 @@ class World {
   // until it has found out.
   void forge(NodeId node, Height from);
   [[nodiscard]] bool forged(NodeId node) const;
+  // Adds a key to the state of a running node.
+  void corrupt_memory(NodeId node);
+  // As NodeDisk::forge_snapshot().
+  void forge_snapshot(NodeId node, const std::string& key);
+  // One of these two happened, and the node has not rebuilt its state yet.
+  [[nodiscard]] bool has_wrong_state(NodeId node) const;
   // From now on messages may arrive that no node sent, and nodes may accuse each other.
   void allow_accusations() { accusations_allowed_ = true; }
   [[nodiscard]] bool running(NodeId node) const;
+  [[nodiscard]] std::optional<Instant> restarted_at(NodeId node) const;
 
   // --- clients
   // The key of the next request. Its answer may come before the call that makes it returns.
@@ -168,7 +181,10 @@ class World {
   RequestKey read(NodeId node, const std::string& key, engine::ReadConsistency consistency,
                   Duration patience);
   RequestKey scan(NodeId node, const std::string& prefix, const std::string& after,
-                  std::size_t count_max, engine::ReadConsistency consistency, Duration patience);
+                  std::size_t count_max, engine::ReadConsistency consistency, Duration patience,
+                  Height at = {});
+  // A linearizable read with a proof.
+  RequestKey prove(NodeId node, const engine::Prove& what, Duration patience);
   // An operator asks `node` to make these the voters.
   RequestKey change_voters(NodeId node, std::vector<NodeId> voters, Duration patience);
   // The process of `node` is about to stop.
@@ -177,12 +193,14 @@ class World {
   // node must have been answered `slack` after its deadline, or after the node resumed.
   void check_overdue(Duration slack);
   [[nodiscard]] std::size_t open_requests() const { return open_.size(); }
+  [[nodiscard]] bool is_open(RequestKey request) const { return open_.contains(request); }
 
   // --- looking
   [[nodiscard]] std::vector<NodeId> nodes() const;
   [[nodiscard]] engine::Status status(NodeId node) const;
   [[nodiscard]] const engine::Replica& replica(NodeId node) const;
   [[nodiscard]] const AgreedHistory& history() const { return safety_.history(); }
+  [[nodiscard]] const CheckpointCheck& checkpoints() const { return checkpoints_; }
   [[nodiscard]] const std::vector<std::string>& violations() const { return safety_.violations(); }
   [[nodiscard]] ClusterId cluster() const { return cluster_; }
   // Of everything that has happened so far.
@@ -197,13 +215,17 @@ class World {
   struct Repair {
     std::string reason;
     Height through;
+    bool checks_state = false;
   };
+  // Background work, and what the replica is told of it.
+  using Task = std::function<std::optional<engine::Input>()>;
 
   Node& node(NodeId id);
   [[nodiscard]] const Node& node(NodeId id) const;
   void start(Node& node, const Repair& repair);
   void go_down(Node& node);
   void repair(Node& node, const std::string& reason);
+  void reopen(Node& node, const Repair& repair);
   bool end_if_failed(Node& node);
   void tell_disk(Node& node);
   [[nodiscard]] Timestamp wall(const Node& node) const;
@@ -243,12 +265,23 @@ class World {
   // `text` names its rule; nothing is wrong if it is empty.
   void report_violation(const Node& node, const std::string& text);
 
+  // --- world_background.cpp
+  void add_task(Node& node, Task task);
+  void add_tasks(Node& node, engine::Output& out);
+  void note_task(const Node& node, std::string_view kind, const char* text, Height height);
+  engine::StateHashed hash_state(Node& node, const engine::StateCopy& copy);
+  engine::SnapshotsChanged write_snapshot(Node& node, const engine::StateCopy& copy);
+  void prune_if_due(Node& node);
+  void check_history_is_kept(const Node& node);
+  void rebuild_state(Node& node, Height at);
+
   Options options_;
   Listeners listeners_;
   ClusterId cluster_;
   paxos::Membership first_;  // the voters of the new cluster
   SafetyCheck safety_;
   PromptnessCheck promptness_;
+  CheckpointCheck checkpoints_{cluster_};
   std::map<NodeId, std::unique_ptr<Node>> nodes_;
   std::map<std::uint64_t, InFlight> in_flight_;
   std::set<std::pair<NodeId, NodeId>> cut_;
@@ -256,6 +289,7 @@ class World {
   Instant now_{kBegin};
   std::uint64_t next_message_ = 0;
   std::uint64_t next_request_ = 0;
+  std::uint64_t next_task_ = 0;
   bool accusations_allowed_ = false;  // blocks were rewritten, or messages made up
   TraceHash hash_;
 };

@@ -91,7 +91,7 @@ RequestKey World::read(NodeId id, const std::string& key, engine::ReadConsistenc
 
 RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& after,
                        std::size_t count_max, engine::ReadConsistency consistency,
-                       Duration patience) {
+                       Duration patience, Height at) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
   Request& request = open_request(n);
@@ -101,10 +101,26 @@ RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& 
   request.scan_after = after;
   request.scan_max = count_max;
   request.linearizable = consistency == engine::ReadConsistency::linearizable;
-  hand_in(n, [this, &n, name, prefix, after, count_max, consistency, patience]() -> engine::Input {
+  hand_in(n,
+          [this, &n, name, prefix, after, count_max, consistency, patience, at]() -> engine::Input {
+            const Instant ends = begin_patience(n, name, patience);
+            engine::Scan scan{SharedBytes(prefix), SharedBytes(after), count_max,
+                              std::size_t{1} << 20, at};
+            return engine::ReadsRequested{{{name, consistency, std::move(scan), ends}}};
+          });
+  return name;
+}
+
+RequestKey World::prove(NodeId id, const engine::Prove& what, Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.proof = what;
+  request.floor = history().height();
+  hand_in(n, [this, &n, name, what, patience]() -> engine::Input {
     const Instant ends = begin_patience(n, name, patience);
-    engine::Scan scan{SharedBytes(prefix), SharedBytes(after), count_max, std::size_t{1} << 20};
-    return engine::ReadsRequested{{{name, consistency, std::move(scan), ends}}};
+    return engine::ReadsRequested{{{name, engine::ReadConsistency::linearizable, what, ends}}};
   });
   return name;
 }
@@ -138,7 +154,7 @@ void World::answer(Node& n, engine::Reply reply) {
   const Answered answered{std::move(taken.mapped()), std::move(reply)};
   note({.kind = Event::Kind::reply, .node = n.id, .id = answered.request.key.value()}, [&] {
     return name(n.id) + " answers #" + std::to_string(answered.request.key.value()) + ": " +
-           describe(answered.reply);
+           (answered.request.proof ? describe_proof(answered.reply) : describe(answered.reply));
   });
   if (n.forged) {
     check_forged_reply(n, answered);
@@ -165,7 +181,10 @@ void World::check_reply(const Answered& answered) {
     }
     return;
   }
-  if (page != nullptr && request.scan) {
+  if (request.proof) {
+    report_violation(node(request.node),
+                     checkpoints_.proves(*request.proof, request.floor, reply, history()));
+  } else if (page != nullptr && request.scan) {
     safety_.scan_answered(request.node, request.read_key, request.scan_after, request.scan_max,
                           reply.height, *page);
   } else if (result != nullptr && !request.scan) {

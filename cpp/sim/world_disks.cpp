@@ -46,6 +46,9 @@ void World::serve_load(NodeId id) {
   n.loads.pop_front();
   auto blocks = n.disk.load(load.first, load.bytes_max);
   if (end_if_failed(n)) return;
+  if (!blocks && blocks.error().code == ErrorCode::pruned) {
+    return step(n, {engine::BlocksLoaded{.to = load.to, .first = load.first, .pruned = true}});
+  }
   if (!blocks && blocks.error().code != ErrorCode::damaged) {
     note_fault(n.id, "read failed", "node " + name(n.id) + ": " + blocks.error().message);
     return;
@@ -109,13 +112,23 @@ void World::repair(Node& n, const std::string& reason) {
   start(n, {reason, known});
 }
 
+void World::reopen(Node& n, const Repair& repair) {
+  n.disk.sync_blocks();
+  note_fault(n.id, "kill", "node " + name(n.id) + " closes its files");
+  go_down(n);
+  n.disk.kill(nullptr);
+  start(n, repair);
+}
+
 // --- faults ---------------------------------------------------------------------------------
 
 void World::go_down(Node& n) {
   n.replica.reset();
   n.deadline = Instant::never();
   n.loads.clear();
-  n.wants_sync = n.told_full = false;
+  n.tasks.clear();
+  n.retention.reset();
+  n.wants_sync = n.told_full = n.corrupt_memory = false;
   n.paused = false;
   n.waiting.clear();
   std::erase_if(open_, [&](const auto& entry) { return entry.second.node == n.id; });
@@ -154,7 +167,10 @@ void World::start(Node& n, const Repair& repair) {
   n.starts += 1;
   n.role = engine::Role::follower;
   n.overdue_fires = 0;
-  if (n.starts > 1) note_fault(id, "start", "node " + name(id) + " starts");
+  if (n.starts > 1) {
+    n.restarted_at = now_;
+    note_fault(id, "start", "node " + name(id) + " starts");
+  }
   auto recovered = n.disk.start();
   if (!recovered) {
     note_fault(id, "cannot start", "node " + name(id) + " ends: " + recovered.error().message);
@@ -165,6 +181,10 @@ void World::start(Node& n, const Repair& repair) {
          [&] { return name(id) + " storage: " + notice.text; });
   }
   safety_.recovered(id, n.disk.remembered(), *recovered);
+  checkpoints_.has_snapshot(id, recovered->snapshot);
+  check_history_is_kept(n);
+  if (recovered->snapshot >= n.forged_from) n.forged = false;  // it has installed that of a peer
+  if (repair.checks_state) recovered->applied.check_state();
   const storage::Identity& identity = n.disk.identity();
   settings.incarnation = n.incarnation = identity.incarnation;
   safety_.started({id, n.incarnation}, recovered->applied.height(), recovered->durable.promised);
@@ -191,14 +211,15 @@ void World::start(Node& n, const Repair& repair) {
 void World::wipe(NodeId id) {
   crash(id, nullptr);
   node(id).disk.wipe();
-  node(id).forged = false;
+  node(id).forged = node(id).forged_snapshot = false;
   note_fault(id, "lose disk", "node " + name(id) + " loses its disk");
 }
 
 void World::forge(NodeId id, Height from) {
   Node& n = node(id);
   invariant(!n.replica, "history is forged while the node is down");
-  n.disk.forge_blocks(from);
+  n.disk.forge_blocks(from, history());
+  n.forged_from = from;
   n.forged = true;
   accusations_allowed_ = true;
   note_fault(id, "forge", "the blocks of node " + name(id) + " are rewritten");

@@ -19,6 +19,7 @@ struct World::Node {
   NodeDisk disk;
   std::optional<engine::Replica> replica;  // nothing while the node is down
   std::uint64_t starts = 0;
+  std::optional<Instant> restarted_at;
   Incarnation incarnation;
   // The node's own time is clock_offset + (time - clock_since) * (1 + clock_ppm / 1,000,000).
   Duration clock_offset{0};
@@ -32,6 +33,11 @@ struct World::Node {
   Instant resumed_at;                                  // when it was paused last, or never
   std::deque<std::function<engine::Input()>> waiting;  // requests that it takes when it goes on
   bool forged = false;  // its history is not the cluster's, and it does not know
+  Height forged_from;
+  bool forged_snapshot = false;
+  bool corrupt_memory = false;
+  std::map<std::uint64_t, Task> tasks;
+  std::optional<engine::Retention> retention;  // of the last attempt to prune
   std::deque<engine::LoadBlocks> loads;
   bool told_full = false;   // that its disk is
   bool wants_sync = false;  // of its blocks, and to be told of it

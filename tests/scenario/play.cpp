@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 namespace paxledger::sim {
@@ -187,6 +188,14 @@ std::optional<ErrorCode> Play::code_of(RequestKey key) const {
   const auto* result = result_of(key, &answered);
   if (!answered) return std::nullopt;
   return result == nullptr ? ErrorCode::ok : result->code;
+}
+
+engine::Reply Play::reply_to(RequestKey key) {
+  (void)reach([&] { return code_of(key).has_value(); }, seconds(20));
+  for (const Answered& answer : answers_) {
+    if (answer.request.key == key) return answer.reply;
+  }
+  throw std::runtime_error("the request is not answered");
 }
 
 std::string Play::value_of(RequestKey key) const {

@@ -73,6 +73,8 @@ class Play {
   [[nodiscard]] bool done(RequestKey key, Duration patience = std::chrono::seconds(5));
   // Nothing while there is no answer.
   [[nodiscard]] std::optional<ErrorCode> code_of(RequestKey key) const;
+  // Waits for the answer. Throws if none comes.
+  [[nodiscard]] engine::Reply reply_to(RequestKey key);
   // What a read found; empty if there is no answer or no value.
   [[nodiscard]] std::string value_of(RequestKey key) const;
 

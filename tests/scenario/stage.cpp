@@ -325,6 +325,9 @@ void Stage::add_node_commands() {
     for (const NodeId node : node_ids(words.at(1))) world().restart(node);
   };
   commands_["wipe"] = [this](const Words& words) { world().wipe(node_id(words.at(1))); };
+  commands_["corrupt"] = [this](const Words& words) {
+    world().corrupt_memory(node_id(words.at(1)));
+  };
   commands_["sync"] = [this](const Words& words) {
     for (const NodeId node : node_ids(words.at(1))) world().disk(node).sync_blocks();
   };

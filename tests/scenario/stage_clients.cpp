@@ -55,6 +55,10 @@ void Stage::add_client_commands() {
   commands_["propose"] = [this](const Words& words) { propose(words); };
   commands_["read"] = [this](const Words& words) { read(words); };
   commands_["scan"] = [this](const Words& words) { scan(words); };
+  commands_["prove"] = [this](const Words& words) {
+    (void)world().prove(node_id(words.at(1)), {.range = kv::KeyRange::of_key(words.at(2))},
+                        patience(words));
+  };
 }
 
 // Opens a session as any client does first, with every message arriving.

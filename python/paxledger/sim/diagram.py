@@ -37,7 +37,11 @@ _COLOURS = {
     "ReadProbeAck": "#8A4F7D",
     "FetchBlocks": "#7A6A00",
     "Blocks": "#7A6A00",
+    "FetchSnapshot": "#7A6A00",
+    "SnapshotPiece": "#7A6A00",
     "TakeOver": "#56707A",
+    "CheckpointWanted": "#4B4BA0",
+    "CheckpointVote": "#4B4BA0",
     "Heartbeat": "#9AA0A6",
 }
 KINDS = tuple(_COLOURS)

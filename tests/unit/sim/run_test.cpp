@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+#include <string_view>
+
 namespace paxledger::sim {
 namespace {
 
@@ -18,6 +21,16 @@ TEST(SimulatedRun, DoesTheSameWhetherItIsWatchedOrNot) {
   const auto watched = sim::run(Plan::draw(5), [&events](const Event&) { ++events; });
   EXPECT_EQ(watched.result.trace_hash, sim::run(Plan::draw(5)).result.trace_hash);
   EXPECT_GT(events, 100u);
+}
+
+TEST(SimulatedRun, SoonReachesEveryKindOfBackgroundWork) {
+  std::set<std::string_view> missing{"hash", "snapshot", "prune", "install", "rebuild"};
+  for (std::uint64_t seed = 1; seed <= 60 && !missing.empty(); ++seed) {
+    const Plan plan = Plan::draw(seed);
+    if (!plan.profile.options.disk.prunes()) continue;
+    (void)sim::run(plan, [&](const Event& event) { missing.erase(event.name); });
+  }
+  EXPECT_EQ(missing, std::set<std::string_view>());
 }
 
 }  // namespace
