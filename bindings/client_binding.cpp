@@ -13,6 +13,8 @@
 #include <thread>
 #include <utility>
 
+#include "client/receipt.hpp"
+#include "client/signer_keys.hpp"
 #include "control/client_options.hpp"
 #include "errors.hpp"
 #include "node/configuration.hpp"
@@ -27,11 +29,8 @@ using client::ReadMode;
 
 using Clock = std::chrono::steady_clock;
 
-constexpr double kDayS = 86400;
 // Python bounds the requests that are pending, and makes others wait.
 constexpr std::size_t kOutstandingMax = 1 << 20;
-// Every call ends by its deadline; this is far beyond it.
-constexpr Clock::time_point kNever = Clock::time_point::max();
 // How long the garbage collector may wait for a client that nobody closed: nothing can be thrown
 // there, so no signal is handled.
 constexpr auto kGarbageCloseTimeout = std::chrono::milliseconds(50);
@@ -42,15 +41,6 @@ constexpr auto kEndingMax = std::chrono::milliseconds(20);
 // After such a wait was in vain, others do not wait for this long: one collection may find many.
 constexpr auto kGarbagePause = std::chrono::seconds(1);
 Clock::time_point garbage_paused_until;  // under the GIL
-
-// Seconds as Python counts them. Not a number, or out of all reason: ValueError.
-Duration duration_of(double seconds, const char* what) {
-  if (!(seconds >= 0) || seconds > kDayS) {
-    throw py::value_error(std::string(what) + " must be 0 to 86400 seconds, not " +
-                          std::to_string(seconds));
-  }
-  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
-}
 
 // Who waits for the end of a client, and the thread that ends it.
 struct Ending {
@@ -87,11 +77,14 @@ CallOptions options_of(const ClientBinding::Call& call) {
 
 }  // namespace
 
-ClientBinding::ClientBinding(client::Options options) : owner_(getpid()) {
+ClientBinding::ClientBinding(client::Options options, std::optional<ledger::ClusterKeys> keys,
+                             const std::filesystem::path& trust_file)
+    : owner_(getpid()) {
   enter();
   auto connected = client::Client::connect(std::move(options));
   if (!connected) raise_error(connected.error());
   client_ = std::move(*connected);
+  verifier_ = std::make_shared<client::Verifier>(*client_, std::move(keys), trust_file);
 }
 
 ClientBinding::~ClientBinding() {
@@ -158,11 +151,43 @@ ClientBinding::Started ClientBinding::get(std::string_view key, ReadMode mode, c
   });
 }
 
-ClientBinding::Started ClientBinding::scan(std::string_view prefix, std::string_view after,
-                                           ReadMode mode, const Call& call) {
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client_->scan(prefix, after, mode, options, client::Client::ScanCallback(std::move(done)));
+ClientBinding::Started ClientBinding::put_with_receipt(const kv::Command& command,
+                                                       const std::filesystem::path& file,
+                                                       const Call& call) {
+  return begin(call, [&](const CallOptions& options, const auto& done) {
+    client::put_with_receipt(verifier_, command, file, options, [done](client::ReceiptOutcome end) {
+      if (end.put.ok()) end.put.message = end.receipt ? "" : end.receipt.error().message;
+      done(std::move(end.put));
+    });
   });
+}
+
+ClientBinding::Started ClientBinding::get_verified(std::string_view key, const Call& call) {
+  return begin(call, [&](const CallOptions& options, const auto& done) {
+    verifier_->get(key, options, [done](const auto& proven) { done(client::outcome_of(proven)); });
+  });
+}
+
+ClientBinding::Started ClientBinding::scan(client::Query query, bool verify, const Call& call) {
+  if (verify) query.verifier = verifier_;
+  return begin(call, [&](const CallOptions& options, auto done) {
+    client::scan(*client_, std::move(query), options, std::move(done));
+  });
+}
+
+ClientBinding::Started ClientBinding::member_keys(const Call& call) {
+  return begin(call, [&](const CallOptions& options, const auto& done) {
+    client::fetch_keys(*client_, options, [done](const Result<ledger::ClusterKeys>& keys) {
+      if (keys) return done(client::Outcome{.value = SharedBytes(ledger::to_text(*keys))});
+      done(client::Outcome{.code = keys.error().code, .message = keys.error().message});
+    });
+  });
+}
+
+std::pair<py::str, py::str> ClientBinding::trust() const {
+  if (is_forked()) check_usable();
+  const client::Trust trust = verifier_->trust();
+  return {py::str(trust.keys ? ledger::to_text(*trust.keys) : ""), text_for_people(trust.note)};
 }
 
 ClientBinding::Started ClientBinding::chain(std::uint64_t first, const Call& call) {
@@ -218,7 +243,9 @@ namespace {
 
 std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                            std::optional<std::uint64_t> cluster, double timeout_s,
-                                           const std::optional<std::filesystem::path>& file) {
+                                           const std::optional<std::filesystem::path>& file,
+                                           const std::optional<std::filesystem::path>& keys_file,
+                                           const std::optional<std::filesystem::path>& trust_file) {
   client::Options options;
   if (file) {
     const auto configuration = value_or_raise(node::read_configuration(*file));
@@ -228,7 +255,10 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   if (cluster) options.cluster = ClusterId(*cluster);
   options.deadline = duration_of(timeout_s, "timeout");
   options.outstanding_max = kOutstandingMax;
-  return std::make_shared<ClientBinding>(std::move(options));
+  std::optional<ledger::ClusterKeys> keys;
+  if (keys_file) keys = value_or_raise(client::read_keys(*keys_file));
+  return std::make_shared<ClientBinding>(std::move(options), std::move(keys),
+                                         trust_file.value_or(""));
 }
 
 using Queue = std::optional<std::shared_ptr<CompletionQueue>>;
@@ -271,29 +301,7 @@ void define_client(py::module_& module) {
   for (const auto kind : kWrites) kinds.value(std::string(to_string(kind)).c_str(), kind);
   kinds.finalize();
 
-  py::class_<Operation, std::shared_ptr<Operation>>(module, "Operation",
-                                                    "A call under way, to be waited for.")
-      .def("done", &Operation::done, "Whether the call has ended.")
-      .def(
-          "wait",
-          [](Operation& self, std::optional<double> seconds) {
-            return self.wait(seconds ? Clock::now() + duration_of(*seconds, "timeout") : kNever);
-          },
-          py::arg("seconds") = py::none(), "Waits; returns whether the call has ended.")
-      .def(
-          "result",
-          [](Operation& self) {
-            (void)self.wait(kNever);
-            return self.outcome();
-          },
-          "Waits, and returns what the call came to.")
-      .def("outcome", &Operation::outcome, "What the call came to. ValueError before its end.");
-
-  py::class_<CompletionQueue, std::shared_ptr<CompletionQueue>>(module, "CompletionQueue",
-                                                                "Ends of calls, for an event loop.")
-      .def(py::init<>())
-      .def("fileno", &CompletionQueue::fileno, "Readable when drain() would return something.")
-      .def("drain", &CompletionQueue::drain, "All (token, outcome) that have come in.");
+  define_completions(module);
 
   const auto timeout = py::arg("timeout") = -1.0;
   const auto endpoint = py::arg("endpoint") = -1;
@@ -302,7 +310,8 @@ void define_client(py::module_& module) {
   py::class_<ClientBinding, std::shared_ptr<ClientBinding>>(module, "Client",
                                                             "The client of the C++ library.")
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
-           py::arg("timeout"), py::arg("file") = py::none())
+           py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
+           py::arg("trust_file") = py::none())
       .def(
           "execute",
           [](ClientBinding& self, int kind, const py::bytes& key, const py::bytes& value,
@@ -322,13 +331,39 @@ void define_client(py::module_& module) {
           },
           py::arg("key"), py::arg("mode"), timeout, endpoint, queue)
       .def(
-          "scan",
-          [](ClientBinding& self, const py::bytes& prefix, const py::bytes& after, int mode,
-             double t, int e, const Queue& q) {
-            return self.scan(view_of(prefix), view_of(after), mode_of(mode), call_of(t, e, q));
+          "put_with_receipt",
+          [](ClientBinding& self, int kind, const py::bytes& key, const py::bytes& value,
+             std::uint64_t revision, const std::filesystem::path& file, double t, const Queue& q) {
+            return self.put_with_receipt({.kind = kind_of(kind),
+                                          .argument = revision,
+                                          .key = view_of(key),
+                                          .value = view_of(value)},
+                                         file, call_of(t, -1, q));
           },
-          py::arg("prefix"), py::arg("after"), py::arg("mode"), timeout, endpoint, queue,
-          "A page of keys and values.")
+          py::arg("kind"), py::arg("key"), py::arg("value"), py::arg("revision"), py::arg("file"),
+          timeout, queue)
+      .def(
+          "get_verified",
+          [](ClientBinding& self, const py::bytes& key, double t, int e, const Queue& q) {
+            return self.get_verified(view_of(key), call_of(t, e, q));
+          },
+          py::arg("key"), timeout, endpoint, queue)
+      .def(
+          "scan",
+          [](ClientBinding& self, const py::bytes& prefix, int mode, std::size_t limit, bool verify,
+             double t, int e, const Queue& q) {
+            return self.scan({.prefix = prefix, .mode = mode_of(mode), .limit = limit}, verify,
+                             call_of(t, e, q));
+          },
+          py::arg("prefix"), py::arg("mode"), py::arg("limit"), py::arg("verify"), timeout,
+          endpoint, queue, "All pages of one state, as a Spool.")
+      .def(
+          "member_keys",
+          [](ClientBinding& self, double t, const Queue& q) {
+            return self.member_keys(call_of(t, -1, q));
+          },
+          timeout, queue)
+      .def("trust", &ClientBinding::trust, "The trusted keys and the newest checkpoint, as texts.")
       .def(
           "chain",
           [](ClientBinding& self, std::uint64_t first, double t, int e, const Queue& q) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/client.hpp"
+#include "client/verifier.hpp"
 #include "completion.hpp"
 #include "waiting.hpp"
 
@@ -26,7 +27,8 @@ namespace paxledger::bindings {
 class ClientBinding {
  public:
   // Throws ValueError for bad options, OSError where the system refuses sockets.
-  explicit ClientBinding(client::Options options);
+  ClientBinding(client::Options options, std::optional<ledger::ClusterKeys> keys,
+                const std::filesystem::path& trust_file);
   ClientBinding(const ClientBinding&) = delete;
   ClientBinding& operator=(const ClientBinding&) = delete;
   ~ClientBinding();
@@ -43,10 +45,17 @@ class ClientBinding {
   using Started = pybind11::typing::Union<Operation, int>;
   Started execute(const kv::Command& command, const Call& call);
   Started get(std::string_view key, client::ReadMode mode, const Call& call);
-  Started scan(std::string_view prefix, std::string_view after, client::ReadMode mode,
-               const Call& call);
+  // If only the receipt fails, the outcome is ok and has a message.
+  Started put_with_receipt(const kv::Command& command, const std::filesystem::path& file,
+                           const Call& call);
+  Started get_verified(std::string_view key, const Call& call);
+  Started scan(client::Query query, bool verify, const Call& call);
+  Started member_keys(const Call& call);
   Started chain(std::uint64_t first, const Call& call);
   Started admin(std::string_view action, std::string_view argument, const Call& call);
+
+  // The text of the keys and the newest signed checkpoint; empty where there are none yet.
+  [[nodiscard]] std::pair<pybind11::str, pybind11::str> trust() const;
 
   // Throws ClosedError or ForkedError.
   void check_usable() const;
@@ -68,6 +77,7 @@ class ClientBinding {
   const unsigned generation_ = fork_generation;
   const pid_t owner_;                       // for messages
   std::unique_ptr<client::Client> client_;  // null after begin_close()
+  std::shared_ptr<client::Verifier> verifier_;
   // Between begin_close() and the end of close(). Shared with the thread that waits, so that
   // another one can abandon the session meanwhile.
   std::shared_ptr<client::Client> closing_;

@@ -1,5 +1,6 @@
 #include "completion.hpp"
 
+#include <pybind11/stl.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -12,6 +13,12 @@
 namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr double kDayS = 86400;
+// Every call ends by its deadline; this is far beyond it.
+constexpr Clock::time_point kNever = Clock::time_point::max();
 
 py::bytes bytes_of(const SharedBytes& bytes) {
   return {bytes.view().data(), bytes.size()};
@@ -28,22 +35,31 @@ PythonOutcome make_outcome(Parts&&... parts) {
 
 PythonOutcome from_outcome(const client::Outcome& outcome) {
   return make_outcome(code_of(outcome.code), bytes_of(outcome.value), outcome.revision.value(),
-                      outcome.height.value(), outcome.message, outcome.leader.value(),
-                      outcome.outcome_unknown);
+                      outcome.height.value(), text_for_people(outcome.message),
+                      outcome.leader.value(), outcome.outcome_unknown);
 }
 
 PythonOutcome from_error(const Error& error) {
-  return make_outcome(code_of(error.code), py::list(), 0, 0, error.message, 0, false);
+  return make_outcome(code_of(error.code), py::list(), 0, 0, text_for_people(error.message), 0,
+                      false);
 }
 
-PythonOutcome from_scan(const Result<wire::ScanReply>& result) {
+PythonOutcome from_scan(const Result<client::Scanned>& result) {
   if (!result) return from_error(result.error());
-  py::list items(result->items.size());
-  for (std::size_t at = 0; at < result->items.size(); ++at) {
-    const wire::ScanItem& item = result->items[at];
+  return make_outcome(0, result->pages, 0, result->height.value(), "", 0, false);
+}
+
+using PythonPage = py::typing::List<py::typing::Tuple<py::bytes, py::bytes, int>>;
+
+std::optional<PythonPage> next_page(client::Spool& pages) {
+  if (pages.empty()) return std::nullopt;
+  const client::Page page = value_or_raise(pages.pop());
+  PythonPage items(py::list(page.items.size()));
+  for (std::size_t at = 0; at < page.items.size(); ++at) {
+    const wire::ScanItem& item = page.items[at];
     items[at] = py::make_tuple(bytes_of(item.key), bytes_of(item.value), item.revision.value());
   }
-  return make_outcome(0, items, int{result->more}, result->height.value(), "", 0, false);
+  return items;
 }
 
 PythonOutcome from_chain(const Result<wire::ChainReply>& result) {
@@ -61,7 +77,7 @@ PythonOutcome to_python(const Completion& completion) {
   if (const auto* outcome = std::get_if<client::Outcome>(&completion)) {
     return from_outcome(*outcome);
   }
-  if (const auto* scan = std::get_if<Result<wire::ScanReply>>(&completion)) {
+  if (const auto* scan = std::get_if<Result<client::Scanned>>(&completion)) {
     return from_scan(*scan);
   }
   return from_chain(std::get<Result<wire::ChainReply>>(completion));
@@ -139,6 +155,43 @@ CompletionQueue::Drained CompletionQueue::drain() {
     all[at] = py::make_tuple(taken[at].first, to_python(taken[at].second));
   }
   return all;
+}
+
+Duration duration_of(double seconds, const char* what) {
+  if (!(seconds >= 0) || seconds > kDayS) {
+    throw py::value_error(std::string(what) + " must be 0 to 86400 seconds, not " +
+                          std::to_string(seconds));
+  }
+  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
+}
+
+void define_completions(py::module_& module) {
+  py::class_<Operation, std::shared_ptr<Operation>>(module, "Operation",
+                                                    "A call under way, to be waited for.")
+      .def("done", &Operation::done, "Whether the call has ended.")
+      .def(
+          "wait",
+          [](Operation& self, std::optional<double> seconds) {
+            return self.wait(seconds ? Clock::now() + duration_of(*seconds, "timeout") : kNever);
+          },
+          py::arg("seconds") = py::none(), "Waits; returns whether the call has ended.")
+      .def(
+          "result",
+          [](Operation& self) {
+            (void)self.wait(kNever);
+            return self.outcome();
+          },
+          "Waits, and returns what the call came to.")
+      .def("outcome", &Operation::outcome, "What the call came to. ValueError before its end.");
+
+  py::class_<CompletionQueue, std::shared_ptr<CompletionQueue>>(module, "CompletionQueue",
+                                                                "Ends of calls, for an event loop.")
+      .def(py::init<>())
+      .def("fileno", &CompletionQueue::fileno, "Readable when drain() would return something.")
+      .def("drain", &CompletionQueue::drain, "All (token, outcome) that have come in.");
+
+  py::class_<client::Spool, std::shared_ptr<client::Spool>>(module, "Spool", "The pages of a scan.")
+      .def("pop", &next_page, "The next page as (key, value, revision); None after the last.");
 }
 
 }  // namespace paxledger::bindings

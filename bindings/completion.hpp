@@ -18,11 +18,12 @@
 
 #include "base/result.hpp"
 #include "client/client.hpp"
+#include "client/scan.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
 
-using Completion = std::variant<client::Outcome, Result<wire::ScanReply>, Result<wire::ChainReply>>;
+using Completion = std::variant<client::Outcome, Result<client::Scanned>, Result<wire::ChainReply>>;
 
 // The fields of `Outcome` in python/paxledger/operations.py, which describes them. Needs the GIL.
 using PythonOutcome =
@@ -88,5 +89,10 @@ class CompletionQueue {
   std::mutex mutex_;
   std::deque<std::pair<std::uint64_t, Completion>> completed_;  // under mutex_
 };
+
+// Seconds as Python counts them. Not a number, or out of all reason: ValueError.
+[[nodiscard]] Duration duration_of(double seconds, const char* what);
+
+void define_completions(pybind11::module_& module);
 
 }  // namespace paxledger::bindings

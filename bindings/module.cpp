@@ -31,10 +31,12 @@ PYBIND11_MODULE(_core, module) {
       .value("bad_request", ErrorCode::bad_request)
       .value("shutting_down", ErrorCode::shutting_down)
       .value("repairing", ErrorCode::repairing)
+      .value("pruned", ErrorCode::pruned)
       .value("io", ErrorCode::io)
       .value("damaged", ErrorCode::damaged)
       .value("configuration", ErrorCode::configuration)
       .value("disk_full", ErrorCode::disk_full)
+      .value("unverified", ErrorCode::unverified)
       .finalize();
 
   if (pthread_atfork(nullptr, nullptr, &paxledger::bindings::note_fork) != 0) {

@@ -271,8 +271,8 @@ class RecordedSimulation {
     const NodeId node = checked(number);
     py::dict all;
     if (!simulation_->world().running(node)) return all;
-    const auto page =
-        simulation_->world().replica(node).applied().store().scan("", "", SIZE_MAX, SIZE_MAX);
+    const auto page = kv::scan(simulation_->world().replica(node).applied().store().tree(), "", "",
+                               SIZE_MAX, SIZE_MAX);
     for (const auto& item : page.items) {
       all[py::bytes(item.key)] = py::bytes(std::string(item.value.view()));
     }

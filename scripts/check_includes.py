@@ -25,7 +25,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
     "node": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "net"}),
-    "client": frozenset({"base", "wire", "ledger", "net", "kv/command.hpp"}),
+    "client": frozenset({"base", "wire", "ledger", "net", "kv"}),
     "control": frozenset(
         {
             "base",

@@ -1,16 +1,21 @@
 #include "cli/connection.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <future>
 #include <iostream>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "control/client_options.hpp"
+#include "ledger/sha256.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -26,7 +31,35 @@ Result<node::Configuration> read_configuration(const CommonOptions& options) {
                "with --endpoint HOST:PORT"};
 }
 
+// The name does not depend on what a node says, or a node could make the client forget.
+Result<std::filesystem::path> trust_file(const Connection& connection) {
+  if (::access(connection.data_dir.c_str(), W_OK) == 0) return connection.data_dir / "client.trust";
+  const client::Options& options = connection.client->options();
+  std::string name = options.cluster_name;
+  if (name.empty()) {
+    const std::set sorted(options.endpoints.begin(), options.endpoints.end());
+    name = ledger::sha256({fmt::format("{}", fmt::join(sorted, ","))}).hex().substr(0, 16);
+  }
+  for (const auto& [variable, folder] :
+       {std::pair("XDG_STATE_HOME", "paxledger"), std::pair("HOME", ".local/state/paxledger")}) {
+    const char* const root = std::getenv(variable);
+    if (root != nullptr && *root != 0)
+      return std::filesystem::path(root) / folder / (name + ".trust");
+  }
+  return Error{ErrorCode::configuration,
+               "no folder to remember checkpoints in; set XDG_STATE_HOME"};
+}
+
 }  // namespace
+
+Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string& keys_file) const {
+  const auto file = trust_file(*this);
+  if (!file) return file.error();
+  if (keys_file.empty()) return std::make_shared<client::Verifier>(*client, std::nullopt, *file);
+  auto keys = client::read_keys(keys_file);
+  if (!keys) return keys.error();
+  return std::make_shared<client::Verifier>(*client, std::move(*keys), *file);
+}
 
 std::string Connection::name(std::size_t endpoint) const {
   return configuration ? fmt::format("node {}", configuration->nodes[endpoint].id.value())
@@ -101,6 +134,7 @@ Result<Connection> connect(const CommonOptions& options) {
     auto its_options = control::client_options(*configuration);
     if (!its_options) return its_options.error();
     to = std::move(*its_options);
+    if (configuration->secret_key.empty()) connection.data_dir = configuration->data_dir;
     if (options.endpoints.empty()) connection.configuration = std::move(*configuration);
   }
   if (!options.endpoints.empty()) to.endpoints.clear();

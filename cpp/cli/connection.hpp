@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "cli/json.hpp"
 #include "cli/report.hpp"
 #include "client/client.hpp"
+#include "client/verifier.hpp"
 #include "control/local_cluster.hpp"
 #include "node/configuration.hpp"
 
@@ -23,7 +25,8 @@ namespace paxledger::cli {
 struct Connection {
   std::optional<node::Configuration> configuration;  // none with --endpoint
   std::unique_ptr<client::Client> client;
-  Duration status_timeout{0};  // for questions to every node
+  Duration status_timeout{0};      // for questions to every node
+  std::filesystem::path data_dir;  // if the configuration has nodes of this machine
 
   // "node 3", or the address where no configuration names the node.
   [[nodiscard]] std::string name(std::size_t endpoint) const;
@@ -35,6 +38,11 @@ struct Connection {
   [[nodiscard]] Result<std::vector<std::size_t>> select(const std::optional<std::uint32_t>& node);
   // Options for a call to this node, or to any.
   [[nodiscard]] Result<client::CallOptions> call_to(const std::optional<std::uint32_t>& node);
+
+  // Remembers keys and checkpoint between runs. `keys_file` is a cluster.pub, or empty for the
+  // remembered keys. Errors: configuration, io.
+  [[nodiscard]] Result<std::shared_ptr<client::Verifier>> verifier(
+      const std::string& keys_file) const;
 
   // Asks several nodes at the same time; answers are in their order.
   [[nodiscard]] std::vector<client::Outcome> ask(std::string_view action,

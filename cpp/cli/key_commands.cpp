@@ -1,7 +1,6 @@
 // put, get, delete and scan.
 #include <fmt/format.h>
 
-#include <chrono>
 #include <iostream>
 #include <iterator>
 #include <memory>
@@ -11,6 +10,8 @@
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
+#include "client/receipt.hpp"
+#include "client/scan.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -23,6 +24,10 @@ struct KeyArguments {
   std::optional<std::uint32_t> node;
   bool raw = false;
   bool full = false;
+  std::optional<std::size_t> limit;
+  bool verify = false;
+  std::string keys;     // a cluster.pub
+  std::string receipt;  // a file
 };
 
 client::ReadMode mode_of(const KeyArguments& arguments) {
@@ -46,6 +51,27 @@ Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   return error;
 }
 
+Result<client::ReceiptOutcome> execute(const Connection& connection, const KeyArguments& arguments,
+                                       const kv::Command& command) {
+  if (arguments.receipt.empty())
+    return client::ReceiptOutcome{connection.client->execute(command).get(), {}};
+  const auto verifier = connection.verifier(arguments.keys);
+  if (!verifier) return verifier.error();
+  const auto start = [&](auto done) {
+    client::put_with_receipt(*verifier, command, arguments.receipt, {}, std::move(done));
+  };
+  return client::as_future<client::ReceiptOutcome>(start).get();
+}
+
+// The exit codes of most errors would promise that nothing was written.
+ExitCode report_no_receipt(const CommonOptions& options, Json put, Error error) {
+  if (error.code != ErrorCode::unverified) error.code = ErrorCode::io;
+  if (!options.json()) return report(options, error);
+  put.update({{"error", "no receipt"}, {"message", error.message}, {"outcome_unknown", false}});
+  print(options, put, {});
+  return exit_code_of(error.code);
+}
+
 Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arguments,
                            kv::CommandKind kind) {
   const auto connection = connect(options);
@@ -55,12 +81,13 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
     value.assign(std::istreambuf_iterator<char>(std::cin), {});
     if (std::cin.bad()) return Error{ErrorCode::io, "cannot read the value from standard input"};
   }
-  const auto outcome = connection->client
-                           ->execute({.kind = kind,
-                                      .argument = arguments.if_revision.value_or(0),
-                                      .key = arguments.key,
-                                      .value = value})
-                           .get();
+  const auto executed = execute(*connection, arguments,
+                                {.kind = kind,
+                                 .argument = arguments.if_revision.value_or(0),
+                                 .key = arguments.key,
+                                 .value = value});
+  if (!executed) return executed.error();
+  const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, error_of(arguments, outcome), outcome.outcome_unknown);
   Json json;
   set_bytes(json, "key", arguments.key);
@@ -71,22 +98,49 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
     text += fmt::format(", revision {}", outcome.revision.value());
   }
   json["height"] = outcome.height.value();
+  if (!executed->receipt) return report_no_receipt(options, json, executed->receipt.error());
+  if (!arguments.receipt.empty()) {
+    json["receipt"] = arguments.receipt;
+    text += ", receipt in " + arguments.receipt;
+  }
   return print(options, json, text);
 }
 
-Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments) {
+void say_verified(const CommonOptions& options, Json& json, Height height,
+                  const std::string& note) {
+  json["verified"] = true;
+  json["checkpoint"] = note;
+  if (options.json()) return;
+  std::cerr << fmt::format("verified against the signed checkpoint at height {}\n", height.value());
+}
+
+// With --verify it adds the checkpoint to `json`.
+Result<client::Outcome> read_key(const CommonOptions& options, const KeyArguments& arguments,
+                                 Json& json) {
   auto connection = connect(options);
   if (!connection) return connection.error();
   const auto call = connection->call_to(arguments.node);
   if (!call) return call.error();
-  const auto outcome = connection->client->get(arguments.key, mode_of(arguments), *call).get();
+  if (!arguments.verify)
+    return connection->client->get(arguments.key, mode_of(arguments), *call).get();
+  const auto verifier = connection->verifier(arguments.keys);
+  if (!verifier) return verifier.error();
+  const auto proven = (*verifier)->get(arguments.key, *call);
+  if (proven) say_verified(options, json, proven->checkpoint.height, proven->note);
+  return client::outcome_of(proven);
+}
+
+Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments) {
+  Json json;
+  const auto read = read_key(options, arguments, json);
+  if (!read) return read.error();
+  const client::Outcome& outcome = *read;
   if (!outcome.ok()) return error_of(arguments, outcome);
   const std::string_view value = outcome.value.view();
   if (arguments.raw && !options.json()) {
     std::cout << value;
     return ExitCode::ok;
   }
-  Json json;
   set_bytes(json, "key", arguments.key);
   set_bytes(json, "value", value);
   json["revision"] = outcome.revision.value();
@@ -103,19 +157,25 @@ Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments
 Result<ExitCode> scan(const CommonOptions& options, const KeyArguments& arguments) {
   auto connection = connect(options);
   if (!connection) return connection.error();
-  auto call = connection->call_to(arguments.node);
+  const auto call = connection->call_to(arguments.node);
   if (!call) return call.error();
+  client::Query query{.prefix = arguments.key,
+                      .mode = mode_of(arguments),
+                      .limit = arguments.limit.value_or(SIZE_MAX)};
+  if (arguments.verify) {
+    const auto verifier = connection->verifier(arguments.keys);
+    if (!verifier) return verifier.error();
+    query.verifier = *verifier;
+  }
+  const auto scanned = client::scan(*connection->client, std::move(query), *call);
+  if (!scanned) return scanned.error();
   const auto cell = [&](const SharedBytes& bytes) {
     return arguments.full ? escape(bytes.view()) : shorten(bytes.view());
   };
   Json items = Json::array();
   Rows rows = {{"KEY", "VALUE", "REVISION"}};
-  // The timeout is for all pages together.
-  const auto until = std::chrono::steady_clock::now() + connection->client->options().deadline;
-  for (SharedBytes last;;) {
-    call->deadline = until - std::chrono::steady_clock::now();
-    const auto page =
-        connection->client->scan(arguments.key, last.view(), mode_of(arguments), *call).get();
+  while (!scanned->pages->empty()) {
+    const auto page = scanned->pages->pop();
     if (!page) return page.error();
     for (const wire::ScanItem& item : page->items) {
       if (!options.json()) {
@@ -127,12 +187,22 @@ Result<ExitCode> scan(const CommonOptions& options, const KeyArguments& argument
       set_bytes(json, "value", item.value.view());
       json["revision"] = item.revision.value();
     }
-    if (!page->more) {
-      return print(options, {{"height", page->height.value()}, {"items", std::move(items)}},
-                   format_table(rows));
-    }
-    last = page->items.back().key;
   }
+  Json json{{"height", scanned->height.value()}, {"items", std::move(items)}};
+  if (arguments.verify) say_verified(options, json, scanned->height, scanned->note);
+  return print(options, json, format_table(rows));
+}
+
+void add_keys_option(CLI::App& app, KeyArguments& arguments, CLI::Option* needed) {
+  app.add_option("--keys", arguments.keys,
+                 "File of `paxledger member keys` [those of the first use]")
+      ->check(CLI::ExistingFile)
+      ->needs(needed);
+}
+
+void add_verify_options(CLI::App& app, KeyArguments& arguments) {
+  auto* verify = app.add_flag("--verify", arguments.verify, "Demand a proof of the answer");
+  add_keys_option(app, arguments, verify->excludes("--consistency"));
 }
 
 }  // namespace
@@ -148,6 +218,9 @@ void add_key_commands(CommandLine& line) {
   put_app->add_option("value", keys->value, "The value; - reads standard input")->required();
   put_app->add_option("--if-revision", keys->if_revision,
                       "Only if the key has this revision; 0: only if it does not exist");
+  add_keys_option(
+      *put_app, *keys,
+      put_app->add_option("--receipt", keys->receipt, "Save a proof of the write in this file"));
 
   auto* get_app = line.add(line.app, "get", "Read a value",
                            [keys](const CommonOptions& options) { return get(options, *keys); });
@@ -156,6 +229,7 @@ void add_key_commands(CommandLine& line) {
       ->check(CLI::IsMember({"linearizable", "local", "ledger"}));
   get_app->add_option("--node", keys->node, "Ask only this node");
   get_app->add_flag("--raw", keys->raw, "Print the bytes of the value and nothing else");
+  add_verify_options(*get_app, *keys);
 
   auto* delete_app =
       line.add(line.app, "delete", "Delete a key", [keys](const CommonOptions& options) {
@@ -172,6 +246,9 @@ void add_key_commands(CommandLine& line) {
       ->check(CLI::IsMember({"linearizable", "local"}));
   scan_app->add_option("--node", keys->node, "Ask only this node");
   scan_app->add_flag("--full", keys->full, "Do not cut long keys and values");
+  scan_app->add_option("--limit", keys->limit, "At most so many keys")
+      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
+  add_verify_options(*scan_app, *keys);
 }
 
 }  // namespace paxledger::cli

@@ -1,10 +1,11 @@
-// member list, add, replace and remove.
+// member list, keys, add, replace and remove.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <iostream>
 #include <memory>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "cli/connection.hpp"
 #include "cli/format.hpp"
 #include "cli/nodes.hpp"
+#include "client/signer_keys.hpp"
 #include "control/client_options.hpp"
 #include "control/voters.hpp"
 #include "net/key_file.hpp"
@@ -46,6 +48,26 @@ Result<ExitCode> list(const CommonOptions& options) {
         {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
   }
   return print(options, {{"epoch", leader->epoch}, {"members", members}}, format_table(rows));
+}
+
+Result<ExitCode> print_keys(const CommonOptions& options) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto keys = client::fetch_keys(*connection->client);
+  if (!keys) return keys.error();
+  const std::string text = ledger::to_text(*keys);
+  Json json{{"keys", Json::array()}, {"missing", Json::array()}, {"text", text}};
+  for (const auto& [node, key] : keys->keys) {
+    json["keys"].push_back({{"node", node.value()}, {"key", ledger::verifier_key(node, key)}});
+  }
+  for (const NodeId node : client::missing_keys(*keys)) {
+    json["missing"].push_back(node.value());
+    std::cerr << fmt::format(
+        "the key of node {} is unknown, so its signatures will not count; run this again when the "
+        "node can be reached\n",
+        node.value());
+  }
+  return print(options, json, text);
 }
 
 Result<ExitCode> change(const CommonOptions& options, const control::EditVoters& edit) {
@@ -207,6 +229,8 @@ void add_member_commands(CommandLine& line) {
   auto& member = *line.app.add_subcommand("member", "Show and change the nodes of the cluster");
   member.require_subcommand(1);
   line.add(member, "list", "Show which nodes vote", list);
+  line.add(member, "keys", "Print the keys that sign checkpoints, to keep as cluster.pub",
+           print_keys);
   const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
   line.add(member, "add", "Print the command with which a new machine joins; or let nodes vote",
            [=](const CommonOptions& options) {

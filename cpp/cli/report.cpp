@@ -28,10 +28,12 @@ ExitCode exit_code_of(ErrorCode code) {
     case ErrorCode::session_expired:
     case ErrorCode::unauthorized:
     case ErrorCode::bad_request:
+    case ErrorCode::pruned:
       return ExitCode::refused;
     case ErrorCode::configuration:
       return ExitCode::usage;
     case ErrorCode::damaged:
+    case ErrorCode::unverified:
       return ExitCode::corrupt;
     case ErrorCode::io:
     case ErrorCode::disk_full:

@@ -1,4 +1,4 @@
-// verify: checks every chain, and compares them with each other.
+// verify: checks every chain, and compares them with each other; or checks a receipt.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,6 +15,8 @@
 #include "cli/export_file.hpp"
 #include "cli/format.hpp"
 #include "client/block_reader.hpp"
+#include "client/files.hpp"
+#include "client/receipt.hpp"
 #include "engine/snapshot.hpp"
 #include "ledger/checkpoint.hpp"
 #include "storage/posix_disk.hpp"
@@ -236,9 +238,33 @@ struct VerifyArguments {
   std::optional<std::uint32_t> node;
   std::string data_dir;  // of nodes that do not run
   std::string history;   // a file of `paxledger export`
+  std::string receipt;
+  std::string keys;  // a cluster.pub
 };
 
+Result<ExitCode> verify_receipt_file(const CommonOptions& options,
+                                     const VerifyArguments& arguments) {
+  const auto keys = client::read_keys(arguments.keys);
+  if (!keys) return keys.error();
+  const auto bytes = client::read_file(arguments.receipt);
+  if (!bytes) return bytes.error();
+  const auto write = client::verify_receipt(*bytes, *keys);
+  if (!write) return write.error();
+  const std::string time = format_time(write->time.microseconds());
+  Json json{{"ok", true}};
+  set_bytes(json, "key", write->key);
+  set_bytes(json, "value", write->value);
+  json["revision"] = write->revision.value();
+  json["height"] = write->height.value();
+  json["time"] = time;
+  return print(
+      options, json,
+      fmt::format("valid receipt: put {} {}, revision {}, block {}, {}", escape(write->key),
+                  shorten(write->value), write->revision.value(), write->height.value(), time));
+}
+
 Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
+  if (!arguments.keys.empty()) return verify_receipt_file(options, arguments);
   if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
   if (!arguments.history.empty()) return verify_file(options, arguments.history);
   auto connection = connect(options);
@@ -268,7 +294,7 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
 
 void add_verify_command(CommandLine& line) {
   const auto arguments = std::make_shared<VerifyArguments>();
-  auto* app = line.add(line.app, "verify", "Verify the history of every node",
+  auto* app = line.add(line.app, "verify", "Verify the history of every node, or a receipt",
                        [=](const CommonOptions& options) { return verify(options, *arguments); });
   auto* node = app->add_option("--node", arguments->node, "Only this node");
   auto* data_dir =
@@ -277,6 +303,13 @@ void add_verify_command(CommandLine& line) {
   app->add_option("--history", arguments->history, "File of `paxledger export`")
       ->excludes(node)
       ->excludes(data_dir);
+  auto* receipt =
+      app->add_option("receipt", arguments->receipt, "File of `paxledger put --receipt`")
+          ->excludes(node, data_dir)
+          ->excludes("--history");
+  receipt->needs(app->add_option("--keys", arguments->keys, "File of `paxledger member keys`")
+                     ->check(CLI::ExistingFile)
+                     ->needs(receipt));
 }
 
 }  // namespace paxledger::cli

@@ -85,7 +85,7 @@ std::function<void(Ended)> to_outcome(Client::Callback done) {
       return done({.code = ErrorCode::bad_request, .message = std::string(kWrongReply)});
     }
     done({value->code, value->revision, value->height, std::move(value->value),
-          std::move(value->message), value->leader, ended.outcome_unknown});
+          std::move(value->message), value->leader, ended.outcome_unknown, ended.endpoint});
   };
 }
 
@@ -99,6 +99,12 @@ Error page_error(const wire::ClientReply& reply) {
           value->message.empty() ? std::string(to_string(value->code)) : value->message};
 }
 
+wire::Consistency consistency_of(ReadMode mode) {
+  return mode == ReadMode::local ? wire::Consistency::local : wire::Consistency::linearizable;
+}
+
+}  // namespace
+
 Result<void> check_sizes(std::string_view key, std::string_view value) {
   if (key.empty()) return Error{ErrorCode::bad_request, "invalid key: must not be empty"};
   if (key.size() > kv::kKeyBytesMax) {
@@ -111,21 +117,6 @@ Result<void> check_sizes(std::string_view key, std::string_view value) {
   }
   return {};
 }
-
-wire::Consistency consistency_of(ReadMode mode) {
-  return mode == ReadMode::local ? wire::Consistency::local : wire::Consistency::linearizable;
-}
-
-// Calls `start` with a callback that fulfils the future.
-template <class Value, class Start>
-std::future<Value> as_future(Start start) {
-  auto promise = std::make_shared<std::promise<Value>>();
-  auto future = promise->get_future();
-  start([promise](Value value) { promise->set_value(std::move(value)); });
-  return future;
-}
-
-}  // namespace
 
 std::uint64_t protocol_version() {
   return wire::kClientProtocolVersion;
@@ -158,7 +149,8 @@ bool Client::wait_closed(std::chrono::steady_clock::time_point until) {
 }
 
 void Client::execute(const kv::Command& command, const CallOptions& call, Callback done) {
-  if (const auto fits = check_sizes(command.key, command.value); !fits) {
+  const bool has_key = command.kind != kv::CommandKind::raise_revision;
+  if (const auto fits = check_sizes(command.key, command.value); has_key && !fits) {
     return done({.code = fits.error().code, .message = fits.error().message});
   }
   Write write;
@@ -166,6 +158,7 @@ void Client::execute(const kv::Command& command, const CallOptions& call, Callba
   write.argument = command.argument;
   write.key = command.key;
   write.value = command.value;
+  write.receipt = command.receipt;
   loop_->submit(std::move(write), call, to_outcome(std::move(done)));
 }
 
@@ -182,26 +175,23 @@ void Client::get(std::string_view key, ReadMode mode, const CallOptions& call, C
   loop_->submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
-void Client::scan(std::string_view prefix, std::string_view after, ReadMode mode,
-                  const CallOptions& call, ScanCallback done) {
-  if (mode == ReadMode::ledger) {
-    return done(Error{ErrorCode::bad_request, "a scan is linearizable or local"});
+void Client::scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done) {
+  if (request.prefix.size() > kv::kKeyBytesMax || request.after.size() > kv::kKeyBytesMax) {
+    return done(Error{ErrorCode::too_large, "the prefix is longer than any key"}, 0);
   }
-  if (prefix.size() > kv::kKeyBytesMax || after.size() > kv::kKeyBytesMax) {
-    return done(Error{ErrorCode::too_large, "the prefix is longer than any key"});
-  }
-  wire::ScanRequest request;
-  request.consistency = consistency_of(mode);
-  request.prefix = SharedBytes::copy_of(prefix);
-  request.after = SharedBytes::copy_of(after);
   loop_->submit(std::move(request), call, [done = std::move(done)](Ended ended) {
     auto* page = std::get_if<wire::ScanReply>(&ended.reply);
-    if (page == nullptr) return done(page_error(ended.reply));
+    if (page == nullptr) return done(page_error(ended.reply), ended.endpoint);
     if (page->more && page->items.empty()) {
-      return done(Error{ErrorCode::bad_request, "the node gave an empty page and promised more"});
+      return done(Error{ErrorCode::bad_request, "the node gave an empty page and promised more"},
+                  ended.endpoint);
     }
-    done(std::move(*page));
+    done(std::move(*page), ended.endpoint);
   });
+}
+
+void Client::prove(wire::ProveRequest request, const CallOptions& call, Callback done) {
+  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
 void Client::chain(Height first, const CallOptions& call, ChainCallback done) {
@@ -238,8 +228,15 @@ std::future<Outcome> Client::get(std::string_view key, ReadMode mode, const Call
 
 std::future<Result<wire::ScanReply>> Client::scan(std::string_view prefix, std::string_view after,
                                                   ReadMode mode, const CallOptions& call) {
-  return as_future<Result<wire::ScanReply>>(
-      [&](ScanCallback done) { scan(prefix, after, mode, call, std::move(done)); });
+  return as_future<Result<wire::ScanReply>>([&](const auto& done) {
+    if (mode == ReadMode::ledger) {
+      return done(Error{ErrorCode::bad_request, "a scan is linearizable or local"});
+    }
+    scan({.consistency = consistency_of(mode),
+          .prefix = SharedBytes::copy_of(prefix),
+          .after = SharedBytes::copy_of(after)},
+         call, [done](Result<wire::ScanReply> page, std::size_t) { done(std::move(page)); });
+  });
 }
 
 std::future<Result<wire::ChainReply>> Client::chain(Height first, const CallOptions& call) {

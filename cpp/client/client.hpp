@@ -93,12 +93,25 @@ struct Outcome {
   // Whether a write may have been applied, or may yet be, though the call failed. False after a
   // timeout if it was never sent.
   bool outcome_unknown = false;
+  std::size_t endpoint = 0;  // that answered, if one did
 
   [[nodiscard]] bool ok() const { return code == ErrorCode::ok; }
   [[nodiscard]] Error error() const {
     return {code, message.empty() ? std::string(to_string(code)) : message};
   }
 };
+
+template <class Value>
+using Done = std::function<void(Result<Value>)>;
+
+// Calls `start` with a callback that fulfils the future.
+template <class Value, class Start>
+std::future<Value> as_future(Start start) {
+  auto promise = std::make_shared<std::promise<Value>>();
+  auto future = promise->get_future();
+  start([promise](Value value) { promise->set_value(std::move(value)); });
+  return future;
+}
 
 // Invariants:
 //  1. A call's callback runs exactly once: on the I/O thread, or, when the call is refused before
@@ -108,7 +121,7 @@ struct Outcome {
 class Client {
  public:
   using Callback = std::function<void(Outcome)>;
-  using ScanCallback = std::function<void(Result<wire::ScanReply>)>;
+  using ScanCallback = std::function<void(Result<wire::ScanReply>, std::size_t endpoint)>;
   using ChainCallback = std::function<void(Result<wire::ChainReply>)>;
 
   // Connections are made when they are first needed, so an unreachable cluster is not an error
@@ -122,14 +135,14 @@ class Client {
 
   // Asynchronous calls. Bytes are copied before the call returns.
 
-  // Runs a put, remove, read or compare_and_put through the log. The client sets its session,
-  // sequence and acknowledged.
+  // Runs a put, remove, read, compare_and_put or raise_revision through the log. The client sets
+  // its session, sequence and acknowledged.
   void execute(const kv::Command& command, const CallOptions& call, Callback done);
   void get(std::string_view key, ReadMode mode, const CallOptions& call, Callback done);
-  // A page of the keys that start with `prefix`: those behind `after`, as many as fit into a reply.
-  // If there are `more`, continue after the last key. `mode` must not be `ledger`.
-  void scan(std::string_view prefix, std::string_view after, ReadMode mode, const CallOptions& call,
-            ScanCallback done);
+  // One page of keys; client/scan.hpp reads all pages. The client sets id and budget.
+  void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
+  // The value of the outcome is a proof that nobody has checked; client/verifier.hpp does.
+  void prove(wire::ProveRequest request, const CallOptions& call, Callback done);
   // Some blocks (ledger/block.hpp) from height `first` (>= 1) on; none if the node's head is below.
   void chain(Height first, const CallOptions& call, ChainCallback done);
   // Queries or controls one node (wire::AdminRequest); `argument` is a JSON text or empty. Sent

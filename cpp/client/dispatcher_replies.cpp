@@ -21,7 +21,11 @@ std::string text_of(const wire::ValueReply& reply) {
 void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
   links_[endpoint].last_reply = now;
   const std::uint64_t id = wire::id_of(reply);
-  if (!requests_.contains(id)) return;  // it was answered before, or its deadline passed
+  const auto found = requests_.find(id);
+  if (found == requests_.end()) return;  // it was answered before, or its deadline passed
+  // One node must not answer in the name of another.
+  if (found->second.only_endpoint.value_or(endpoint) != endpoint) return;
+  found->second.answers.endpoint = endpoint;
   if (auto* value = std::get_if<wire::ValueReply>(&reply)) {
     on_value(endpoint, id, std::move(*value), now);
   } else {
@@ -208,7 +212,7 @@ void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_p
     const auto* value = std::get_if<wire::ValueReply>(&reply);
     const bool is_unknown =
         value != nullptr && value->code == ErrorCode::timeout && request.is_unknown();
-    request.done({std::move(reply), is_unknown});
+    request.done({std::move(reply), is_unknown, request.answers.endpoint});
   }
   release_waiting(now);
 }

@@ -98,7 +98,7 @@ void Dispatcher::give_sequence(Write& write) {
   write.sequence = session_.take();
   write.bytes = SharedBytes(
       kv::encode_command({write.kind, write.session, write.sequence, session_.acknowledged(),
-                          write.argument, write.key, write.value}));
+                          write.argument, write.key, write.value, write.receipt}));
   write.value = {};  // only a read ever gets another sequence, and it has no value
 }
 

@@ -21,6 +21,22 @@ namespace paxledger::client {
 
 using Clock = std::chrono::steady_clock;
 
+// The time of a call that needs several requests.
+class Budget {
+ public:
+  Budget(const Options& options, const CallOptions& call)
+      : until_(Clock::now() + call.deadline.value_or(options.deadline)), endpoint_(call.endpoint) {}
+  // For the next request.
+  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_}; }
+
+ private:
+  Clock::time_point until_;
+  std::optional<std::size_t> endpoint_;
+};
+
+// Errors: bad_request (empty key), too_large.
+[[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
+
 // A command. `bytes` is its encoding, made once it has a session and a sequence, so that every
 // attempt sends the same.
 struct Write {
@@ -31,11 +47,12 @@ struct Write {
   SharedBytes bytes;
   SessionId session;
   Sequence sequence;
+  bool receipt = false;
 };
 
 // What is to be sent; ids and budgets of the messages are filled in when they are sent.
 using Body = std::variant<Write, wire::GetRequest, wire::ScanRequest, wire::ChainRequest,
-                          wire::AdminRequest>;
+                          wire::AdminRequest, wire::ProveRequest>;
 
 // Where a request stands.
 enum class Phase : std::uint8_t {
@@ -49,6 +66,7 @@ enum class Phase : std::uint8_t {
 struct Ended {
   wire::ClientReply reply;
   bool outcome_unknown = false;  // as Outcome's
+  std::size_t endpoint = 0;      // that answered, if one did
 };
 
 [[nodiscard]] inline wire::ValueReply failure(ErrorCode code, std::string message) {
@@ -62,6 +80,7 @@ struct Ended {
 struct Answers {
   std::optional<Error> last;  // e.g. no_quorum, "no quorum: hears nobody (tcp://a:1)"
   NodeId leader;              // as the last answer names it
+  std::size_t endpoint = 0;   // of the last answer
   std::bitset<kEndpointsMax> asked;
   std::bitset<kEndpointsMax> answered;
 };

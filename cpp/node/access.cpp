@@ -3,9 +3,18 @@
 #include <string>
 
 #include "kv/command.hpp"
+#include "kv/proof.hpp"
+#include "kv/state_keys.hpp"
 
 namespace paxledger::node {
 namespace {
+
+// Whether every key of the range begins with `prefix`.
+bool is_within(const wire::ProveRequest& range, std::string_view prefix) {
+  const std::string end = kv::KeyRange::of_prefix(prefix).to;
+  return range.from.view().starts_with(prefix) &&
+         (end.empty() || (!range.to.empty() && range.to.view() <= end));
+}
 
 // Errors of one user.
 class Access {
@@ -17,6 +26,9 @@ class Access {
     const auto command = kv::parse_command(request.command.view());
     if (!command) return {};  // it is refused as malformed
     if (user_.role < kv::Role::write) return refused("write keys");
+    if (command->kind == kv::CommandKind::raise_revision && user_.role != kv::Role::admin) {
+      return refused("raise the revision, which is for administrators");
+    }
     if (command->kind == kv::CommandKind::open_session) {
       if (command->value == key_) return {};
       return refused("open a session for another key than its own");
@@ -32,7 +44,20 @@ class Access {
     return to_keys(kv::Role::read, request.key.view());
   }
   Result<void> operator()(const wire::ScanRequest& request) const {
+    if (request.prefix.view().starts_with(kv::kSignerPrefix)) return {};
     return to_keys(kv::Role::read, request.prefix.view());
+  }
+  Result<void> operator()(const wire::ProveRequest& request) const {
+    if (user_.role == kv::Role::admin || is_within(request, kv::kSignerPrefix)) return {};
+    const std::string from(request.from.view());
+    const bool is_receipt = from.starts_with(kv::kReceiptPrefix) &&
+                            from.size() == kv::kReceiptPrefix.size() + sizeof(std::uint64_t);
+    if (is_receipt && request.to.view() == from + '\0') return to_receipt(from);
+    const auto system = kv::KeyRange::of_prefix(kv::kSystemPrefix);
+    if (from < system.to && (request.to.empty() || request.to.view() > system.from)) {
+      return to_keys(kv::Role::read, kv::kSystemPrefix);
+    }
+    return to_keys(kv::Role::read, is_within(request, user_.prefix) ? from : "");
   }
   Result<void> operator()(const wire::ChainRequest& /*request*/) const {
     if (user_.role == kv::Role::admin || user_.prefix.empty()) return {};
@@ -51,6 +76,16 @@ class Access {
     if (kv::is_system_key(key)) return refused("use system keys, which are for administrators");
     if (key.starts_with(user_.prefix)) return {};
     return refused("use keys that do not begin with \"" + printable(user_.prefix) + "\"");
+  }
+  // A receipt names a key, and is for the users who may read that key.
+  [[nodiscard]] Result<void> to_receipt(std::string_view key) const {
+    if (Revision(kv::number_of(key)) > state_.revision()) {
+      return Error{ErrorCode::no_quorum, "this node does not know the revision yet"};
+    }
+    const auto entry = state_.find(key);
+    const auto receipt = entry ? kv::parse_receipt(entry->value) : std::nullopt;
+    if (!receipt) return refused("read a receipt that the cluster does not keep");
+    return to_keys(kv::Role::read, receipt->key);
   }
   [[nodiscard]] Error refused(const std::string& what) const {
     return {ErrorCode::unauthorized, "the user " + printable(user_.name) + " may not " + what};

@@ -19,7 +19,7 @@ namespace paxledger::node {
                                                 const kv::StateMachine& state, ClusterTime now);
 
 // Whether the owner of this key may do this. Errors: unauthorized; no_quorum, if the state lacks
-// the session.
+// the session, or the revision of a receipt.
 [[nodiscard]] Result<void> check_access(std::string_view key, const Configuration& configuration,
                                         const kv::StateMachine& state, ClusterTime now,
                                         const wire::ClientRequest& request);

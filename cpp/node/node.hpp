@@ -168,6 +168,7 @@ class Node {
   void take_one(net::ConnectionId connection, wire::ExecuteRequest& request);
   void take_one(net::ConnectionId connection, wire::GetRequest& request);
   void take_one(net::ConnectionId connection, wire::ScanRequest& request);
+  void take_one(net::ConnectionId connection, wire::ProveRequest& request, std::string_view key);
   void take_one(net::ConnectionId connection, wire::ChainRequest& request);
   void take_one(net::ConnectionId connection, wire::AdminRequest& request);
   void change_voters(net::ConnectionId connection, const wire::AdminRequest& request);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "node/access.hpp"
@@ -20,7 +21,8 @@ constexpr std::size_t kVerificationsMax = 64;  // waiting; they share their runs
 constexpr std::size_t kQueueItemsMax = 1000;
 constexpr std::size_t kScanBytesMax = std::size_t{1} << 20;
 constexpr std::uint32_t kScanItemsMax = 4096;
-constexpr std::size_t kReplyBytes = 128;  // about, without the value
+constexpr std::size_t kReplyBytes = 128;   // about, without the value
+constexpr std::size_t kProofBytes = 2048;  // the same with a proof
 constexpr std::uint32_t kChainBytesDefault = 1u << 20;
 
 engine::ReadConsistency consistency_of(wire::Consistency consistency) {
@@ -118,7 +120,15 @@ void Node::take_request(net::ConnectionId connection, std::string_view key,
            Error{ErrorCode::repairing, "the node is repairing its history; try another one"});
     return;
   }
-  std::visit([&](auto& each) { take_one(connection, each); }, request);
+  std::visit(
+      [&](auto& each) {
+        if constexpr (std::is_same_v<decltype(each), wire::ProveRequest&>) {
+          take_one(connection, each, key);
+        } else {
+          take_one(connection, each);
+        }
+      },
+      request);
 }
 
 void Node::take_one(net::ConnectionId connection, wire::ExecuteRequest& request) {
@@ -155,12 +165,39 @@ void Node::take_one(net::ConnectionId connection, wire::ScanRequest& request) {
   if (refuse_unread(connection, request.id)) return;
   if (const auto request_id = register_request({connection, request.id, false})) {
     const std::size_t count = std::clamp(request.count_max, 1u, kScanItemsMax);
-    add_read(
-        connection, kScanBytesMax,
-        {*request_id, consistency,
-         engine::Scan{std::move(request.prefix), std::move(request.after), count, kScanBytesMax},
-         deadline_of(request.budget_ms, now_)});
+    add_read(connection, kScanBytesMax,
+             {*request_id, consistency,
+              engine::Scan{std::move(request.prefix), std::move(request.after), count,
+                           kScanBytesMax, request.at},
+              deadline_of(request.budget_ms, now_)});
   }
+}
+
+void Node::take_one(net::ConnectionId connection, wire::ProveRequest& request,
+                    std::string_view key) {
+  ++counters_.reads_linearizable;
+  if (refuse_unread(connection, request.id)) return;
+  const auto request_id = register_request({connection, request.id, false});
+  if (!request_id) return;
+  const kv::StateMachine& state = replica_->applied().store();
+  engine::Prove prove{.range = {std::string(request.from.view()), std::string(request.to.view())},
+                      .known = request.known,
+                      .at = request.at,
+                      .bytes_max = kScanBytesMax};
+  // The neighbours of signers and receipts are not keys of users.
+  if (configuration_.has_keys() && !kv::is_system_key(prove.range.from)) {
+    const auto user = find_user(key, configuration_, state, ClusterTime(0));  // check_key() passed
+    if (user && user->role != kv::Role::admin) prove.prefix = user->prefix;
+  }
+  std::size_t cost = kScanBytesMax;
+  if (prove.range.to == prove.range.from + '\0') {
+    const auto entry = state.find(prove.range.from);
+    cost = kProofBytes + (entry ? entry->value.size() : 0);
+  }
+  const auto consistency = request.at == Height(0) ? engine::ReadConsistency::linearizable
+                                                   : engine::ReadConsistency::local;
+  add_read(connection, cost,
+           {*request_id, consistency, std::move(prove), deadline_of(request.budget_ms, now_)});
 }
 
 void Node::take_one(net::ConnectionId connection, wire::ChainRequest& request) {

@@ -5,7 +5,14 @@
 
 namespace paxledger::wire {
 
-enum class RequestKind : std::uint8_t { execute = 1, get = 2, scan = 3, chain = 4, admin = 5 };
+enum class RequestKind : std::uint8_t {
+  execute = 1,
+  get = 2,
+  scan = 3,
+  chain = 4,
+  admin = 5,
+  prove = 6
+};
 enum class ReplyKind : std::uint8_t { value = 1, scan = 2, chain = 3 };
 
 }  // namespace paxledger::wire

@@ -38,6 +38,16 @@ struct ScanRequest {
   SharedBytes prefix;
   SharedBytes after;
   std::uint32_t count_max = 1000;  // at most 4096
+  Height at;                       // of the page before, from the same node; 0: the newest state
+};
+// The entries from `from` up to, but without, `to`, as an encoded kv::Proof. Linearizable.
+struct ProveRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  SharedBytes from;
+  SharedBytes to;  // empty: no end
+  Height known;    // of the checkpoint that the client remembers, or 0
+  Height at;       // as of a scan
 };
 // Reads encoded blocks (ledger/block.hpp) from the node's disk.
 struct ChainRequest {
@@ -56,9 +66,9 @@ struct AdminRequest {
 };
 
 using ClientRequest =
-    std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest>;
+    std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest, ProveRequest>;
 
-// Answers Execute, Get and Admin (`value` is its JSON), and any request that failed.
+// Answers Execute, Get, Prove and Admin (`value` is its JSON), and any request that failed.
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;

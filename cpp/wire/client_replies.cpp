@@ -97,7 +97,7 @@ std::size_t size_bound(const ChainReply& m) {
 ClientReply get_value(Unpacker& in, std::uint64_t id) {
   ValueReply m;
   m.id = id;
-  m.code = static_cast<ErrorCode>(in.number(static_cast<std::uint64_t>(ErrorCode::repairing)));
+  m.code = static_cast<ErrorCode>(in.number(static_cast<std::uint64_t>(ErrorCode::pruned)));
   m.revision = in.position<Revision>();
   m.height = in.position<Height>();
   m.value = in.bytes();

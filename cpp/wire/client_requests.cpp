@@ -37,11 +37,19 @@ void put(Packer& out, const GetRequest& m) {
   out.bytes(m.key.view());
 }
 void put(Packer& out, const ScanRequest& m) {
-  begin(out, RequestKind::scan, 4, m.id, m.budget_ms);
+  begin(out, RequestKind::scan, 5, m.id, m.budget_ms);
   out.number(static_cast<std::uint64_t>(m.consistency));
   out.bytes(m.prefix.view());
   out.bytes(m.after.view());
   out.number(m.count_max);
+  out.id(m.at);
+}
+void put(Packer& out, const ProveRequest& m) {
+  begin(out, RequestKind::prove, 4, m.id, m.budget_ms);
+  out.bytes(m.from.view());
+  out.bytes(m.to.view());
+  out.id(m.known);
+  out.id(m.at);
 }
 void put(Packer& out, const ChainRequest& m) {
   begin(out, RequestKind::chain, 2, m.id, m.budget_ms);
@@ -62,6 +70,9 @@ std::size_t size_bound(const GetRequest& m) {
 }
 std::size_t size_bound(const ScanRequest& m) {
   return kRequestFixedBytes + m.prefix.size() + m.after.size();
+}
+std::size_t size_bound(const ProveRequest& m) {
+  return kRequestFixedBytes + m.from.size() + m.to.size();
 }
 std::size_t size_bound(const ChainRequest& /*m*/) {
   return kRequestFixedBytes;
@@ -100,6 +111,14 @@ std::optional<Error> check(const ScanRequest& m) {
   return Error{ErrorCode::bad_request, "count_max is " + std::to_string(m.count_max) +
                                            "; expected 1 to " + std::to_string(kScanCountMax)};
 }
+std::optional<Error> check(const ProveRequest& m) {
+  // The range of one key ends with that key and a zero byte.
+  if (std::max(m.from.size(), m.to.size()) > kv::kKeyBytesMax + 1) {
+    return Error{ErrorCode::too_large, "a bound of the range is longer than any key"};
+  }
+  if (m.to.empty() || m.from.view() < m.to.view()) return std::nullopt;
+  return Error{ErrorCode::bad_request, "the range is empty"};
+}
 std::optional<Error> check(const ChainRequest& /*m*/) {
   return std::nullopt;
 }
@@ -126,7 +145,7 @@ ClientRequest get_request(Unpacker& in) {
       return GetRequest{id, budget_ms, consistency, in.bytes()};
     }
     case RequestKind::scan: {
-      arity(4);
+      arity(5);
       ScanRequest m;
       m.id = id;
       m.budget_ms = budget_ms;
@@ -134,8 +153,13 @@ ClientRequest get_request(Unpacker& in) {
       m.prefix = in.bytes();
       m.after = in.bytes();
       m.count_max = in.integer<std::uint32_t>();
+      m.at = in.position<Height>();
       return m;
     }
+    case RequestKind::prove:
+      arity(4);
+      return ProveRequest{
+          id, budget_ms, in.bytes(), in.bytes(), in.position<Height>(), in.position<Height>()};
     case RequestKind::chain: {
       arity(2);
       ChainRequest m;

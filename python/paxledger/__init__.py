@@ -20,6 +20,8 @@ from paxledger.errors import (
     NotFound,
     Overloaded,
     ProcessError,
+    Pruned,
+    ReceiptError,
     Repairing,
     SessionExpired,
     ShuttingDown,
@@ -27,9 +29,10 @@ from paxledger.errors import (
     TooLarge,
     Unauthorized,
     UnsupportedType,
+    VerificationError,
 )
 from paxledger.faults import Fault, LinkEffect
-from paxledger.operations import Entry, Key
+from paxledger.operations import Checkpoint, Entry, Key
 from paxledger.status import ClusterStatus, NodeStatus
 
 __version__ = _core.__version__
@@ -40,6 +43,7 @@ __all__ = [
     "BaseCluster",
     "Block",
     "Chain",
+    "Checkpoint",
     "Client",
     "ClosedError",
     "Cluster",
@@ -62,6 +66,8 @@ __all__ = [
     "Overloaded",
     "PendingFutures",
     "ProcessError",
+    "Pruned",
+    "ReceiptError",
     "Repairing",
     "SessionExpired",
     "ShuttingDown",
@@ -69,4 +75,5 @@ __all__ = [
     "TooLarge",
     "Unauthorized",
     "UnsupportedType",
+    "VerificationError",
 ]

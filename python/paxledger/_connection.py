@@ -9,6 +9,7 @@ import re
 import weakref
 from collections.abc import Iterable, Mapping
 from numbers import Real
+from pathlib import Path
 from typing import NoReturn, SupportsIndex
 
 from paxledger import _core
@@ -34,6 +35,8 @@ class Connection:
         cluster: str | None,
         timeout: float,
         pending_max: int,
+        keys: str | os.PathLike[str] | None = None,
+        trust_file: str | os.PathLike[str] | None = None,
     ) -> None:
         file = None
         if isinstance(address, os.PathLike) or (
@@ -65,6 +68,8 @@ class Connection:
             cluster=identity,
             timeout=seconds(timeout, "timeout"),
             file=file,
+            keys=keys,
+            trust_file=None if trust_file is None else Path(trust_file).absolute(),
         )
         _open[id(self)] = self
 

@@ -19,6 +19,7 @@ __all__: list[str] = [
     "Operation",
     "ReadMode",
     "Simulation",
+    "Spool",
     "await_waiters",
     "draw_plan",
     "random_fault_kinds",
@@ -42,10 +43,12 @@ class ErrorCode(enum.IntEnum):
     bad_request = 9
     shutting_down = 10
     repairing = 11
+    pruned = 12
     io = 64
     damaged = 65
     configuration = 66
     disk_full = 67
+    unverified = 68
 
 class ReadMode(enum.IntEnum):
     """
@@ -100,6 +103,15 @@ class CompletionQueue:
         Readable when drain() would return something.
         """
 
+class Spool:
+    """
+    The pages of a scan.
+    """
+    def pop(self) -> list[tuple[bytes, bytes, int]] | None:
+        """
+        The next page as (key, value, revision); None after the last.
+        """
+
 class Client:
     """
     The client of the C++ library.
@@ -111,6 +123,8 @@ class Client:
         cluster: int | None,
         timeout: float,
         file: os.PathLike[str] | str | bytes | None = None,
+        keys: os.PathLike[str] | str | bytes | None = None,
+        trust_file: os.PathLike[str] | str | bytes | None = None,
     ) -> None: ...
     def admin(
         self,
@@ -160,17 +174,42 @@ class Client:
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
+    def get_verified(
+        self,
+        key: bytes,
+        timeout: float = -1.0,
+        endpoint: int = -1,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def member_keys(
+        self, timeout: float = -1.0, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
+    def put_with_receipt(
+        self,
+        kind: int,
+        key: bytes,
+        value: bytes,
+        revision: int,
+        file: os.PathLike[str] | str | bytes,
+        timeout: float = -1.0,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
     def scan(
         self,
         prefix: bytes,
-        after: bytes,
         mode: int,
+        limit: int,
+        verify: bool,
         timeout: float = -1.0,
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int:
         """
-        A page of keys and values.
+        All pages of one state, as a Spool.
+        """
+    def trust(self) -> tuple[str, str]:
+        """
+        The trusted keys and the newest checkpoint, as texts.
         """
     @property
     def closed(self) -> bool: ...

@@ -95,10 +95,20 @@ class AsyncClient(Asynchronous):
         timeout: float = 5.0,
         cluster: str | None = None,
         pending_max: int = 1024,
+        keys: str | os.PathLike[str] | None = None,
+        trust_file: str | os.PathLike[str] | None = None,
     ) -> None:
         """Create a client; the arguments are those of `Client`."""
         super().__init__(
-            Connection(address, cluster=cluster, timeout=timeout, pending_max=pending_max), codec
+            Connection(
+                address,
+                cluster=cluster,
+                timeout=timeout,
+                pending_max=pending_max,
+                keys=keys,
+                trust_file=trust_file,
+            ),
+            codec,
         )
         self._bridges: dict[asyncio.AbstractEventLoop, LoopBridge] = {}
 
@@ -117,20 +127,27 @@ class AsyncClient(Asynchronous):
         self,
         prefix: Key = "",
         *,
+        limit: int | None = None,
+        verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> AsyncIterator[Entry]:
         """Yield all entries whose keys begin with `prefix`; see `Client.scan`."""
-        last: bytes | None = b""
-        while last is not None:
-            page = await self._scan_page(
-                prefix, last, consistency=consistency, node=node, codec=codec, timeout=timeout
-            )
-            for entry in page.entries:
+        pages = await self._scan(
+            prefix,
+            limit=limit,
+            verify=verify,
+            consistency=consistency,
+            node=node,
+            codec=codec,
+            timeout=timeout,
+        )
+        for page in pages:
+            for entry in page:
                 yield entry
-            last = page.last
+            await asyncio.sleep(0)  # let other tasks run during a long scan
 
     async def chain(
         self,

@@ -125,6 +125,8 @@ class Client(Blocking):
         timeout: float = 5.0,
         cluster: str | None = None,
         pending_max: int = 1024,
+        keys: str | os.PathLike[str] | None = None,
+        trust_file: str | os.PathLike[str] | None = None,
     ) -> None:
         """Create a client. It connects when it is first used.
 
@@ -135,13 +137,24 @@ class Client(Blocking):
             timeout: Seconds for each operation.
             cluster: The cluster's name; nodes of another cluster then refuse.
             pending_max: Requests that may be pending at once; others wait for their turn.
+            keys: A cluster.pub, with the keys that must have signed verified reads and receipts.
+                By default the client trusts the keys that the nodes name on first use.
+            trust_file: Where to remember keys and newest checkpoint for later clients.
 
         Raises:
             BadRequest: An address or an option is invalid.
             ConfigurationError: The cluster.yaml is invalid.
         """
         super().__init__(
-            Connection(address, cluster=cluster, timeout=timeout, pending_max=pending_max), codec
+            Connection(
+                address,
+                cluster=cluster,
+                timeout=timeout,
+                pending_max=pending_max,
+                keys=keys,
+                trust_file=trust_file,
+            ),
+            codec,
         )
 
     @functools.cached_property
@@ -158,6 +171,8 @@ class Client(Blocking):
         self,
         prefix: Key = "",
         *,
+        limit: int | None = None,
+        verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
         codec: str | Codec | None = None,
@@ -165,11 +180,13 @@ class Client(Blocking):
     ) -> Iterator[Entry]:
         """Yield all entries whose keys begin with `prefix`, in the order of the keys' bytes.
 
-        They are read in pages of about a thousand keys, each as fresh as asked; together they are
-        not a snapshot.
+        All entries are of one state, however slowly they are consumed: the client fetches them
+        before it yields the first one, and keeps what exceeds 16 MiB in a temporary file.
 
         Args:
             prefix: Of the keys, which are returned as `bytes` if it is `bytes`, else as `str`.
+            limit: At most so many entries.
+            verify: Demand a proof that the entries are right and that none is missing.
             consistency: `"linearizable"` or `"local"`, as for `get`.
             node: As for `get`.
             codec: As for `get`.
@@ -180,13 +197,17 @@ class Client(Blocking):
             >>> [(entry.key, entry.value) for entry in db.scan("a/")]
             [('a/1', b'x')]
         """
-        last: bytes | None = b""
-        while last is not None:
-            page = self._scan_page(
-                prefix, last, consistency=consistency, node=node, codec=codec, timeout=timeout
-            )
-            yield from page.entries
-            last = page.last
+        pages = self._scan(
+            prefix,
+            limit=limit,
+            verify=verify,
+            consistency=consistency,
+            node=node,
+            codec=codec,
+            timeout=timeout,
+        )
+        for page in pages:
+            yield from page
 
     def chain(
         self,

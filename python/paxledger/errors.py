@@ -7,6 +7,7 @@ about its outcome:
 - `CompareFailed`, `NotFound`: it was decided, exactly once, with this result.
 - `Timeout`: it may have been decided, may yet be, or never was; `outcome_unknown` is false where it
   is known that it never was: the time was up before the write could be sent.
+- `ReceiptError`: the value was written; only its receipt is missing.
 - every other one: it had and will have no effect.
 """
 
@@ -111,6 +112,36 @@ class Repairing(Error):
     code = "repairing"
 
 
+class Pruned(Error):
+    """The node no longer has the blocks, or the checkpoint, that the request needs."""
+
+    code = "pruned"
+
+
+class _ProofError(Error):
+    @property
+    def evidence(self) -> tuple[str, ...]:
+        """The remembered and the received signed checkpoint if they conflict, else empty."""
+        notes = self.message.partition("\nRemembered:\n")[2]
+        return tuple(notes.split("\nReceived:\n", 1)) if notes else ()
+
+
+class VerificationError(_ProofError):
+    """A proof was refused. If the history has changed, `evidence` has both signed checkpoints."""
+
+    code = "unverified"
+
+
+class ReceiptError(_ProofError):
+    """The value was written, with `revision`, but there is no receipt for it."""
+
+    code = "no_receipt"
+
+    def __init__(self, message: str, *, revision: int = 0) -> None:
+        super().__init__(message)
+        self.revision = revision
+
+
 class ProcessError(Error, OSError):
     """A file, a socket or a process failed."""
 
@@ -165,6 +196,8 @@ _BY_CODE: dict[int, type[Error]] = {
         BadRequest,
         ShuttingDown,
         Repairing,
+        Pruned,
+        VerificationError,
         ProcessError,
         CorruptionError,
         ConfigurationError,

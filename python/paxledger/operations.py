@@ -6,12 +6,15 @@ the call, `Client.futures` returns a future, and `AsyncClient` a coroutine.
 
 from __future__ import annotations
 
+import base64
 import functools
 import inspect
 import json
-from collections.abc import Callable, Coroutine
+import os
+from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Future
 from functools import partial
+from pathlib import Path
 from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
 from paxledger import _core
@@ -26,6 +29,7 @@ from paxledger.errors import (
     CorruptionError,
     Error,
     NotFound,
+    ReceiptError,
     Timeout,
     UnsupportedType,
     error_of,
@@ -68,16 +72,32 @@ class Entry(NamedTuple):
     height: int
 
 
+class Checkpoint(NamedTuple):
+    """A state and its history, which a majority of the voters has signed.
+
+    Attributes:
+        height: The number of blocks.
+        chain: The digest of these blocks.
+        state: The digest of all keys and values after them.
+        note: The same as a text with the signatures, in the C2SP signed-note format.
+    """
+
+    height: int
+    chain: bytes
+    state: bytes
+    note: str
+
+
 class Outcome(NamedTuple):
     """How a request ended, as bindings/completion.cpp reports it.
 
     Attributes:
         code: A number of `ErrorCode`.
-        value: Of a key, its bytes; of a scan, a list of (key, value, revision); of a chain, a list
+        value: Of a key, its bytes; of a scan, a `_core.Spool` with its pages; of a chain, a list
             of encoded blocks; of an admin request, JSON.
-        revision: Of the key; of a scan, whether there are more keys; of a chain, the first height.
+        revision: Of the key; of a chain, the first height.
         height: The height that was read; of a chain, the height of the node.
-        message: Why it failed.
+        message: Why it failed; of a put that succeeded, why there is no receipt.
         leader: Whom the node that failed it takes for the leader, or 0.
         unknown: Whether a write that failed may have happened nevertheless.
     """
@@ -163,6 +183,7 @@ class Operations:
         value: Any,
         *,
         if_revision: int | None = None,
+        receipt: str | os.PathLike[str] | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> Call[int]:
@@ -172,6 +193,7 @@ class Operations:
             key: 1 to 4,096 bytes.
             value: What the codec takes; at most 1,048,576 bytes when encoded.
             if_revision: Only if the key has this revision; 0: only if it does not exist.
+            receipt: Save a proof of the write in this file, which can be checked without a node.
             codec: Instead of the client's.
             timeout: Seconds; by default the client's.
 
@@ -181,6 +203,7 @@ class Operations:
         Raises:
             CompareFailed: The key has another revision, which is in `.revision`.
             Timeout: The outcome is unknown.
+            ReceiptError: The value was written, but there is no receipt.
             Error: Any other one: nothing was changed.
 
         Example:
@@ -199,8 +222,17 @@ class Operations:
                 raise _compare_failed(outcome, key, expected)
             if outcome.code:
                 raise _error(outcome, "put", key)
+            if receipt is not None and outcome.message:
+                raise ReceiptError(
+                    f"put {named(key)}: {outcome.message}", revision=outcome.revision
+                )
             return outcome.revision
 
+        if receipt is not None:
+            start, file = self._connection.core.put_with_receipt, Path(receipt).absolute()
+            return Call(
+                partial(start, kind, stored, data, expected, file, _timeout(timeout)), finish
+            )
         return Call(self._write(kind, stored, data, expected, timeout), finish)
 
     @_operation
@@ -244,6 +276,7 @@ class Operations:
         key: Key,
         default: Any = None,
         *,
+        verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
         codec: str | Codec | None = None,
@@ -254,6 +287,7 @@ class Operations:
         Args:
             key: As for `put`.
             default: For a key that does not exist.
+            verify: Demand a proof of the value, or that the key does not exist.
             consistency: `"linearizable"` sees every write that was acknowledged before;
                 `"local"` sees what the asked node has applied, maybe long ago; `"ledger"` is
                 linearizable and records the read as a block of the chain.
@@ -263,6 +297,7 @@ class Operations:
 
         Raises:
             CodecError: The codec cannot read the stored value.
+            VerificationError: The proof is wrong, or the history has changed since the last one.
             Error: The cluster did not answer.
 
         Example:
@@ -279,13 +314,14 @@ class Operations:
                 raise _error(outcome, "get", key)
             return decode_value(reader, key, outcome.value)
 
-        return Call(self._read(key, consistency, node, timeout), finish)
+        return Call(self._read(key, verify, consistency, node, timeout), finish)
 
     @_operation
     def entry(
         self,
         key: Key,
         *,
+        verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
         codec: str | Codec | None = None,
@@ -312,7 +348,7 @@ class Operations:
                 key, decode_value(reader, key, outcome.value), outcome.revision, outcome.height
             )
 
-        return Call(self._read(key, consistency, node, timeout), finish)
+        return Call(self._read(key, verify, consistency, node, timeout), finish)
 
     @_operation
     def admin(
@@ -348,44 +384,84 @@ class Operations:
 
         return Call(start, finish)
 
+    @_operation
+    def member_keys(self, *, timeout: float | None = None) -> Call[str]:
+        """Ask the nodes for the keys that sign checkpoints, and return the text of a cluster.pub.
+
+        Example:
+            >>> db.member_keys().splitlines()[1]
+            'node-1+...'
+        """
+
+        def finish(outcome: Outcome) -> str:
+            if outcome.code:
+                raise _error(outcome, "member", "keys")
+            return str(outcome.value, "ascii")
+
+        return Call(partial(self._connection.core.member_keys, _timeout(timeout)), finish)
+
+    @property
+    def trusted_keys(self) -> str | None:
+        """The keys that this client trusts, as the text of a cluster.pub; None before it has any.
+
+        Example:
+            >>> _ = db.get("k", verify=True)
+            >>> db.trusted_keys == db.member_keys()
+            True
+        """
+        return self._connection.core.trust()[0] or None
+
+    @property
+    def checkpoint(self) -> Checkpoint | None:
+        """The newest checkpoint that this client has verified; None before the first.
+
+        Example:
+            >>> _ = db.put("k", "v")
+            >>> db.entry("k", verify=True).height == db.checkpoint.height
+            True
+        """
+        note = self._connection.core.trust()[1]
+        if not note:
+            return None
+        _, height, chain, _, state, _ = note.split(maxsplit=5)
+        return Checkpoint(int(height), base64.b64decode(chain), base64.b64decode(state), note)
+
     # ---- pages, of which scan() and chain() are made
 
     @_operation
-    def _scan_page(
+    def _scan(
         self,
         prefix: Key,
-        after: bytes,
         *,
+        limit: int | None,
+        verify: bool,
         consistency: str,
         node: int | None,
         codec: str | Codec | None,
         timeout: float | None,
-    ) -> Call[ScanPage]:
+    ) -> Call[Iterator[list[Entry]]]:
         if consistency == "ledger":
             raise BadRequest("a scan is 'linearizable' or 'local', not 'ledger'")
         reader = self._choose(codec)
-        limit, endpoint = _timeout(timeout), self._connection.endpoint_of(node)
         start = partial(
             self._connection.core.scan,
             key_bytes(prefix),
-            after,
-            _mode(consistency),
-            limit,
-            endpoint,
+            _mode(consistency, verify),
+            _U64_MAX if limit is None else whole(limit, "limit", 1, _U64_MAX),
+            bool(verify),
+            _timeout(timeout),
+            self._connection.endpoint_of(node),
         )
 
-        def finish(outcome: Outcome) -> ScanPage:
+        def entry(height: int, data: bytes, value: bytes, revision: int) -> Entry:
+            key = data.decode("utf-8", "surrogateescape") if isinstance(prefix, str) else data
+            return Entry(key, decode_value(reader, key, value), revision, height)
+
+        def finish(outcome: Outcome) -> Iterator[list[Entry]]:
             if outcome.code:
                 raise _error(outcome, "scan", prefix)
-            entries = []
-            for data, value, revision in outcome.value:
-                key = data
-                if isinstance(prefix, str):
-                    key = data.decode("utf-8", "surrogateescape")
-                entries.append(
-                    Entry(key, decode_value(reader, key, value), revision, outcome.height)
-                )
-            return ScanPage(entries, outcome.value[-1][0] if outcome.revision else None)
+            pages = iter(outcome.value.pop, None)
+            return ([entry(outcome.height, *item) for item in page] for page in pages)
 
         return Call(start, finish)
 
@@ -413,12 +489,13 @@ class Operations:
         return partial(core.execute, kind, key, data, revision, _timeout(timeout), -1)
 
     def _read(
-        self, key: Key, consistency: str, node: int | None, timeout: float | None
+        self, key: Key, verify: bool, consistency: str, node: int | None, timeout: float | None
     ) -> Callable[..., Any]:
         limit, endpoint = _timeout(timeout), self._connection.endpoint_of(node)
-        return partial(
-            self._connection.core.get, key_bytes(key), _mode(consistency), limit, endpoint
-        )
+        core, mode = self._connection.core, _mode(consistency, verify)
+        if verify:
+            return partial(core.get_verified, key_bytes(key), limit, endpoint)
+        return partial(core.get, key_bytes(key), mode, limit, endpoint)
 
 
 class Blocking(Operations):
@@ -436,14 +513,7 @@ class Asynchronous(Operations):
     """Methods return a coroutine."""
 
 
-# ---- scans and chains
-
-
-class ScanPage(NamedTuple):
-    """Some entries, and the key to go on after; None at the end."""
-
-    entries: list[Entry]
-    last: bytes | None
+# ---- chains
 
 
 class ChainPage(NamedTuple):
@@ -557,13 +627,15 @@ def _timeout(timeout: float | None) -> float:
     return -1.0 if timeout is None else seconds(timeout, "timeout")
 
 
-def _mode(consistency: str) -> int:
+def _mode(consistency: str, verify: bool) -> int:
     mode = _MODES.get(consistency) if isinstance(consistency, str) else None
     if mode is None:
         if not isinstance(consistency, str):
             raise TypeError(f"consistency must be a str, not {type(consistency).__qualname__}")
         words = ", ".join(map(repr, _MODES))
         raise BadRequest(f"unknown consistency {consistency!r}; choose from {words}")
+    if verify and consistency != "linearizable":
+        raise BadRequest(f"a verified read is 'linearizable', not {consistency!r}")
     return mode
 
 

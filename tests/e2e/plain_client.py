@@ -287,16 +287,16 @@ class PlainClient:
         self, prefix: bytes = b"", consistency: int = LINEARIZABLE, page: int = 4096
     ) -> dict[bytes, Item]:
         found: dict[bytes, Item] = {}
-        after = b""
+        after, at = b"", 0
         while True:
-            reply = self.call(SCAN, consistency, prefix, after, page)
+            reply = self.call(SCAN, consistency, prefix, after, page, at)
             assert reply.ok, reply
             for item in reply.items:
                 assert item.key not in found, f"{item.key!r} came twice"
                 found[item.key] = item
             if not reply.more:
                 return found
-            after = reply.items[-1].key
+            after, at = reply.items[-1].key, reply.height
 
     def chain(self, first: int = 1, bytes_max: int = 1 << 20) -> Reply:
         return self.call(CHAIN, first, bytes_max)

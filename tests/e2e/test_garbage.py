@@ -215,7 +215,7 @@ def ask_for_much(sender: zmq.Socket[bytes], packets: int, consistency: int) -> N
     for packet in range(packets):
         first = packet * SCANS_A_PACKET
         scans = range(first, first + SCANS_A_PACKET)
-        sender.send(pack([[SCAN, n, 4000, consistency, b"much/", b"", 4096] for n in scans]))
+        sender.send(pack([[SCAN, n, 4000, consistency, b"much/", b"", 4096, 0] for n in scans]))
 
 
 @pytest.mark.parametrize("consistency", [LOCAL, LINEARIZABLE], ids=["local", "linearizable"])

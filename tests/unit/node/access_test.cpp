@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "kv/command.hpp"
+#include "kv/proof.hpp"
+#include "kv/state_keys.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -67,6 +69,9 @@ wire::ClientRequest scan(const std::string& prefix) {
   request.prefix = SharedBytes(prefix);
   return request;
 }
+wire::ClientRequest prove(const kv::KeyRange& range) {
+  return wire::ProveRequest{.from = SharedBytes(range.from), .to = SharedBytes(range.to)};
+}
 wire::ClientRequest admin(const std::string& action) {
   wire::AdminRequest request;
   request.action = action;
@@ -113,6 +118,46 @@ TEST_F(Access, FollowsRoleAndPrefix) {
       EXPECT_EQ(check(user.name, refused[i]), ErrorCode::unauthorized) << user.name << i;
     }
   }
+}
+
+TEST_F(Access, AProofStaysWithinWhatTheUserMayRead) {
+  using kv::KeyRange;
+  write(CommandKind::put, "all", kv::encode_user({"all", Role::read, ""}));
+  write(CommandKind::put, "app", kv::encode_user({"app", Role::read, "app/"}));
+  const auto receipt_of = [&](std::string_view key) {
+    apply(
+        {.session = SessionId(1), .sequence = Sequence(++sequence_), .key = key, .receipt = true});
+    return KeyRange::of_key(kv::numbered_key(kv::kReceiptPrefix, state_.revision().value()));
+  };
+  const auto system = KeyRange::of_prefix(kv::kSystemPrefix);
+  const auto signers = KeyRange::of_prefix(kv::kSignerPrefix);
+  const auto expect = [&](const std::vector<KeyRange>& ranges, ErrorCode all, ErrorCode app) {
+    for (const KeyRange& range : ranges) {
+      SCOPED_TRACE(printable(range.from) + " to " + printable(range.to));
+      EXPECT_EQ(check("node", prove(range)), ErrorCode::ok);
+      EXPECT_EQ(check("all", prove(range)), all);
+      EXPECT_EQ(check("app", prove(range)), app);
+    }
+  };
+  expect({KeyRange::of_key("app/"), KeyRange::of_prefix("app/"), signers, receipt_of("app/1")},
+         ErrorCode::ok, ErrorCode::ok);
+  expect({{"app", "app/1"}, {"app/", "app00"}, {"", system.from}, {system.to, ""}, receipt_of("b")},
+         ErrorCode::ok, ErrorCode::unauthorized);
+  expect({{"app/", ""},
+          {"", system.from + '\0'},
+          {signers.from, system.to},
+          {receipt_of("app/2").from, system.to},
+          receipt_of(system.from + "x")},
+         ErrorCode::unauthorized, ErrorCode::unauthorized);
+  expect({KeyRange::of_key(kv::numbered_key(kv::kReceiptPrefix, 99))}, ErrorCode::no_quorum,
+         ErrorCode::no_quorum);
+}
+
+TEST_F(Access, OnlyAdministratorsRaiseTheRevision) {
+  write(CommandKind::put, "alice", kv::encode_user({"alice", Role::write, ""}));
+  apply({.kind = CommandKind::open_session, .session = SessionId(9), .value = "alice"});
+  EXPECT_EQ(check("alice", execute(CommandKind::raise_revision, "", 2)), ErrorCode::unauthorized);
+  EXPECT_EQ(check("node", execute(CommandKind::raise_revision)), ErrorCode::ok);
 }
 
 TEST_F(Access, ASessionBelongsToTheKeyThatOpenedIt) {

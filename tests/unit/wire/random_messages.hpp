@@ -84,7 +84,7 @@ class RandomMessages {
   paxos::Message peer_message() { return peer_message(prng_.below(kKinds)); }
 
   ClientRequest request() {
-    switch (prng_.below(5)) {
+    switch (prng_.below(6)) {
       case 0:
         return ExecuteRequest{prng_.next(), word(), bytes()};
       case 1:
@@ -95,6 +95,9 @@ class RandomMessages {
       case 3:
         return ChainRequest{prng_.next(), Height(1 + prng_.below(1'000'000)),
                             static_cast<std::uint32_t>(prng_.below(1 << 22)), word()};
+      case 4:
+        return ProveRequest{prng_.next(),      word(), key(), {}, Height(position()),
+                            Height(position())};
       default:
         return AdminRequest{prng_.next(), word(), "status", R"({"peer":2})"};
     }

@@ -1,0 +1,67 @@
+#include "client/files.hpp"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <sstream>
+
+#include "client/session.hpp"
+
+namespace paxledger::client {
+
+Error io_error(const std::string& what) {
+  return {ErrorCode::io, "cannot " + what + ": " + std::strerror(errno)};
+}
+
+bool write_fully(int descriptor, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(descriptor, bytes.data(), bytes.size());
+    if (written < 0 && errno != EINTR) return false;
+    if (written > 0) bytes.remove_prefix(static_cast<std::size_t>(written));
+  }
+  return true;
+}
+
+Result<std::string> read_file(const std::filesystem::path& file) {
+  const std::ifstream in(file, std::ios::binary);
+  if (!in) return io_error("read " + file.string());
+  std::ostringstream bytes;
+  bytes << in.rdbuf();
+  return std::move(bytes).str();
+}
+
+Result<void> write_atomically(const std::filesystem::path& file, std::string_view bytes) {
+  const std::string temporary = file.string() + "." + std::to_string(draw_random());
+  const int out = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+  if (out < 0) return io_error("write " + file.string());
+  Result<void> result;
+  if (!write_fully(out, bytes) || ::fdatasync(out) != 0 ||
+      ::rename(temporary.c_str(), file.c_str()) != 0) {
+    result = io_error("write " + file.string());
+    ::unlink(temporary.c_str());
+  }
+  ::close(out);
+  return result;
+}
+
+Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file) {
+  std::error_code ignored;  // open() reports it
+  std::filesystem::create_directories(file.parent_path(), ignored);
+  const std::string name = file.string() + ".lock";
+  const int descriptor = ::open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+  if (descriptor < 0) return io_error("write " + name);
+  std::shared_ptr<void> held(nullptr, [descriptor](void*) {
+    ::flock(descriptor, LOCK_UN);  // a fork may have the descriptor too
+    ::close(descriptor);
+  });
+  while (::flock(descriptor, LOCK_EX) != 0) {
+    if (errno != EINTR) return io_error("lock " + name);
+  }
+  return held;
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,28 @@
+// The few files that a client reads and writes.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+
+namespace paxledger::client {
+
+// "cannot WHAT: " and the reason in errno.
+[[nodiscard]] Error io_error(const std::string& what);
+// False, with errno, if it fails.
+[[nodiscard]] bool write_fully(int descriptor, std::string_view bytes);
+
+// Errors: io.
+[[nodiscard]] Result<std::string> read_file(const std::filesystem::path& file);
+// The file has its old content or the new one, also after a power loss. Errors: io.
+[[nodiscard]] Result<void> write_atomically(const std::filesystem::path& file,
+                                            std::string_view bytes);
+
+// Waits for the lock FILE.lock, and holds it while the result lives. Creates the folder. Errors:
+// io.
+[[nodiscard]] Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file);
+
+}  // namespace paxledger::client

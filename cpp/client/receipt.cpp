@@ -1,0 +1,99 @@
+#include "client/receipt.hpp"
+
+#include <unistd.h>
+
+#include <utility>
+
+#include "base/byte_reader.hpp"
+#include "client/files.hpp"
+#include "kv/state_keys.hpp"
+#include "ledger/sha256.hpp"
+
+namespace paxledger::client {
+namespace {
+
+// A put whose receipt is wanted.
+struct WantedReceipt {
+  std::shared_ptr<Verifier> verifier;
+  std::string key;
+  std::string value;
+  std::filesystem::path file;
+
+  [[nodiscard]] Result<void> save(const Result<Proven>& proven) const {
+    if (!proven) return proven.error();
+    if (proven->page.items.empty()) {
+      return Error{ErrorCode::unverified, "the checkpoint has no receipt for this revision"};
+    }
+    auto proof = *kv::decode_proof(proven->page.proof.view());
+    proof.consistency = {};
+    std::string receipt(kReceiptMagic);
+    append_sized(receipt, value);
+    receipt += kv::encode_proof(proof);
+    const auto write = verify_receipt(receipt, *verifier->trust().keys);
+    if (!write) return write.error();
+    if (write->key != key) return Error{ErrorCode::unverified, "the receipt is for another key"};
+    return write_atomically(file, receipt);
+  }
+};
+
+Result<void> check_writable(const std::filesystem::path& file) {
+  std::error_code ignored;
+  if (std::filesystem::exists(file, ignored) && !std::filesystem::is_regular_file(file, ignored)) {
+    return Error{ErrorCode::io, "cannot write " + file.string() + ": not a regular file"};
+  }
+  if (::access((file.parent_path() / ".").c_str(), W_OK) == 0) return {};
+  return io_error("write " + file.string());
+}
+
+}  // namespace
+
+Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::ClusterKeys& keys) {
+  const auto invalid = [](const std::string& why) {
+    return Error{ErrorCode::unverified, "invalid receipt: " + why};
+  };
+  if (!receipt.starts_with(kReceiptMagic)) return invalid("expected a file of `put --receipt`");
+  ByteReader in(receipt.substr(kReceiptMagic.size()));
+  const std::string_view value = in.sized();
+  const auto proof = kv::decode_proof(in.rest());
+  if (!proof) return invalid(proof.error().message);
+  const auto checkpoint = ledger::verify_note(proof->note, keys);
+  if (!checkpoint) return invalid(checkpoint.error().message);
+  const auto entries = kv::verify_range(proof->tree, checkpoint->state, proof->range);
+  if (!entries) return invalid(entries.error().message);
+  const std::string& key = proof->range.from;
+  const bool is_one_receipt = key.starts_with(kv::kReceiptPrefix) && entries->size() == 1 &&
+                              proof->range.to == key + '\0' && proof->consistency.empty();
+  const auto fields = is_one_receipt ? kv::parse_receipt(entries->front().value) : std::nullopt;
+  if (!fields) return invalid("it proves something else than a write");
+  if (fields->value != ledger::sha256({value})) return invalid("another value was written");
+  return ProvenWrite{fields->key,    std::string(value), Revision(kv::number_of(key)),
+                     fields->height, fields->timestamp,  *checkpoint};
+}
+
+void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
+                      const std::filesystem::path& file, const CallOptions& call,
+                      std::function<void(ReceiptOutcome)> done) {
+  if (const auto writable = check_writable(file); !writable) {
+    return done(
+        {{.code = ErrorCode::io, .message = writable.error().message + "; nothing was written"},
+         {}});
+  }
+  const auto wanted = std::make_shared<WantedReceipt>(
+      WantedReceipt{verifier, std::string(command.key), std::string(command.value), file});
+  command.receipt = true;
+  verifier->client().execute(
+      command, call, [wanted, call, done = std::move(done)](const Outcome& put) {
+        if (!put.ok()) return done({put, {}});
+        const std::string key = kv::numbered_key(kv::kReceiptPrefix, put.revision.value());
+        wanted->verifier->get(key, call, [wanted, put, done](const Result<Proven>& proven) {
+          const auto saved = wanted->save(proven);
+          if (saved) return done({put, {}});
+          done({put, Error{saved.error().code,
+                           "the value was written with revision " +
+                               std::to_string(put.revision.value()) +
+                               ", but there is no receipt: " + saved.error().message}});
+        });
+      });
+}
+
+}  // namespace paxledger::client

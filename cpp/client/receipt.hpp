@@ -1,0 +1,43 @@
+// A receipt proves a write to anybody who has the keys of the cluster, without a node.
+//
+//   file := "paxledger/receipt/1\n" value:str proof
+//
+// The proof (kv/proof.hpp) is that of the one key receipt/REVISION, without consistency hashes.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/verifier.hpp"
+
+namespace paxledger::client {
+
+inline constexpr std::string_view kReceiptMagic = "paxledger/receipt/1\n";
+
+struct ProvenWrite {
+  std::string key;
+  std::string value;
+  Revision revision;
+  Height height;  // of its block
+  Timestamp time;
+  ledger::Checkpoint checkpoint;
+};
+
+// Errors: unverified.
+[[nodiscard]] Result<ProvenWrite> verify_receipt(std::string_view receipt,
+                                                 const ledger::ClusterKeys& keys);
+
+struct ReceiptOutcome {
+  Outcome put;
+  Result<void> receipt;  // an error only if the put succeeded, which its message says
+};
+
+// Runs a put or compare_and_put, then fetches its receipt, verifies it and writes it to `file`. The
+// deadline is for each of the two requests.
+void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
+                      const std::filesystem::path& file, const CallOptions& call,
+                      std::function<void(ReceiptOutcome)> done);
+
+}  // namespace paxledger::client

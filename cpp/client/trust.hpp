@@ -1,0 +1,29 @@
+// What a client remembers of a cluster, and the files for it.
+//
+//   file := cluster.pub "\n" note
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+
+#include "base/result.hpp"
+#include "ledger/signed_note.hpp"
+
+namespace paxledger::client {
+
+struct Trust {
+  std::optional<ledger::ClusterKeys> keys;
+  ledger::Checkpoint checkpoint;  // the newest one; height 0 before the first
+  std::string note;               // the same with its signatures
+};
+
+// Empty if the file does not exist. Errors: io, configuration.
+[[nodiscard]] Result<Trust> read_trust(const std::filesystem::path& file);
+// Precondition: it has keys and a checkpoint. Errors: io.
+[[nodiscard]] Result<void> write_trust(const std::filesystem::path& file, const Trust& trust);
+
+// Reads a cluster.pub. Errors: io, configuration.
+[[nodiscard]] Result<ledger::ClusterKeys> read_keys(const std::filesystem::path& file);
+
+}  // namespace paxledger::client

@@ -1,0 +1,261 @@
+#include "client/verifier.hpp"
+
+#include <utility>
+
+#include "client/files.hpp"
+#include "client/request.hpp"
+#include "client/signer_keys.hpp"
+
+namespace paxledger::client {
+namespace {
+
+Error refused_proof(const Client& client, std::size_t endpoint, const std::string& why) {
+  return {ErrorCode::unverified,
+          "refused the proof of " + client.options().endpoints[endpoint] + ": " + why};
+}
+
+// Checks an answer against its own checkpoint, which it does not check.
+Result<Proven> read_proof(const Client& client, const kv::KeyRange& asked, const Outcome& answer) {
+  if (!answer.ok()) {
+    const bool is_result =
+        answer.code == ErrorCode::not_found || answer.code == ErrorCode::compare_failed;
+    return is_result ? refused_proof(client, answer.endpoint, "it is missing") : answer.error();
+  }
+  const auto refused = [&](const std::string& why) {
+    return refused_proof(client, answer.endpoint, why);
+  };
+  const auto proof = kv::decode_proof(answer.value.view());
+  if (!proof) return refused(proof.error().message);
+  const auto checkpoint = ledger::parse_note(proof->note);
+  if (!checkpoint) return refused(checkpoint.error().message);
+  const kv::KeyRange& range = proof->range;
+  const bool is_whole = range.to == asked.to;
+  const bool is_part = range.to > range.from && asked.ends_after(range.to);
+  if (range.from != asked.from || !(is_whole || is_part)) return refused("it is for other keys");
+  const auto entries = kv::verify_range(proof->tree, checkpoint->state, range);
+  if (!entries) return refused(entries.error().message);
+  if (!is_whole && entries->empty()) return refused("it has no entry, but promises more");
+  Page page{.proof = answer.value};
+  page.items.reserve(entries->size());
+  for (const kv::Entry& entry : *entries) {
+    page.items.push_back(
+        {SharedBytes::copy_of(entry.key), SharedBytes::copy_of(entry.value), entry.revision});
+  }
+  return Proven{*checkpoint, proof->note,     proof->consistency,
+                range,       std::move(page), answer.endpoint};
+}
+
+}  // namespace
+
+Outcome outcome_of(const Result<Proven>& proven) {
+  if (!proven) return {.code = proven.error().code, .message = proven.error().message};
+  const Height height = proven->checkpoint.height;
+  if (proven->page.items.empty()) return {.code = ErrorCode::not_found, .height = height};
+  const wire::ScanItem& item = proven->page.items.front();
+  return {.revision = item.revision, .height = height, .value = item.value};
+}
+
+struct Verifier::Call {
+  kv::KeyRange range;
+  Budget budget;
+  Done<Proven> done;
+  std::uint64_t number = 0;  // lower is older
+  Trust known;               // when it last asked
+  bool has_learned_keys = false;
+};
+
+Verifier::Verifier(Client& client, std::optional<ledger::ClusterKeys> keys,
+                   std::filesystem::path file)
+    : client_(client),
+      keys_given_(keys.has_value()),
+      file_(std::move(file)),
+      trust_{.keys = std::move(keys)} {}
+
+Trust Verifier::trust() const {
+  const std::lock_guard lock(mutex_);
+  return trust_;
+}
+
+void Verifier::get(std::string_view key, const CallOptions& call, Done<Proven> done) {
+  if (const auto fits = check_sizes(key, {}); !fits) return done(fits.error());
+  prove(kv::KeyRange::of_key(key), call, std::move(done));
+}
+
+Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
+  return as_future<Result<Proven>>([&](auto done) { get(key, call, std::move(done)); }).get();
+}
+
+void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {
+  ask(std::make_shared<Call>(Call{.range = std::move(range),
+                                  .budget = Budget(client_.options(), call),
+                                  .done = std::move(done),
+                                  .number = ++calls_}));
+}
+
+void Verifier::prove_at(Height height, const std::string& note, const kv::KeyRange& range,
+                        const CallOptions& call, Done<Proven> done) {
+  client_.prove(
+      {.from = SharedBytes(range.from), .to = SharedBytes(range.to), .at = height}, call,
+      [&client = client_, note, range, done = std::move(done)](const Outcome& answer) {
+        auto proven = read_proof(client, range, answer);
+        if (!proven || proven->note == note) return done(std::move(proven));
+        done(refused_proof(client, answer.endpoint, "its pages are of different checkpoints"));
+      });
+}
+
+void Verifier::ask(const CallPointer& call) {
+  std::unique_lock lock(mutex_);
+  const auto loaded = reload();
+  call->known = trust_;
+  lock.unlock();
+  if (!loaded) return finish(call, loaded.error());
+  if (!call->known.keys) return learn_keys(call);
+  client_.prove({.from = SharedBytes(call->range.from),
+                 .to = SharedBytes(call->range.to),
+                 .known = call->known.checkpoint.height},
+                call->budget.left(), [self = shared_from_this(), call](const Outcome& answer) {
+                  self->answered(call, answer);
+                });
+}
+
+void Verifier::learn_keys(const CallPointer& call) {
+  {
+    const std::lock_guard lock(mutex_);
+    learning_.push_back(call);
+    if (learning_.size() > 1) return;
+  }
+  fetch_keys(
+      client_, call->budget.left(),
+      [self = shared_from_this()](const Result<ledger::ClusterKeys>& keys) {
+        std::unique_lock lock(self->mutex_);
+        if (keys && !self->trust_.keys) self->trust_.keys = *keys;
+        if (keys) fill_missing_keys(*self->trust_.keys, *keys);
+        const auto calls = std::exchange(self->learning_, {});
+        lock.unlock();
+        for (const CallPointer& each : calls) {
+          each->has_learned_keys = keys.ok();
+          if (keys || (each != calls.front() && each->budget.left().deadline > Duration::zero())) {
+            self->ask(each);
+          } else {
+            self->finish(each, keys.error());
+          }
+        }
+      });
+}
+
+void Verifier::answered(const CallPointer& call, const Outcome& answer) {
+  if (answer.code == ErrorCode::pruned && !call->known.note.empty()) {
+    return finish(
+        call, Error{ErrorCode::pruned, client_.options().endpoints[answer.endpoint] +
+                                           " says that the remembered checkpoint, at height " +
+                                           std::to_string(call->known.checkpoint.height.value()) +
+                                           ", is too old to prove that the history continues it. "
+                                           "If the other nodes say so too, and you trust them, " +
+                                           how_to_forget()});
+  }
+  auto proven = read_proof(client_, call->range, answer);
+  const auto verdict = proven ? judge(*call, *proven) : proven.error();
+  if (!verdict) return finish(call, verdict.error());
+  if (*verdict == Verdict::ask_again) return ask(call);
+  if (*verdict == Verdict::learn_keys) return learn_keys(call);
+  finish(call, std::move(proven));
+}
+
+Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven) {
+  const std::lock_guard lock(mutex_);
+  const ClusterId cluster = proven.checkpoint.cluster;
+  if (cluster != trust_.keys->cluster || cluster != client_.options().cluster.value_or(cluster)) {
+    return refused_proof(
+        client_, proven.endpoint,
+        "it is from another cluster than the keys. If the cluster was created anew or restored, " +
+            (keys_given_ ? "get its keys with `paxledger member keys`" : how_to_forget()));
+  }
+  if (proven.note != signed_note_) {
+    if (const auto valid = ledger::verify_note(proven.note, *trust_.keys); !valid) {
+      const bool may_learn = !keys_given_ && !call.has_learned_keys;
+      if (may_learn && !missing_keys(*trust_.keys).empty()) return Verdict::learn_keys;
+      return refused_proof(client_, proven.endpoint,
+                           valid.error().message +
+                               ". If nodes or their keys were changed on purpose, run `paxledger "
+                               "member keys > cluster.pub` "
+                               "and pass that file as the keys. If the cluster was created anew, " +
+                               how_to_forget());
+    }
+    signed_note_ = proven.note;
+  }
+  const Trust& known = call.known;
+  if (!known.note.empty() && known.checkpoint != proven.checkpoint &&
+      !ledger::verify_extends(known.checkpoint, proven.checkpoint, proven.consistency)) {
+    return conflict(known, proven);
+  }
+  return remember(call, proven);
+}
+
+Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& proven) {
+  const auto held = file_.empty() ? std::shared_ptr<void>() : lock_beside(file_);
+  if (!held) return held.error();
+  if (auto loaded = reload(); !loaded) return loaded.error();
+  if (proven.checkpoint != trust_.checkpoint) {
+    if (proven.checkpoint == call.known.checkpoint) return Verdict::accepted;
+    // Another call has brought a checkpoint meanwhile, and nothing links the two. The oldest call
+    // that has to ask again goes first; else a stream of others could overtake it for ever.
+    const bool is_overtaken = trust_.checkpoint != call.known.checkpoint;
+    if (is_overtaken || (!repeating_.empty() && *repeating_.begin() < call.number)) {
+      repeating_.insert(call.number);
+      return Verdict::ask_again;
+    }
+  } else if (is_saved_) {
+    return Verdict::accepted;
+  }
+  Trust next{trust_.keys, proven.checkpoint, proven.note};
+  if (!file_.empty()) {
+    if (auto written = write_trust(file_, next); !written) return written.error();
+  }
+  trust_ = std::move(next);
+  return Verdict::accepted;
+}
+
+void Verifier::finish(const CallPointer& call, Result<Proven> result) {
+  {
+    const std::lock_guard lock(mutex_);
+    repeating_.erase(call->number);
+  }
+  call->done(std::move(result));
+}
+
+// Takes what other processes have remembered.
+Result<void> Verifier::reload() {
+  if (file_.empty()) return {};
+  auto stored = read_trust(file_);
+  if (!stored) return stored.error();
+  is_saved_ = false;
+  if (!stored->keys) return {};
+  if (!trust_.keys) trust_.keys = stored->keys;
+  is_saved_ = trust_.keys == stored->keys;
+  if (stored->checkpoint.height > trust_.checkpoint.height) {
+    trust_.checkpoint = stored->checkpoint;
+    trust_.note = std::move(stored->note);
+  }
+  return {};
+}
+
+// python/paxledger/errors.py finds the two notes by their headings.
+Error Verifier::conflict(const Trust& known, const Proven& proven) const {
+  const Height before = known.checkpoint.height;
+  const Height now = proven.checkpoint.height;
+  return refused_proof(
+      client_, proven.endpoint,
+      "its checkpoint at height " + std::to_string(now.value()) +
+          " does not continue the remembered one at height " + std::to_string(before.value()) +
+          ". The history was " + (now < before ? "rolled back" : "rewritten or forked") +
+          ", or this node lies. Keep the two signed checkpoints below as evidence. If the cluster "
+          "was "
+          "created anew on purpose, " +
+          how_to_forget() + ".\n\nRemembered:\n" + known.note + "\nReceived:\n" + proven.note);
+}
+
+std::string Verifier::how_to_forget() const {
+  return file_.empty() ? "use a new client" : "delete " + file_.string() + " and start again";
+}
+
+}  // namespace paxledger::client

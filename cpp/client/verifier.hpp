@@ -1,0 +1,96 @@
+// Verified reads: asks for proofs, and trusts nothing in an answer that it has not checked.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/client.hpp"
+#include "client/spool.hpp"
+#include "client/trust.hpp"
+#include "kv/proof.hpp"
+#include "ledger/signed_note.hpp"
+
+namespace paxledger::client {
+
+// All entries of a range at a checkpoint.
+struct Proven {
+  ledger::Checkpoint checkpoint;
+  std::string note;          // the checkpoint with its signatures
+  std::string consistency;   // hashes that link it to the one known before
+  kv::KeyRange range;        // ends before the range that was asked for if there is more
+  Page page;                 // with its proof
+  std::size_t endpoint = 0;  // that answered
+};
+
+// The result of Verifier::get() as that of Client::get().
+[[nodiscard]] Outcome outcome_of(const Result<Proven>& proven);
+
+// Create it with std::make_shared. Any number of threads may use it at once; callbacks run as those
+// of the client do.
+//
+// Invariants:
+//  1. A majority of the keys has signed every checkpoint that it accepts.
+//  2. Each one is proven to extend the one that was accepted before, also by another process with
+//     the same file.
+//  3. A key that it knows is never replaced by one that a node names.
+class Verifier : public std::enable_shared_from_this<Verifier> {
+ public:
+  // Without `keys` it takes those of `file`, or else asks the nodes on first use. With a `file` it
+  // remembers the keys and the newest checkpoint there. Calls need the client to exist.
+  explicit Verifier(Client& client, std::optional<ledger::ClusterKeys> keys = std::nullopt,
+                    std::filesystem::path file = {});
+
+  // The first page of a range, at a checkpoint that has every write acknowledged before.
+  // Errors: unverified; pruned (the remembered checkpoint is too old); io; those of the call.
+  void prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done);
+  // Another page at a checkpoint that prove() gave. Errors: unverified; pruned (the state is gone);
+  // those of the call.
+  void prove_at(Height height, const std::string& note, const kv::KeyRange& range,
+                const CallOptions& call, Done<Proven> done);
+  // One key: the page has one item, or none if the key does not exist.
+  void get(std::string_view key, const CallOptions& call, Done<Proven> done);
+  [[nodiscard]] Result<Proven> get(std::string_view key, const CallOptions& call = {});
+
+  // The keys and the newest checkpoint, as of the last call.
+  [[nodiscard]] Trust trust() const;
+  [[nodiscard]] Client& client() const { return client_; }
+
+ private:
+  struct Call;
+  using CallPointer = std::shared_ptr<Call>;
+  enum class Verdict : std::uint8_t { accepted, ask_again, learn_keys };
+
+  void ask(const CallPointer& call);
+  void learn_keys(const CallPointer& call);
+  void answered(const CallPointer& call, const Outcome& answer);
+  void finish(const CallPointer& call, Result<Proven> result);
+  [[nodiscard]] Result<Verdict> judge(const Call& call, const Proven& proven);
+  // These two need the mutex.
+  [[nodiscard]] Result<Verdict> remember(const Call& call, const Proven& proven);
+  [[nodiscard]] Result<void> reload();
+
+  [[nodiscard]] Error conflict(const Trust& known, const Proven& proven) const;
+  [[nodiscard]] std::string how_to_forget() const;
+
+  Client& client_;
+  const bool keys_given_;
+  const std::filesystem::path file_;
+  std::atomic<std::uint64_t> calls_ = 0;
+
+  mutable std::mutex mutex_;  // guards what follows
+  Trust trust_;
+  std::string signed_note_;            // the last one whose signatures were found valid
+  bool is_saved_ = true;               // the file has the keys of trust_
+  std::set<std::uint64_t> repeating_;  // the numbers of calls that had to ask again
+  std::vector<CallPointer> learning_;  // calls that wait for the keys
+};
+
+}  // namespace paxledger::client

@@ -1,0 +1,103 @@
+"""Verified reads and receipts on the command line."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cluster import Cluster
+from cluster_fixtures import MakeCluster
+from test_keys import add_user, run_as
+
+NOT_FOUND, REFUSED, UNVERIFIED, OTHER = 1, 6, 7, 8
+
+
+def save_keys(cluster: Cluster) -> Path:
+    file = cluster.root / "cluster.pub"
+    file.write_text(cluster.command("member", "keys").stdout)
+    return file
+
+
+@pytest.mark.parametrize("with_keys", [False, True])
+def test_reads_and_receipts_are_proven(make_cluster: MakeCluster, with_keys: bool) -> None:
+    cluster = make_cluster(with_keys=with_keys).start()
+    keys, receipt = save_keys(cluster), cluster.root / "receipt"
+    assert keys.read_text().split()[1:] == [node.status()["signing_key"] for node in cluster.nodes]
+    assert cluster.command("put", "a", "1", "--receipt", receipt / "x").returncode == OTHER
+    assert cluster.command("get", "a", "--verify").returncode == NOT_FOUND
+    revision = cluster.json("put", "a", "first value", "--receipt", receipt)["revision"]
+    cluster.json("put", "a", "2")
+    assert cluster.command("get", "a", "--verify", "--keys", keys).stdout == "2\n"
+    assert cluster.json("scan", "--verify")["items"] == cluster.json("scan")["items"]
+
+    cluster.stop()
+    proven = cluster.json("verify", receipt, "--keys", keys)
+    assert (proven["key"], proven["value"], proven["revision"]) == ("a", "first value", revision)
+    receipt.write_bytes(receipt.read_bytes().replace(b"first", b"other"))
+    assert cluster.command("verify", receipt, "--keys", keys).returncode == UNVERIFIED
+
+
+def test_a_limited_user_gets_proofs_with_a_node_down(
+    make_cluster: MakeCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    cluster = make_cluster(with_keys=True).start()
+    user, _ = add_user(cluster, "app", "--role", "write", "--prefix", "app/")
+    cluster.json("put", "apple", "secret")
+    cluster.node(1).kill()
+    assert "would show a key of another user" in run_as(user, "get", "app/a", "--verify").stderr
+    run = run_as(user, "put", "app/a", "1", "--receipt", str(tmp_path / "receipt"))
+    assert run.returncode == 0, run.stderr
+    assert run_as(user, "get", "app/b", "--verify").returncode == NOT_FOUND
+    assert "app/a" in run_as(user, "scan", "app/", "--verify").stdout
+    assert run_as(user, "scan", "app", "--verify").returncode == REFUSED
+    assert len(run_as(user, "member", "keys").stdout.split()) == 1 + 3
+    assert (tmp_path / f"state/paxledger/{cluster.name}.trust").exists()
+
+
+def test_a_history_that_all_nodes_rewrote_is_refused(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster().start()
+    cluster.stop()
+    for node in cluster.nodes:
+        shutil.copytree(node.directory, cluster.root / f"copy-{node.id}")
+    cluster.start()
+    for _ in range(3):
+        cluster.json("put", "owner", "alice")
+    remembered = cluster.json("get", "owner", "--verify")["checkpoint"]
+    cluster.stop()
+    for node in cluster.nodes:
+        node.wipe()
+        (cluster.root / f"copy-{node.id}").rename(node.directory)
+    cluster.start()
+
+    for what in ("rolled back", "rewritten or forked"):
+        run = cluster.command("get", "owner", "--verify")
+        assert (run.returncode, run.stdout) == (UNVERIFIED, ""), run.stderr
+        assert what in run.stderr
+        assert f"{remembered}\nReceived:\npaxledger/" in run.stderr
+        for _ in range(10):
+            cluster.json("put", "owner", "mallory")
+    run = cluster.command("put", "k", "v", "--receipt", cluster.root / "receipt", "-o", "json")
+    failure = json.loads(run.stdout)
+    assert failure["error"] == "no receipt"
+    assert failure["revision"] == cluster.json("get", "k")["revision"]
+    (cluster.data_dir / "client.trust").unlink()
+    assert cluster.json("get", "owner", "--verify")["value"] == "mallory"
+
+
+def test_new_keys_count_only_once_they_are_given(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster().start()
+    cluster.json("scan", "--verify")
+    cluster.stop()
+    for file in cluster.data_dir.glob("*.signing-key"):
+        file.unlink()
+    cluster.start()
+    cluster.json("put", "k", "v")
+    run = cluster.command("scan", "--verify")
+    assert run.returncode == UNVERIFIED
+    assert "paxledger member keys" in run.stderr
+    cluster.json("scan", "--verify", "--keys", save_keys(cluster))
+    cluster.json("scan", "--verify")

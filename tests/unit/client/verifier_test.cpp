@@ -1,0 +1,247 @@
+// Verified reads, scans and receipts against a node that lies.
+#include "client/verifier.hpp"
+
+#include <gmock/gmock.h>
+
+#include <nlohmann/json.hpp>
+
+#include "base/byte_reader.hpp"
+#include "client/receipt.hpp"
+#include "client/scan.hpp"
+#include "client/signer_keys.hpp"
+#include "fake_node.hpp"
+#include "kv/state_keys.hpp"
+#include "ledger/merkle.hpp"
+#include "ledger/sha256.hpp"
+
+namespace paxledger::client {
+namespace {
+
+using testing::HasSubstr;
+
+Digest secret_of(std::uint32_t node) {
+  return ledger::sha256({std::to_string(node)});
+}
+
+ledger::ClusterKeys three_keys() {
+  ledger::ClusterKeys keys{ClusterId(1), {}};
+  for (const std::uint32_t node : {1u, 2u, 3u})
+    keys.keys[NodeId(node)] = ledger::public_key_of(secret_of(node));
+  return keys;
+}
+
+// Each letter is a block that writes this key. A page has one entry.
+struct History {
+  History(const char* letters) {  // NOLINT: implicit
+    for (const char letter : std::string_view(letters)) {
+      const std::string key(1, letter);
+      blocks.push_back(ledger::merkle_leaf(key));
+      tree.write(key, "value", Revision(blocks.size()));
+    }
+  }
+  std::string note() const {
+    ledger::SignedCheckpoint record{
+        {cluster, Height(blocks.size()), ledger::merkle_root(blocks), tree.digest()}, {}};
+    for (const std::uint32_t node : signers)
+      record.signatures.push_back(ledger::sign(record.checkpoint, NodeId(node), secret_of(node)));
+    return ledger::to_note(record);
+  }
+  kv::Proof prove(const kv::KeyRange& range, Height known = {}) const {
+    kv::Proof proof{note(), kv::first_page(tree, range, 1), {}, {}};
+    proof.tree = kv::prove_range(tree, proof.range);
+    if (known.value() > blocks.size()) return proof;
+    for (const Digest& hash : ledger::consistency_proof(blocks, known.value()))
+      proof.consistency += hash.view();
+    return proof;
+  }
+
+  ClusterId cluster{1};
+  std::vector<std::uint32_t> signers{1, 2};
+  std::vector<Digest> blocks;
+  kv::Tree tree;
+};
+
+// The node gives the answers in their order, and repeats the last one.
+using Answer = std::variant<History, kv::Proof, ErrorCode>;
+FakeNode::Behaviour in_turn(std::vector<Answer> answers) {
+  return [answers = std::move(answers),
+          next = std::size_t{0}](const wire::ClientRequest& any) mutable {
+    const auto& request = std::get<wire::ProveRequest>(any);
+    Answer answer = answers[std::min(next++, answers.size() - 1)];
+    if (const auto* code = std::get_if<ErrorCode>(&answer))
+      return wire::ValueReply{.id = request.id, .code = *code};
+    if (const auto* history = std::get_if<History>(&answer)) {
+      answer = history->prove({std::string(request.from.view()), std::string(request.to.view())},
+                              request.known);
+    }
+    return wire::ValueReply{.id = request.id,
+                            .value = SharedBytes(kv::encode_proof(std::get<kv::Proof>(answer)))};
+  };
+}
+
+struct Reader {
+  explicit Reader(std::vector<Answer> answers) : node(in_turn(std::move(answers))) {}
+  Result<Scanned> scan_all() const { return scan(*db, {.verifier = verifier}); }
+  // Both calls begin on the I/O thread, so before either has an answer.
+  std::pair<Result<Proven>, Result<Proven>> get_once_then_twice() const {
+    std::array<std::promise<Result<Proven>>, 2> ends;
+    verifier->get("a", {}, [&](const auto&) {
+      for (auto& end : ends) verifier->get("a", {}, [&end](auto proven) { end.set_value(proven); });
+    });
+    std::pair results{ends[0].get_future().get(), ends[1].get_future().get()};
+    db->close();
+    return results;
+  }
+
+  FakeNode node;
+  std::unique_ptr<Client> db = *Client::connect({.endpoints = {node.endpoint()},
+                                                 .deadline = std::chrono::minutes(1),
+                                                 .attempt_timeout = std::chrono::minutes(1)});
+  std::shared_ptr<Verifier> verifier = std::make_shared<Verifier>(*db, three_keys());
+};
+
+template <class Value>
+ErrorCode code_of(const Result<Value>& result) {
+  return result ? ErrorCode::ok : result.error().code;
+}
+
+TEST(Verifier, RefusesEveryLieAboutAKey) {
+  const History truth("abc");
+  History minority = truth, strangers = truth, other_cluster = truth;
+  minority.signers = {1};
+  strangers.signers = {1, 4, 5};
+  other_cluster.cluster = ClusterId(2);
+  kv::Proof other_state = History("ac").prove(kv::KeyRange::of_key("b"));
+  other_state.note = truth.note();
+  const std::vector<Answer> answers = {minority,
+                                       strangers,
+                                       other_cluster,
+                                       other_state,
+                                       truth.prove(kv::KeyRange::of_key("x")),
+                                       truth.prove({"b", "b"}),
+                                       truth.prove({"b", "c"}),
+                                       kv::Proof{},
+                                       ErrorCode::not_found,
+                                       ErrorCode::ok,
+                                       truth};
+  const Reader reader(answers);
+  for (std::size_t lie = 0; lie + 1 < answers.size(); ++lie) {
+    EXPECT_EQ(code_of(reader.verifier->get("b")), ErrorCode::unverified) << lie;
+  }
+  EXPECT_EQ(reader.verifier->trust().note, "");
+  EXPECT_EQ(outcome_of(reader.verifier->get("b")).value.view(), "value");
+  EXPECT_EQ(outcome_of(reader.verifier->get("x")).code, ErrorCode::not_found);
+}
+
+TEST(Verifier, RefusesAnotherHistoryWithBothNotes) {
+  History other_state("abc");
+  other_state.tree.remove("a");
+  for (const History& other : std::vector<History>{"ab", "abx", "abxd", other_state}) {
+    const Reader reader({"abc", other, ErrorCode::pruned, "abcd"});
+    ASSERT_TRUE(reader.verifier->get("a"));
+    const auto refused = reader.verifier->get("a");
+    ASSERT_EQ(code_of(refused), ErrorCode::unverified);
+    EXPECT_THAT(refused.error().message, HasSubstr(History("abc").note()));
+    EXPECT_THAT(refused.error().message, HasSubstr(other.note()));
+    EXPECT_THAT(reader.verifier->get("a").error().message, HasSubstr("at height 3, is too old"));
+    EXPECT_TRUE(reader.verifier->get("a"));
+  }
+}
+
+TEST(Verifier, LinksTheCheckpointsOfConcurrentCalls) {
+  const auto late = Reader({"a", "abc", "ab", "abc"}).get_once_then_twice();
+  EXPECT_TRUE(late.first && late.second);
+  const auto forked = Reader({"a", "ab", "axy"}).get_once_then_twice();
+  EXPECT_TRUE(forked.first);
+  EXPECT_EQ(code_of(forked.second), ErrorCode::unverified);
+}
+
+TEST(VerifiedScan, RefusesPagesThatDoNotFit) {
+  const History truth("abc");
+  EXPECT_EQ(code_of(Reader({truth, "abcd"}).scan_all()), ErrorCode::unverified);
+  EXPECT_EQ(code_of(Reader({truth, truth.prove({"c", "d"}), truth}).scan_all()),
+            ErrorCode::unverified);
+  EXPECT_EQ(code_of(Reader({truth.prove({"", "a"}), truth}).scan_all()), ErrorCode::unverified);
+}
+
+TEST(VerifiedScan, StartsOverWhenTheNodeOrItsStateIsGone) {
+  const auto scanned =
+      Reader({"bc", ErrorCode::pruned, "bc", ErrorCode::shutting_down, "bca"}).scan_all();
+  ASSERT_TRUE(scanned) << scanned.error().message;
+  std::string keys;
+  while (!scanned->pages->empty()) {
+    const auto page = scanned->pages->pop();
+    for (const auto& item : page->items) keys += item.key.view();
+  }
+  EXPECT_EQ(keys, "abc");
+}
+
+TEST(Spool, KeepsTheOrderBeyondItsMemory) {
+  Spool spool(1000);
+  const std::vector<std::size_t> sizes = {1, 2000, 0, 3};
+  for (const std::size_t size : sizes) {
+    const wire::ScanItem item{SharedBytes("k"), SharedBytes(std::string(size, 'v')),
+                              Revision(size)};
+    ASSERT_TRUE(spool.push({{item, item}, SharedBytes("proof")}));
+  }
+  for (const std::size_t size : sizes) {
+    const Page page = *spool.pop();
+    EXPECT_EQ(page.proof.view(), "proof");
+    EXPECT_EQ(page.items.at(1).value.view(), std::string(size, 'v'));
+    EXPECT_EQ(page.items.at(1).revision, Revision(size));
+  }
+  EXPECT_TRUE(spool.empty());
+}
+
+TEST(Receipts, NeedAnEntryThatOnlyTheClusterCanWriteAndEveryByte) {
+  const auto receipt_under = [](std::string_view prefix) {
+    History history("ab");
+    const std::string key = kv::numbered_key(prefix, 2);
+    history.tree.write(key, kv::encode_receipt({{}, Height(2), ledger::sha256({"value"}), "b"}),
+                       {});
+    std::string receipt(kReceiptMagic);
+    append_sized(receipt, "value");
+    return receipt + kv::encode_proof(history.prove(kv::KeyRange::of_key(key)));
+  };
+  const auto keys = three_keys();
+  EXPECT_FALSE(verify_receipt(receipt_under("mine/"), keys));
+  const std::string receipt = receipt_under(kv::kReceiptPrefix);
+  EXPECT_EQ(verify_receipt(receipt, keys)->key, "b");
+  for (std::size_t at = 0; at < receipt.size(); ++at) {
+    std::string changed = receipt;
+    changed[at] ^= 0x10;
+    EXPECT_FALSE(verify_receipt(changed, keys)) << at;
+    EXPECT_FALSE(verify_receipt(receipt.substr(0, at), keys)) << at;
+  }
+}
+
+// A node that signs alone, names `voters`, and gives its own key as that of node 3.
+FakeNode::Behaviour claiming(std::uint32_t node, const std::vector<int>& voters) {
+  History alone("a");
+  alone.signers = {node};
+  const std::string key = ledger::public_key_of(secret_of(node));
+  const nlohmann::json status{{"voters", voters},
+                              {"signing_key", ledger::verifier_key(NodeId(node), key)}};
+  return [=, prove = in_turn({alone})](const wire::ClientRequest& request) -> wire::ClientReply {
+    const std::uint64_t id = wire::id_of(request);
+    if (std::holds_alternative<wire::ProveRequest>(request)) return *prove(request);
+    if (std::holds_alternative<wire::AdminRequest>(request))
+      return wire::ValueReply{.id = id, .value = SharedBytes(status.dump())};
+    return wire::ScanReply{
+        .id = id,
+        .items = {{SharedBytes(kv::numbered_key(kv::kSignerPrefix, 3)), SharedBytes(key), {}}}};
+  };
+}
+
+TEST(SignerKeys, NeitherALieNorAMissingKeyLowersTheMajority) {
+  const FakeNode liar(claiming(1, {1})), other(claiming(2, {1, 2, 3}));
+  const auto db = *Client::connect({.endpoints = {liar.endpoint(), other.endpoint()}});
+  const auto verifier = std::make_shared<Verifier>(*db);
+  EXPECT_EQ(code_of(verifier->get("a")), ErrorCode::unverified);
+  const auto keys = verifier->trust().keys.value();
+  EXPECT_EQ(missing_keys(keys), std::vector{NodeId(3)});
+  EXPECT_EQ(*ledger::parse_cluster_keys(ledger::to_text(keys)), keys);
+}
+
+}  // namespace
+}  // namespace paxledger::client
