@@ -44,6 +44,7 @@ void AppliedState::run(Applied& applied) {
   history_bytes_ += ledger::kHeaderBytes + block.ops.size();
   const ledger::Proposal& proposal = block.header.proposal;
   store_.advance_time(clock_.advance(proposal), height(), proposal.timestamp);
+  store_.prefetch(applied.commands);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
   applied.results.reserve(applied.commands.size());

@@ -78,6 +78,16 @@ CommandResult StateMachine::apply(std::string_view bytes) {
   return run_in_session(*command);
 }
 
+void StateMachine::prefetch(std::span<const std::string_view> commands) const {
+  constexpr std::size_t kCachedKeysMax = 30'000;
+  if (tree_.size() <= kCachedKeysMax) return;
+  std::vector<std::string_view> keys;
+  for (const std::string_view bytes : commands) {
+    if (const auto command = parse_command(bytes)) keys.push_back(command->key);
+  }
+  tree_.prefetch(keys);
+}
+
 CommandResult StateMachine::run_in_session(const Command& command) {
   Session* const found = sessions_.on_command(command);
   if (found == nullptr) return failure(ErrorCode::session_expired);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
 #include <memory>
 
 #include "base/invariant.hpp"
@@ -23,6 +24,38 @@ std::uint16_t first_difference(std::string_view a, std::string_view b) {
   return static_cast<std::uint16_t>((in_a - a.begin()) * kBitsPerKeyByte + bit);
 }
 
+// Visits the nodes that `wanted` selects, children before their parents. In a large tree each node
+// is a cache miss. Going level by level lets the processor load many at once.
+template <class Wanted, class Visit>
+void visit_bottom_up(const TreeNode* root, Wanted wanted, Visit visit) {
+  constexpr std::size_t kAhead = 8;
+  std::vector<const TreeNode*> nodes;
+  const auto prefetch = [&nodes](std::size_t far, std::size_t near, std::size_t child_bytes)
+      __attribute__((always_inline)) {
+    if (far >= nodes.size()) return;
+    __builtin_prefetch(nodes[far]);
+    if (nodes[near]->is_leaf()) return;
+    for (std::size_t at = 0; at < child_bytes; at += 64) {
+      for (const std::size_t side : {0U, 1U}) {
+        __builtin_prefetch(reinterpret_cast<const char*>(nodes[near]->child(side).get()) + at);
+      }
+    }
+  };
+  if (root != nullptr && wanted(*root)) nodes.push_back(root);
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    prefetch(i + 2 * kAhead, i + kAhead, 64);
+    if (nodes[i]->is_leaf()) continue;
+    for (const std::size_t side : {0U, 1U}) {
+      const TreeNode* const child = nodes[i]->child(side).get();
+      if (wanted(*child)) nodes.push_back(child);
+    }
+  }
+  for (std::size_t i = nodes.size(); i-- > 0;) {
+    prefetch(i - 2 * kAhead, i - kAhead, 384);
+    visit(*nodes[i]);
+  }
+}
+
 }  // namespace
 
 const NodePointer& Tree::closest_leaf(std::string_view key) const {
@@ -35,6 +68,19 @@ std::optional<Entry> Tree::find(std::string_view key) const {
   if (root() == nullptr) return std::nullopt;
   const Entry entry = closest_leaf(key)->entry();
   return entry.key == key ? std::optional(entry) : std::nullopt;
+}
+
+void Tree::prefetch(std::span<const std::string_view> keys) const {
+  std::vector<const TreeNode*> at(keys.size(), root());
+  for (bool descends = root() != nullptr; std::exchange(descends, false);) {
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (at[i]->is_leaf()) continue;
+      // Copying a node counts a reference to both children.
+      for (const std::size_t side : {0U, 1U}) __builtin_prefetch(at[i]->child(side).get());
+      at[i] = at[i]->child(bit_of(keys[i], at[i]->position())).get();
+      descends = true;
+    }
+  }
 }
 
 SharedBytes Tree::share_value(const Entry& entry) const {
@@ -138,33 +184,16 @@ std::optional<Entry> Tree::Cursor::next() {
 }
 
 Digest Tree::digest() const {
-  if (root() == nullptr) return {};
-  std::vector<const TreeNode*> todo;
-  if (root_->needs_hashing()) todo.push_back(root());
-  while (!todo.empty()) {
-    const TreeNode* const node = todo.back();
-    for (const std::size_t side : {1U, 0U}) {
-      if (!node->is_leaf() && node->child(side)->needs_hashing()) {
-        todo.push_back(node->child(side).get());
-      }
-    }
-    if (todo.back() != node) continue;
-    node->store_digest();
-    todo.pop_back();
-  }
-  return root_->digest();
+  visit_bottom_up(root(), std::mem_fn(&TreeNode::needs_hashing),
+                  std::mem_fn(&TreeNode::store_digest));
+  return root() == nullptr ? Digest() : root_->digest();
 }
 
 bool Tree::is_intact() const {
-  std::vector<const TreeNode*> todo;
-  if (root() != nullptr) todo.push_back(root());
-  while (!todo.empty()) {
-    const TreeNode* const node = todo.back();
-    todo.pop_back();
-    if (!node->has_right_digest()) return false;
-    if (!node->is_leaf()) todo.insert(todo.end(), {node->child(1).get(), node->child(0).get()});
-  }
-  return true;
+  bool intact = true;
+  visit_bottom_up(root(), std::mem_fn(&TreeNode::stores_digest),
+                  [&](const TreeNode& node) { intact = intact && node.has_right_digest(); });
+  return intact;
 }
 
 }  // namespace paxledger::kv

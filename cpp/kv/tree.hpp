@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -27,6 +28,8 @@ class Tree {
   [[nodiscard]] std::optional<Entry> find(std::string_view key) const;
   // The value of an entry of this tree, to keep. A large one is not copied.
   [[nodiscard]] SharedBytes share_value(const Entry& entry) const;
+  // Loads the paths to these keys into the cache, all at the same time.
+  void prefetch(std::span<const std::string_view> keys) const;
 
   // Precondition of both: the key has at most kKeyBytesMax bytes.
   void put(const Entry& entry);

@@ -102,7 +102,7 @@ void TreeNode::store_digest() const {
 }
 
 bool TreeNode::has_right_digest() const {
-  return !stores_digest_ || stored_digest() == compute_digest();
+  return stored_digest() == compute_digest();
 }
 
 Digest TreeNode::digest() const {

@@ -51,8 +51,9 @@ class TreeNode {
   [[nodiscard]] Entry entry() const;
 
   // Inner nodes store their digest, and so do leaves with a large value.
+  [[nodiscard]] bool stores_digest() const { return stores_digest_; }
   [[nodiscard]] bool needs_hashing() const { return needs_hashing_; }
-  // Precondition of both: no child needs hashing.
+  // Precondition of both: stores_digest(), and no child needs hashing.
   void store_digest() const;
   [[nodiscard]] bool has_right_digest() const;
   // Precondition: !needs_hashing().
