@@ -1,4 +1,5 @@
 #include "engine/snapshot.hpp"
+#include "ledger/signed_note.hpp"
 
 namespace paxledger::engine {
 
@@ -33,8 +34,6 @@ Result<void> SnapshotDecoder::add(std::string_view piece) {
     }
     copy_.tree.put(entry);
   }
-  // Hash the new entries while they are in the processor's cache.
-  static_cast<void>(copy_.tree.digest());
   return {};
 }
 
@@ -43,6 +42,22 @@ Result<AppliedState> SnapshotDecoder::finish() {
     return Error{ErrorCode::damaged, "the entries of the snapshot do not match its checkpoint"};
   }
   return AppliedState::restore(std::move(copy_));
+}
+
+bool is_vouched_for(std::string_view first_piece, const AppliedState& own, NodeId self,
+                    NodeId sender) {
+  const auto record = ledger::decode_checkpoint(first_piece);
+  if (!record) return false;
+  for (const ledger::Signature& signature : record->signatures) {
+    if (signature.node != sender && signature.public_key == own.signing_key(signature.node) &&
+        ledger::is_signed(record->checkpoint, signature)) {
+      return true;
+    }
+  }
+  for (const auto& [node, incarnation] : own.membership().voters()) {
+    if (node != self && node != sender && !own.signing_key(node).empty()) return false;
+  }
+  return true;
 }
 
 }  // namespace paxledger::engine

@@ -32,6 +32,8 @@ class SnapshotDecoder {
   explicit SnapshotDecoder(ClusterId cluster) : cluster_(cluster) {}
 
   Result<void> add(std::string_view piece);
+  // The entries so far. If another thread hashes a copy meanwhile, finish() has less to do.
+  [[nodiscard]] const kv::Tree& tree() const { return copy_.tree; }
   // Checks the entries against the checkpoint.
   Result<AppliedState> finish();
 
@@ -39,5 +41,11 @@ class SnapshotDecoder {
   ClusterId cluster_;
   StateCopy copy_;
 };
+
+// A snapshot replaces a node's history, so its sender alone must not be able to make one up.
+// Returns whether another node signed it, with the key that `own` has for it. A node that knows no
+// such key, for example a new one, must trust the sender.
+[[nodiscard]] bool is_vouched_for(std::string_view first_piece, const AppliedState& own,
+                                  NodeId self, NodeId sender);
 
 }  // namespace paxledger::engine

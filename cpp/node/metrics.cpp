@@ -171,6 +171,9 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("log_records_total", "Records written to the log.", log.records);
   text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
+  const auto& checkpoint = report.status.checkpoint;
+  text.gauge("checkpoint_height", "Newest checkpoint that matches this node's state.",
+             checkpoint ? checkpoint->checkpoint.height.value() : 0);
   text.gauge("first_block", "Height of the oldest block that is not pruned.",
              report.first_block.value());
   text.gauge("history_bytes", "Size of the block files that are not pruned.", report.history_bytes);

@@ -136,6 +136,7 @@ class Node {
 
   // node_snapshots.cpp
   void carry_out_snapshots(engine::Output& out);
+  [[nodiscard]] bool may_install(NodeId from, const paxos::SnapshotPiece& piece);
   void take(SnapshotsUpdated& event, engine::Output& out);
   void take(SnapshotRead& event, engine::Output& out);
   void take(SnapshotReceived& event, engine::Output& out);

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "engine/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 
@@ -31,6 +32,22 @@ void Node::carry_out_snapshots(engine::Output& out) {
                                 std::to_string(out.wrong_state_at->value()),
                       .kind = RepairRequest::Kind::state};
   }
+}
+
+// The first piece has the signed checkpoint, which the others must match.
+bool Node::may_install(NodeId from, const paxos::SnapshotPiece& piece) {
+  if (piece.offset != 0) return true;
+  const storage::SnapshotFrame frame{piece.height, piece.offset, piece.bytes};
+  if (!frame.is_intact()) return false;
+  if (engine::is_vouched_for(frame.piece().view(), replica_->applied(), self_, from)) return true;
+  if (peer_errors_.allow(now_)) {
+    spdlog::error(
+        "refused the snapshot of node {}: no other node signed it with a known key. If the other "
+        "nodes or their keys were replaced, stop this node, move its data directory away and start "
+        "it again",
+        from.value());
+  }
+  return false;
 }
 
 void Node::take(SnapshotsUpdated& event, engine::Output& out) {

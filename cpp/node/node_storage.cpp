@@ -62,8 +62,14 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
   const auto load = [cluster,
                      &state](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
     engine::SnapshotDecoder decoder(cluster);
-    const auto read =
-        reader.read_all([&](const SharedBytes& piece) { return decoder.add(piece.view()); });
+    std::future<Digest> hashing;
+    const auto read = reader.read_all([&](const SharedBytes& piece) {
+      if (!hashing.valid() || hashing.wait_for(seconds(0)) == std::future_status::ready) {
+        hashing = std::async(std::launch::async, &kv::Tree::digest, decoder.tree());
+      }
+      return decoder.add(piece.view());
+    });
+    if (hashing.valid()) hashing.get();
     auto loaded = read ? decoder.finish() : read.error();
     if (!loaded) return loaded.error();
     state = std::move(*loaded);

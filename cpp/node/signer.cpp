@@ -1,7 +1,5 @@
 #include "node/signer.hpp"
 
-#include <pthread.h>
-
 #include "ledger/sha256.hpp"
 #include "ledger/signed_note.hpp"
 #include "net/key_file.hpp"
@@ -20,11 +18,10 @@ Result<std::unique_ptr<Signer>> Signer::start(const Configuration& configuration
 Signer::Signer(NodeId self, const Digest& secret)
     : self_(self),
       secret_(secret),
-      verifier_key_(ledger::verifier_key(self, ledger::public_key_of(secret))),
-      thread_([this](const std::stop_token& stop) { run(stop); }) {}
+      verifier_key_(ledger::verifier_key(self, ledger::public_key_of(secret))) {}
 
 void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done) {
-  add([this, copy = std::move(copy), done = std::move(done)] {
+  thread_.run([this, copy = std::move(copy), done = std::move(done)](const storage::Pace&) {
     ledger::Checkpoint checkpoint = copy.record.checkpoint;
     checkpoint.state = copy.tree.digest();
     done({checkpoint, ledger::sign(checkpoint, self_, secret_)});
@@ -32,24 +29,8 @@ void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed
 }
 
 void Signer::release(std::vector<kv::Tree> trees) {
-  if (!trees.empty()) add([trees = std::move(trees)]() mutable { trees.clear(); });
-}
-
-void Signer::add(std::function<void()> task) {
-  const std::lock_guard lock(mutex_);
-  tasks_.push_back(std::move(task));
-  work_.notify_one();
-}
-
-void Signer::run(const std::stop_token& stop) {
-  ::pthread_setname_np(::pthread_self(), "signer");
-  for (;;) {
-    std::unique_lock lock(mutex_);
-    if (!work_.wait(lock, stop, [this] { return !tasks_.empty(); })) return;
-    const auto tasks = std::exchange(tasks_, {});
-    lock.unlock();
-    for (const auto& task : tasks) task();
-  }
+  if (trees.empty()) return;
+  thread_.run([trees = std::move(trees)](const storage::Pace&) mutable { trees.clear(); });
 }
 
 }  // namespace paxledger::node

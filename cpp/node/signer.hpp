@@ -1,14 +1,13 @@
 // The thread that hashes and signs copies of the state, and frees them.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
-#include <mutex>
-#include <thread>
+#include <memory>
 #include <vector>
 
 #include "engine/io.hpp"
 #include "node/configuration.hpp"
+#include "storage/background_thread.hpp"
 
 namespace paxledger::node {
 
@@ -28,16 +27,10 @@ class Signer {
   void release(std::vector<kv::Tree> trees);
 
  private:
-  void add(std::function<void()> task);
-  void run(const std::stop_token& stop);
-
   const NodeId self_;
   const Digest secret_;
   const std::string verifier_key_;
-  std::mutex mutex_;
-  std::condition_variable_any work_;
-  std::vector<std::function<void()>> tasks_;
-  std::jthread thread_;
+  storage::BackgroundThread thread_{"signer"};
 };
 
 }  // namespace paxledger::node

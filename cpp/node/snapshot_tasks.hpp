@@ -8,9 +8,9 @@
 
 #include "engine/io.hpp"
 #include "node/events.hpp"
+#include "storage/background_thread.hpp"
 #include "storage/block_thread.hpp"
 #include "storage/snapshot_store.hpp"
-#include "storage/snapshot_thread.hpp"
 
 namespace paxledger::node {
 
@@ -63,7 +63,7 @@ class SnapshotTasks {
   std::atomic<bool> is_pruning_ = false;
   std::atomic<bool> is_receiving_ = false;
   std::atomic<int> verifications_ = 0;
-  storage::SnapshotThread thread_;
+  storage::BackgroundThread thread_{"snapshots"};
 };
 
 }  // namespace paxledger::node

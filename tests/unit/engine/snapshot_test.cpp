@@ -101,6 +101,28 @@ TEST_F(SnapshotTest, TheLogContradictsAConsistentForgery) {
   EXPECT_EQ(restored.wrong_at(), forged.height());
 }
 
+TEST_F(SnapshotTest, ANodeThatKnowsTheKeysDoesNotTrustTheSenderAlone) {
+  const auto signed_by = [this](std::uint32_t node, std::uint8_t secret) {
+    const ledger::Checkpoint checkpoint{kCluster, state.checkpoint_height()};
+    return ledger::SignedCheckpoint{checkpoint, {sign(checkpoint, NodeId(node), Digest{{secret}})}};
+  };
+  const auto accepts = [this](const ledger::SignedCheckpoint& record) {
+    return is_vouched_for(encode_checkpoint(record), state, NodeId(3), NodeId(1));
+  };
+  apply(encode_change({Epoch(2), paxos::Membership::of(3).voters()}));
+  for (const std::uint8_t node : {std::uint8_t{1}, std::uint8_t{2}}) {
+    EXPECT_TRUE(accepts(signed_by(1, 1)));
+    apply(leader_command(kv::CommandKind::begin_checkpoint));
+    apply(leader_command(kv::CommandKind::checkpoint, encode_checkpoint(signed_by(node, node))));
+  }
+  EXPECT_FALSE(accepts(signed_by(1, 1)));
+  EXPECT_FALSE(accepts(signed_by(2, 9)));
+  ledger::SignedCheckpoint record = signed_by(2, 2);
+  EXPECT_TRUE(accepts(record));
+  record.checkpoint.state.bytes[0] ^= 1;
+  EXPECT_FALSE(accepts(record));
+}
+
 TEST_F(SnapshotTest, ConsistencyProofsReachBackABoundedNumberOfCheckpoints) {
   take_checkpoint();
   const Height first = state.checkpoint_height();

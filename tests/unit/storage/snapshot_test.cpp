@@ -1,6 +1,6 @@
 #include <future>
 
-#include "storage/snapshot_thread.hpp"
+#include "storage/background_thread.hpp"
 #include "unit/storage/snapshot_fixture.hpp"
 
 namespace paxledger::storage {
@@ -95,7 +95,7 @@ TEST(Snapshots, AFullDiskLeavesNoFileAndCanBePruned) {
 TEST(Snapshots, StoppingTheThreadAbandonsAnEndlessOne) {
   SnapshotNode node(5, {});
   std::promise<void> began;
-  SnapshotThread thread;
+  BackgroundThread thread("snapshots");
   thread.run([&](const Pace& pace) {
     began.set_value();
     EXPECT_FALSE(node.snapshots().write(

@@ -1,4 +1,4 @@
-#include "storage/snapshot_thread.hpp"
+#include "storage/background_thread.hpp"
 
 #include <pthread.h>
 #include <unistd.h>
@@ -10,25 +10,25 @@ namespace paxledger::storage {
 namespace {
 
 // A tenth of a busy processor. With less, the history could grow faster than it is pruned.
-constexpr int kSnapshotNiceness = 10;
+constexpr int kNiceness = 10;
 // After each piece, so that the log finds the disk idle.
-constexpr std::chrono::milliseconds kSnapshotPause{1};
+constexpr std::chrono::milliseconds kPause{1};
 
 }  // namespace
 
-SnapshotThread::SnapshotThread() : thread_([this] { work(); }) {}
+BackgroundThread::BackgroundThread(const char* name) : thread_([this, name] { work(name); }) {}
 
-SnapshotThread::~SnapshotThread() {
+BackgroundThread::~BackgroundThread() {
   stop();
 }
 
-void SnapshotThread::run(Task task) {
+void BackgroundThread::run(Task task) {
   const std::lock_guard lock(mutex_);
   tasks_.push_back(std::move(task));
   changed_.notify_one();
 }
 
-void SnapshotThread::stop() {
+void BackgroundThread::stop() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
@@ -38,7 +38,7 @@ void SnapshotThread::stop() {
 }
 
 // Empty if the thread must end.
-SnapshotThread::Task SnapshotThread::take() {
+BackgroundThread::Task BackgroundThread::take() {
   std::unique_lock lock(mutex_);
   changed_.wait(lock, [this] { return stopping_ || !tasks_.empty(); });
   if (stopping_) return {};
@@ -47,12 +47,12 @@ SnapshotThread::Task SnapshotThread::take() {
   return task;
 }
 
-void SnapshotThread::work() {
-  ::pthread_setname_np(::pthread_self(), "snapshots");
-  [[maybe_unused]] const int niceness = ::nice(kSnapshotNiceness);  // in Linux, of this thread only
+void BackgroundThread::work(const char* name) {
+  ::pthread_setname_np(::pthread_self(), name);
+  [[maybe_unused]] const int niceness = ::nice(kNiceness);  // in Linux, of this thread only
   const Pace pace = [this]() -> Result<void> {
     std::unique_lock lock(mutex_);
-    if (!changed_.wait_for(lock, kSnapshotPause, [this] { return stopping_; })) return {};
+    if (!changed_.wait_for(lock, kPause, [this] { return stopping_; })) return {};
     return Error{ErrorCode::shutting_down, "the node stops"};
   };
   while (const Task task = take()) task(pace);

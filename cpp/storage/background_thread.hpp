@@ -1,4 +1,4 @@
-// The thread that writes snapshots, and archives and removes old files.
+// A thread for work that no write waits for: hashing the state, snapshots, and removing old files.
 #pragma once
 
 #include <condition_variable>
@@ -12,22 +12,22 @@
 namespace paxledger::storage {
 
 // Runs tasks in order, at a low priority. run() is thread-safe and does not wait.
-class SnapshotThread {
+class BackgroundThread {
  public:
   // `pace` fails with shutting_down once stop() was called.
   using Task = std::function<void(const Pace& pace)>;
 
-  SnapshotThread();
-  ~SnapshotThread();
-  SnapshotThread(const SnapshotThread&) = delete;
-  SnapshotThread& operator=(const SnapshotThread&) = delete;
+  explicit BackgroundThread(const char* name);
+  ~BackgroundThread();
+  BackgroundThread(const BackgroundThread&) = delete;
+  BackgroundThread& operator=(const BackgroundThread&) = delete;
 
   void run(Task task);
   // Abandons the running task. Waiting and later tasks never run. Idempotent.
   void stop();
 
  private:
-  void work();
+  void work(const char* name);
   Task take();
 
   std::mutex mutex_;
