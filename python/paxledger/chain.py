@@ -21,14 +21,16 @@ class Operation:
     """A request of a client, as recorded in a block.
 
     Attributes:
-        kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session" or
-            "change_members"; "refused" for an invalid command, which changed nothing.
+        kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
+            "change_members", "begin_checkpoint", "checkpoint" or "raise_revision"; "refused" for
+            an invalid command, which changed nothing.
         key: The key, if there is one.
-        value: The new value, if there is one; the encoded voters of "change_members".
+        value: The new value, if there is one; or the encoded voters, or the encoded checkpoint.
         session: The session of the client.
         sequence: The number of the request within the session.
-        argument: The expected revision (compare_and_put, remove), the life of a session in ms, or
-            the epoch that a change of the members ends.
+        argument: The expected revision (compare_and_put, remove), the life of a session in ms,
+            the epoch that a change of the members ends, or the revision to raise to.
+        receipt: Whether the client of a put asked for a receipt.
 
     Example:
         >>> _ = db.put("alice", "555-0100")
@@ -42,6 +44,7 @@ class Operation:
     session: int = 0
     sequence: int = 0
     argument: int = 0
+    receipt: bool = False
 
     @classmethod
     def parse(cls, command: bytes) -> Operation:
@@ -51,7 +54,13 @@ class Operation:
         except ValueError:
             return cls("refused", value=command)
         return cls(
-            found.kind, found.key, found.value, found.session, found.sequence, found.argument
+            found.kind,
+            found.key,
+            found.value,
+            found.session,
+            found.sequence,
+            found.argument,
+            found.receipt,
         )
 
     def __repr__(self) -> str:
@@ -60,7 +69,12 @@ class Operation:
         if self.kind == "change_members":
             voters = audit.MEMBER.iter_unpack(self.value)
             return f"{self.kind}({', '.join(str(node) for node, _ in voters)})"
-        return f"{self.kind}({', '.join(_short(each) for each in (self.key, self.value) if each)})"
+        if self.kind == "checkpoint":
+            return f"{self.kind}({int.from_bytes(self.value[8:16], 'little')})"  # its height
+        if self.kind == "raise_revision":
+            return f"{self.kind}({self.argument})"
+        parts = [_short(each) for each in (self.key, self.value) if each]
+        return f"{self.kind}({', '.join(parts)}{', receipt=True' if self.receipt else ''})"
 
 
 @dataclass(frozen=True, repr=False)

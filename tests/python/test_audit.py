@@ -3,34 +3,18 @@
 from __future__ import annotations
 
 import hashlib
-import importlib.util
 import json
 import random
 import struct
 import subprocess
 import sys
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
-AUDIT = ROOT / "python" / "paxledger" / "audit.py"
-
-
-def load_audit() -> ModuleType:
-    """The file alone, as an auditor has it, without the package around it."""
-    spec = importlib.util.spec_from_file_location("paxledger_audit", AUDIT)
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[spec.name] = module
-    spec.loader.exec_module(module)
-    return module
-
-
-audit = load_audit()
+from cluster import ROOT
+from paxledger import audit
 
 
 def vectors(name: str) -> Any:
@@ -111,6 +95,12 @@ def sealed(header: dict[str, int], previous: bytes, commands: list[bytes]) -> by
     return bytes(data) + b"".join(struct.pack("<I", len(c)) + c for c in commands)
 
 
+def checkpoint_at(height: int) -> audit.Checkpoint:
+    hashes = [audit.decode_block(block_at(each + 1)).hash for each in range(height)]
+    chain = audit.merkle_root([audit.merkle_leaf(each) for each in hashes])
+    return audit.Checkpoint(audit.cluster_id(CLUSTER), height, chain, bytes(32))
+
+
 # ---- the formats
 
 
@@ -169,7 +159,7 @@ def test_commands_are_read_and_refused_as_the_vectors_say() -> None:
         assert command.kind == vector["kind"]
         assert command.key.hex() == vector["key"]
         assert command.value.hex() == vector["value"]
-        for name in ("session", "sequence", "acknowledged", "argument"):
+        for name in ("session", "sequence", "acknowledged", "argument", "receipt"):
             assert getattr(command, name) == vector[name]
     for vector in commands["bad"]:
         with pytest.raises(ValueError, match=vector["error"]):
@@ -193,7 +183,6 @@ def test_a_chain_of_blocks_is_followed_to_its_head() -> None:
         head = head.then(block)
         assert block.hash.hex() == vector["hash"]
         assert head.height == vector["height"]
-    assert chain["checkpoint_text"].endswith(f" {head.height} {head.hash.hex()}")
 
 
 def test_any_changed_byte_of_a_block_is_refused_or_changes_its_hash() -> None:
@@ -226,7 +215,7 @@ def test_an_intact_directory_is_intact(tmp_path: Path) -> None:
     assert found.problems == []
     assert found.notes == []
     assert (found.files, found.blocks) == (2, 5)
-    assert FILES["checkpoint"].endswith(f" {found.head.height} {found.head.hash.hex()}")
+    assert found.head == audit.Head(5, audit.decode_block(block_at(5)).hash)
 
 
 def test_an_empty_directory_is_at_genesis(tmp_path: Path) -> None:
@@ -259,7 +248,7 @@ def test_a_file_cut_off_is_an_interrupted_write_at_the_end_only(tmp_path: Path) 
         assert found.problems == []
         assert bool(found.notes) == (size not in frame_ends(last_bytes))
         assert 3 <= found.head.height < 5
-        assert audit.check_checkpoint([found], FILES["checkpoint"]) is not None
+        assert audit.check_checkpoint([found], checkpoint_at(5)) is not None
     for size in range(len(first_bytes)):
         found = audited(write_node(tmp_path, [(first, first_bytes[:size]), files[1]]))
         assert len(found.problems) == 1, f"the first of two files is cut off at {size}"
@@ -312,9 +301,24 @@ def test_a_rewritten_last_block_is_found_by_a_checkpoint(tmp_path: Path) -> None
     block = sealed(header, before.previous, [b"rewritten"])
     found = audited(write_node(tmp_path, forged(vector_files(), 5, block)))
     assert found.problems == []
-    complaint = audit.check_checkpoint([found], FILES["checkpoint"])
+    complaint = audit.check_checkpoint([found], checkpoint_at(5))
     assert complaint is not None
-    assert before.hash.hex() in complaint
+    assert "another history" in complaint
+
+
+@pytest.mark.parametrize(
+    ("height", "problem"), [(4, ""), (3, "does not match"), (9, "ends before")]
+)
+def test_a_logged_checkpoint_is_compared_with_the_chain(
+    tmp_path: Path, height: int, problem: str
+) -> None:
+    true = checkpoint_at(4)
+    record = struct.pack("<QQ", true.cluster, height) + true.chain + true.state + bytes(100)
+    command = struct.pack("<BBHIQ24x", 2, 9, 0, len(record), 2**64 - 1) + record
+    block = sealed({"height": 5}, audit.decode_block(block_at(4)).hash, [command])
+    found = audited(write_node(tmp_path, forged(vector_files(), 5, block)))
+    assert [problem in each.text for each in found.problems] == ([True] if problem else [])
+    assert found.confirmed == (None if problem else true)
 
 
 def test_a_block_out_of_order_is_found(tmp_path: Path) -> None:
@@ -384,16 +388,22 @@ def test_the_identity_says_which_cluster_it_has_to_be(tmp_path: Path) -> None:
 
 
 def run(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
+    """Runs the folder alone, as an auditor has it, without installed packages."""
     return subprocess.run(
-        [sys.executable, "-I", AUDIT, *arguments], capture_output=True, text=True, check=False
+        [sys.executable, "-ES", "-m", "audit", *arguments],
+        cwd=ROOT / "python/paxledger",
+        capture_output=True,
+        text=True,
+        check=False,
     )
 
 
 def test_the_program_stands_alone_and_says_intact(tmp_path: Path) -> None:
     for node in (1, 2, 10):
         write_node(tmp_path / f"node-{node}")
-    head = FILES["checkpoint"].split()[-1]
-    options = ["--cluster", CLUSTER, "--head", head, "--checkpoint", FILES["checkpoint"]]
+    head = audit.decode_block(block_at(5)).hash.hex()
+    (tmp_path / "note").write_text(checkpoint_at(4).body() + "\n")
+    options = ["--cluster", CLUSTER, "--head", head, "--checkpoint", f"{tmp_path}/note"]
     result = run(tmp_path, *options)
     assert result.returncode == 0, result.stdout + result.stderr
     lines = result.stdout.splitlines()
@@ -436,7 +446,7 @@ def test_the_program_asks_for_a_head_that_is_there(tmp_path: Path) -> None:
     result = run(tmp_path, "--head", missing)
     assert result.returncode == 1
     assert f"no node has an intact block with the hash {missing}" in result.stdout
-    assert run(tmp_path, "--checkpoint", "nonsense").returncode == 1
+    assert run(tmp_path, "--checkpoint", __file__).returncode == 1
 
 
 def test_the_program_lists_blocks_with_operations_link_and_nonce(tmp_path: Path) -> None:

@@ -42,7 +42,7 @@ def commands(page: Path) -> list[str]:
     """The lines of its plain blocks that call Paxledger's programs, without their comments."""
     lines = [line for block in blocks(page) for line in block.splitlines()]
     stripped = [re.sub(r"\s+#.*", "", line).strip() for line in lines]
-    pattern = r"(build/bin/)?paxledger |python3 python/"
+    pattern = r"(build/bin/)?paxledger |python3 -m paxledger"
     return [line for line in stripped if re.match(pattern, line)]
 
 
@@ -58,7 +58,6 @@ def demo(make_cluster: MakeCluster) -> Iterator[Cluster]:
     cluster.config.write_text(text, encoding="utf-8")
     (cluster.root / "build").mkdir()
     (cluster.root / "build/bin").symlink_to(BIN_DIR)
-    (cluster.root / "python").symlink_to(ROOT / "python")
     try:
         up = cluster.command("up")
         assert up.returncode == 0, up.stderr
@@ -88,6 +87,7 @@ def run(cluster: Cluster, line: str) -> None:
         line = line.replace("192.168.1.20:7400", "127.0.0.1:0")
         line += " --port 0 --end-with-input </dev/null"
     line = re.sub(r"^paxledger ", "build/bin/paxledger ", line)
+    line = re.sub(r"^python3 ", f"{sys.executable} ", line)
     if " --play" in line:  # serves until it is told to stop
         line = f"timeout --preserve-status 3 {line} --port 0"
     done = subprocess.run(

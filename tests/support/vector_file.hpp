@@ -1,5 +1,5 @@
 // Test vectors: files of tests/vectors/ that C++ makes and that every other implementation of the
-// formats (python/paxledger/audit.py) is held against.
+// formats (python/paxledger/audit/) is held against.
 //
 // A test builds the document anew and compares it with the file, so that a format cannot change
 // unseen. PAXLEDGER_REWRITE_VECTORS=1 in the environment writes the file instead.

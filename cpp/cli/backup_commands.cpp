@@ -1,0 +1,131 @@
+// backup and restore.
+#include <fmt/format.h>
+
+#include <memory>
+
+#include "cli/backup_file.hpp"
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/new_cluster.hpp"
+#include "client/scan.hpp"
+#include "client/trust.hpp"
+#include "kv/state_keys.hpp"
+#include "kv/user.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct BackupArguments {
+  std::string file;
+  std::string keys;  // a cluster.pub, or empty
+};
+
+Result<BackupSummary> check_backup(const std::string& file, const std::string& keys_file) {
+  if (keys_file.empty()) return read_backup(file, std::nullopt);
+  const auto keys = client::read_keys(keys_file);
+  if (!keys) return keys.error();
+  return read_backup(file, *keys);
+}
+
+Json backup_json(const BackupSummary& summary, bool signatures_checked) {
+  return {{"ok", true},
+          {"keys", summary.keys},
+          {"revision", summary.revision.value()},
+          {"height", summary.checkpoint.height.value()},
+          {"state", summary.checkpoint.state.hex()},
+          {"signatures_checked", signatures_checked}};
+}
+
+std::string backup_text(const BackupSummary& summary, bool signatures_checked) {
+  return fmt::format("{} keys at checkpoint {}, {}", summary.keys,
+                     summary.checkpoint.height.value(),
+                     signatures_checked ? "signed by a majority"
+                                        : "whose signatures were NOT checked (--keys does that)");
+}
+
+Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto verifier = connection->verifier(arguments.keys);
+  if (!verifier) return verifier.error();
+  const auto scanned = client::scan(
+      *connection->client, {.verifier = *verifier, .range = kv::KeyRange{}, .keep_proofs = true});
+  if (!scanned) return scanned.error();
+  const auto summary = write_backup(arguments.file, *scanned->pages);
+  if (!summary) return summary.error();
+  return print(options, backup_json(*summary, true), "saved " + backup_text(*summary, true));
+}
+
+// Errors: configuration, bad_request (a node of this machine runs or has data).
+Result<void> check_unused(const control::LocalCluster& cluster) {
+  const node::Configuration& configuration = cluster.configuration();
+  if (configuration.nodes_here().empty()) {
+    return Error{ErrorCode::configuration,
+                 configuration.file.string() +
+                     " has no node on this machine; `paxledger init --no-start` prepares one"};
+  }
+  for (const control::NodeData& each : control::inspect_data(configuration, {})) {
+    if (!each.has_data && cluster.process(each.node).pid == 0) continue;
+    return Error{ErrorCode::bad_request,
+                 fmt::format("node {} runs or has data, which a restore never overwrites. Stop the "
+                             "nodes and move the folders {}/node-N away, or use another data_dir",
+                             each.node.value(), configuration.data_dir.string())};
+  }
+  return check_can_rename(configuration);
+}
+
+// Sessions, nodes and invitations to join belong to the old cluster.
+bool is_restored(const kv::Entry& entry) {
+  if (entry.key.starts_with(kv::kUserPrefix)) {
+    const auto user = kv::parse_user(entry.value);
+    return user && user->expires == ClusterTime(0);
+  }
+  return !entry.key.starts_with(kv::kStatePrefix) && entry.key != kv::kNodesKey;
+}
+
+Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& arguments) {
+  const auto cluster = local_cluster(options);
+  if (!cluster) return cluster.error();
+  if (auto unused = check_unused(**cluster); !unused) return unused.error();
+  const auto summary = check_backup(arguments.file, arguments.keys);
+  if (!summary) return summary.error();
+  const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
+    const auto again = read_backup(arguments.file, std::nullopt, [&](const kv::Entry& entry) {
+      return is_restored(entry) ? put(entry.key, entry.value) : Result<void>();
+    });
+    if (!again) return again.error();
+    if (again->checkpoint == summary->checkpoint) return {};
+    return Error{ErrorCode::unverified, arguments.file + " was replaced during the restore"};
+  };
+  const auto name = found_cluster((*cluster)->configuration(), {summary->revision, copy});
+  if (!name) return name.error();
+  Json json = backup_json(*summary, !arguments.keys.empty());
+  json["cluster"] = *name;
+  return print(options, json,
+               fmt::format("restored {}. The new cluster {} is running",
+                           backup_text(*summary, !arguments.keys.empty()), *name));
+}
+
+}  // namespace
+
+Result<ExitCode> verify_backup(const CommonOptions& options, const std::string& file,
+                               const std::string& keys_file) {
+  const auto summary = check_backup(file, keys_file);
+  if (!summary) return summary.error();
+  return print(options, backup_json(*summary, !keys_file.empty()),
+               "a complete backup of " + backup_text(*summary, !keys_file.empty()));
+}
+
+void add_backup_commands(CommandLine& line) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  for (CLI::App* app :
+       {line.add(line.app, "backup", "Save all keys and users, with their proofs, to a file",
+                 [=](const CommonOptions& options) { return backup(options, *arguments); }),
+        line.add(line.app, "restore", "Make a new cluster of a backup",
+                 [=](const CommonOptions& options) { return restore(options, *arguments); })}) {
+    app->add_option("backup", arguments->file, "The file of the backup")->required();
+    app->add_option("--keys", arguments->keys, "cluster.pub: a majority must have signed the data");
+  }
+}
+
+}  // namespace paxledger::cli

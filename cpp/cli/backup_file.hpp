@@ -1,0 +1,39 @@
+// A backup: the proofs of the whole state at one checkpoint (docs/reference/proof-format.md).
+//
+//   file := zstd("paxledger/backup/1\n" { length:u32 proof:bytes[length] }+)
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <optional>
+
+#include "base/result.hpp"
+#include "client/spool.hpp"
+#include "kv/tree.hpp"
+#include "ledger/signed_note.hpp"
+
+namespace paxledger::cli {
+
+struct BackupSummary {
+  ledger::Checkpoint checkpoint;
+  std::uint64_t keys = 0;  // without system keys
+  Revision revision;       // of the newest change
+};
+
+// Replaces `file`, atomically and durably, by one that only its owner can read. Reads it back
+// before that. Errors: io, unverified (the proofs of `pages` are not those of a whole state).
+[[nodiscard]] Result<BackupSummary> write_backup(const std::filesystem::path& file,
+                                                 client::Spool& pages);
+
+// Whether a file begins as a backup does.
+[[nodiscard]] bool is_backup(const std::filesystem::path& file);
+
+// Verifies a backup; its signatures only if `keys` are given. Calls `visit` for each entry of a
+// verified page. Errors: io, unverified, those of `visit`.
+using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
+[[nodiscard]] Result<BackupSummary> read_backup(const std::filesystem::path& file,
+                                                const std::optional<ledger::ClusterKeys>& keys,
+                                                const EntryVisitor& visit = {});
+
+}  // namespace paxledger::cli

@@ -1,0 +1,39 @@
+// Founds a cluster with the data of an earlier one: what `recover` and `restore` share.
+//
+// While the data is written, the nodes run from cluster.yaml.incomplete, and end with this process.
+// That file replaces cluster.yaml in the last step. So after an interruption nothing serves a part
+// of the data: commands see the file, and paxledgerd refuses the data of another cluster.
+#pragma once
+
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "node/configuration.hpp"
+
+namespace paxledger::cli {
+
+struct EarlierData {
+  using Put = std::function<Result<void>(std::string_view key, std::string_view value)>;
+
+  Revision revision;                             // the newest that is known
+  std::function<Result<void>(const Put&)> copy;  // calls its argument for each key
+};
+
+// Gives `old` a new random name, which it returns, and leaves the nodes of this machine running.
+// Precondition: they neither run nor have data. Errors: configuration, io, those of the writes.
+[[nodiscard]] Result<std::string> found_cluster(const node::Configuration& old,
+                                                const EarlierData& data);
+
+// Errors: configuration, if found_cluster() cannot change the name in this file.
+[[nodiscard]] Result<void> check_can_rename(const node::Configuration& configuration);
+
+// Errors: configuration, with what to do, if found_cluster() has begun and not ended.
+[[nodiscard]] Result<void> check_complete(const node::Configuration& configuration);
+
+// Where `recover` keeps the data that it replaces.
+[[nodiscard]] std::filesystem::path old_data_folder(const node::Configuration& old);
+
+}  // namespace paxledger::cli

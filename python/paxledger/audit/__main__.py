@@ -1,0 +1,7 @@
+"""Runs the auditor."""
+
+import sys
+
+from .program import main
+
+sys.exit(main())

@@ -1,0 +1,208 @@
+"""Blocks and their commands (docs/reference/chain-format.md)."""
+
+from __future__ import annotations
+
+import hashlib
+import struct
+from dataclasses import dataclass
+
+from .merkle import merkle_leaf, merkle_root
+from .reader import Damage
+from .tree import STATE_PREFIX
+
+HEADER = struct.Struct("<HBBIQQQQIQ32s32s")
+FORMAT_VERSION = 2
+WORK_BITS_MAX = 24
+
+COMMAND = struct.Struct("<BBHIQQQQ")
+# The kinds from 1 on, and the fields that each one uses.
+FIELDS = {
+    "open_session": ("argument", "value"),
+    "close_session": ("sequence",),
+    "put": ("sequence", "key", "value", "receipt"),
+    "remove": ("sequence", "argument", "key"),
+    "read": ("sequence", "key"),
+    "compare_and_put": ("sequence", "argument", "key", "value", "receipt"),
+    "change_members": ("argument", "value"),
+    "begin_checkpoint": (),
+    "checkpoint": ("value",),
+    "raise_revision": ("sequence", "argument"),
+}
+KINDS = tuple(FIELDS)
+RECEIPT_BIT = 0x80
+MEMBER = struct.Struct("<IQ")
+KEY_BYTES_MAX = 4096
+VALUE_BYTES_MAX = 1 << 20
+
+# ---- hashes
+
+
+def tagged_sha256(domain: str, *parts: bytes) -> bytes:
+    """SHA-256 over domain, a zero byte, and the parts."""
+    return hashlib.sha256(b"\0".join((domain.encode("ascii"), b"".join(parts)))).digest()
+
+
+def cluster_id(name: str) -> int:
+    """The id of the cluster that is called `name` in cluster.yaml.
+
+    >>> hex(cluster_id("demo"))
+    '0x99ebf414fd492603'
+    """
+    return int.from_bytes(tagged_sha256("paxledger/cluster/1", name.encode())[:8], "little")
+
+
+def genesis(cluster: int) -> bytes:
+    """What block 1 of a cluster names as the hash of the block before."""
+    return tagged_sha256("paxledger/genesis/1", cluster.to_bytes(8, "little"))
+
+
+def has_work(ops_root: bytes, nonce: int, work_bits: int) -> bool:
+    """Whether the work hash of `nonce` starts with `work_bits` zero bits."""
+    work = tagged_sha256("paxledger/work/1", ops_root, nonce.to_bytes(8, "little"))
+    return work_bits == 0 or int.from_bytes(work, "big") >> (256 - work_bits) == 0
+
+
+# ---- blocks
+
+
+@dataclass(frozen=True)
+class Block:
+    """A block that passed every check that needs no other block."""
+
+    work_bits: int
+    height: int
+    nonce: int
+    timestamp: int  # microseconds since 1970-01-01T00:00Z, by the leader's clock
+    round: int  # with `leader`: the ballot of the first proposal
+    leader: int
+    leader_time_us: int  # how long it had led
+    previous: bytes
+    ops_root: bytes
+    hash: bytes
+    commands: tuple[bytes, ...]
+
+
+def split_ops(ops: bytes, op_count: int) -> tuple[bytes, ...]:
+    """The commands of an ops section. Raises Damage, its offset counted within the section."""
+    commands = []
+    at = 0
+    for op in range(op_count):
+        if len(ops) - at < 4:
+            raise Damage(f"the ops end within the length of op {op}", at)
+        length = int.from_bytes(ops[at : at + 4], "little")
+        if length > len(ops) - at - 4:
+            raise Damage(f"the ops end within op {op} of {length} bytes", at)
+        commands.append(ops[at + 4 : at + 4 + length])
+        at += 4 + length
+    if at != len(ops):
+        raise Damage(f"{len(ops) - at} bytes follow the last op", at)
+    return tuple(commands)
+
+
+def decode_block(data: bytes) -> Block:
+    """Reads a block and checks all that can be checked from it alone. Raises Damage."""
+    if len(data) < HEADER.size:
+        raise Damage(f"a block of {len(data)} bytes, expected at least {HEADER.size}")
+    version, work_bits, reserved, op_count, height, nonce, timestamp, *rest = HEADER.unpack_from(
+        data
+    )
+    round_, leader, leader_time_us, previous, ops_root = rest
+    if version != FORMAT_VERSION:
+        raise Damage(f"block format version {version}, expected {FORMAT_VERSION}", 0, height)
+    if reserved != 0:
+        raise Damage("the reserved byte of the block header is not zero", 3, height)
+    if height == 0:
+        raise Damage("height 0 is genesis, not a block", 8)
+    if work_bits > WORK_BITS_MAX:
+        raise Damage(f"{work_bits} bits of work, expected at most {WORK_BITS_MAX}", 2, height)
+    try:
+        commands = split_ops(data[HEADER.size :], op_count)
+    except Damage as damage:
+        raise Damage(damage.text, HEADER.size + damage.offset, height) from None
+    root = merkle_root([merkle_leaf(command) for command in commands])
+    if root != ops_root:
+        raise Damage(f"ops root {root.hex()}, the header says {ops_root.hex()}", 84, height)
+    if not has_work(ops_root, nonce, work_bits):
+        raise Damage(f"nonce {nonce} does not do the work of {work_bits} bits", 16, height)
+    block_hash = tagged_sha256("paxledger/block/2", data[: HEADER.size])
+    return Block(
+        work_bits,
+        height,
+        nonce,
+        timestamp,
+        round_,
+        leader,
+        leader_time_us,
+        previous,
+        ops_root,
+        block_hash,
+        commands,
+    )
+
+
+@dataclass(frozen=True)
+class Head:
+    """The end of a chain: what the next block has to link to."""
+
+    height: int
+    hash: bytes
+
+    def then(self, block: Block) -> Head:
+        """The head after `block`. Raises Damage if it does not link to this one."""
+        if block.height != self.height + 1:
+            raise Damage(f"height {block.height}, expected {self.height + 1}", 8, self.height + 1)
+        if block.previous != self.hash:
+            raise Damage(
+                f"links to {block.previous.hex()}, the block before has hash {self.hash.hex()}",
+                52,
+                block.height,
+            )
+        return Head(block.height, block.hash)
+
+
+# ---- commands
+
+
+@dataclass(frozen=True)
+class Command:
+    """An operation as a client asked for it."""
+
+    kind: str
+    session: int
+    sequence: int
+    acknowledged: int
+    argument: int
+    key: bytes
+    value: bytes
+    receipt: bool
+
+
+def parse_command(data: bytes) -> Command:
+    """Reads a command. Raises ValueError: "bad request" or "too large", as the database says."""
+    if len(data) < COMMAND.size:
+        raise ValueError("bad request")
+    version, kind, key_length, value_length, session, sequence, acknowledged, argument = (
+        COMMAND.unpack_from(data)
+    )
+    kind, receipt = kind & ~RECEIPT_BIT, kind >= RECEIPT_BIT
+    if version != 2 or not 1 <= kind <= len(KINDS):
+        raise ValueError("bad request")
+    if len(data) != COMMAND.size + key_length + value_length:
+        raise ValueError("bad request")
+    if key_length > KEY_BYTES_MAX or value_length > VALUE_BYTES_MAX:
+        raise ValueError("too large")
+    name = KINDS[kind - 1]
+    key = data[COMMAND.size : COMMAND.size + key_length]
+    value = data[COMMAND.size + key_length :]
+    used, optional = FIELDS[name], {"argument": argument, "value": value, "receipt": receipt}
+    if (
+        session == 0
+        or not (acknowledged < sequence if "sequence" in used else sequence == acknowledged == 0)
+        or bool(key) != ("key" in used)
+        or any(given and field not in used for field, given in optional.items())
+        or key.startswith(STATE_PREFIX)
+        or (name == "open_session" and value_length > 64)
+        or (name == "raise_revision" and argument > 2**56)
+    ):
+        raise ValueError("bad request")
+    return Command(name, session, sequence, acknowledged, argument, key, value, receipt)

@@ -1,0 +1,162 @@
+"""The command line of the auditor."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from .blocks import Block, Head, cluster_id, parse_command
+from .checkpoints import Checkpoint, ClusterKeys
+from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
+from .proofs import BACKUP_MAGIC, verify_backup, verify_receipt
+from .reader import Damage
+
+_ZSTD_MAGIC = bytes.fromhex("28b52ffd")
+
+
+class _Shown(NodeAudit):
+    """Prints blocks if `listing` is set, and progress if somebody watches a terminal."""
+
+    listing = False
+    _bytes_shown = 0
+
+    def show(self, block: Block) -> None:
+        """Prints a block: height, hash, link, nonce, and its operations."""
+        self._bytes_shown += sum(map(len, block.commands))
+        if not self.listing:
+            if block.height % 1000 == 0 and sys.stderr.isatty():
+                megabytes = self._bytes_shown / 1e6
+                text = f"\r{self.path}: height {block.height}, {megabytes:.0f} MB of commands "
+                print(text, end="", file=sys.stderr, flush=True)
+            return
+        print(f"{block.height} {block.hash.hex()}")
+        print(f"    previous {block.previous.hex()} timestamp {block.timestamp}", end=" ")
+        print(f"nonce {block.nonce} work_bits {block.work_bits}")
+        for data in block.commands:
+            try:
+                command = parse_command(data)
+            except ValueError as error:
+                print(f"    {error}: {data[:64]!r}")
+                continue
+            print(f"    {command.kind} {command.key[:64]!r} {command.value[:64]!r}", end=" ")
+            print(f"session {command.session:016x} sequence {command.sequence}", end="")
+            print(" with a receipt" if command.receipt else "")
+
+
+def _report(audit: NodeAudit) -> None:
+    for problem in audit.problems:
+        print(f"PROBLEM {problem}")
+    for note in audit.notes:
+        print(f"note    {note}")
+    if audit.head is None and audit.problems:
+        state = "head unknown"
+    else:
+        head = audit.head or Head(0, b"")
+        state = f"height {head.height} head {head.hash.hex()}"
+    verdict = "DAMAGED" if audit.problems else "intact"
+    print(f"{audit.path}: {state}, {audit.blocks} blocks in {audit.files} files: {verdict}")
+
+
+def _signed(checkpoint: Checkpoint, keys: ClusterKeys) -> str:
+    """Describe a checkpoint. Raises Damage unless a majority has signed it."""
+    signers = ", ".join(checkpoint.verify(keys))
+    return f"checkpoint {checkpoint.height} of cluster {keys.cluster:016x} is signed by {signers}"
+
+
+def _audit_file(path: Path, keys: ClusterKeys) -> int:
+    with path.open("rb") as file:
+        start = file.read(len(BACKUP_MAGIC))
+        if start.startswith(_ZSTD_MAGIC):
+            print(f"{path}: decompress it first, with `zstd -dc`", file=sys.stderr)
+            return 2
+        if start == BACKUP_MAGIC:
+            checkpoint, count = verify_backup(file, keys)
+            print(f"{path}: a complete backup of {count} keys\n{_signed(checkpoint, keys)}")
+            return 0
+        write = verify_receipt(start + file.read(), keys)
+    when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(write.timestamp // 10**6))
+    print(f"{path}: {write.key!r} was set to {write.value!r}", end=" ")
+    print(f"with revision {write.revision} in block {write.height}, at {when}")
+    print(_signed(write.checkpoint, keys))
+    return 0
+
+
+def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterator[str]:
+    """Yield problems of the newest checkpoints. They cover older ones, whose keys may differ."""
+    for audit in audits:
+        try:
+            if not audit.confirmed:
+                raise Damage("no checkpoint covers its blocks")
+            print(f"{audit.path}: {_signed(audit.confirmed, keys)}")
+        except Damage as damage:
+            yield f"{audit.path}: {damage.text}"
+
+
+def _read_note(path: Path) -> Checkpoint:
+    """Read a signed note, which may follow the keys, as in the trust file of a client."""
+    parts = path.read_text(encoding="utf-8", errors="replace").split("\n\n")
+    return Checkpoint.parse("\n\n".join(parts[-2:]))
+
+
+def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> int:
+    nodes = find_nodes(options.path)
+    if not nodes:
+        print(f"{options.path}: no blocks/ and no node-*/blocks/ in it", file=sys.stderr)
+        return 2
+    cluster = None if options.cluster is None else cluster_id(options.cluster)
+    kept = options.checkpoint and _read_note(options.checkpoint)
+    audits = []
+    for node in nodes:
+        shown = _Shown(node)
+        shown.listing = options.list
+        archive = options.archive and options.archive / node.absolute().name
+        audits.append(audit_node(node, cluster, shown, archive))
+        if sys.stderr.isatty():
+            print("\r\033[K", end="", file=sys.stderr, flush=True)
+        _report(audits[-1])
+
+    complaints = [str(problem) for problem in compare_nodes(audits)]
+    if options.head is not None:
+        wanted = options.head.lower()
+        if not any(found.hex() == wanted for audit in audits for found in audit.hashes.values()):
+            complaints.append(f"no node has an intact block with the hash {wanted}")
+    if kept and (complaint := check_checkpoint(audits, kept)):
+        complaints.append(complaint)
+    if keys:
+        complaints.extend(_check_signatures(audits, keys))
+    for complaint in complaints:
+        print(f"PROBLEM {complaint}")
+    return 1 if complaints or any(audit.problems for audit in audits) else 0
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run the auditor, and return its exit code."""
+    parser = argparse.ArgumentParser(
+        prog="paxledger.audit", description="Verifies a receipt, a backup, or the files of nodes."
+    )
+    parser.add_argument("path", type=Path, help="a file, or the directory of a node or cluster")
+    parser.add_argument("--keys", type=Path, metavar="FILE", help="cluster.pub; needed for a file")
+    add = parser.add_argument_group("for a directory").add_argument
+    add("--cluster", metavar="NAME", help="the cluster that it has to be")
+    add("--head", metavar="HEX", help="a block hash that has to be in the chain")
+    add("--checkpoint", type=Path, metavar="FILE", help="a signed note that it has to continue")
+    add("--archive", type=Path, metavar="DIR", help="where the pruned blocks are, in node-N/")
+    add("--list", action="store_true", help="print the blocks as well")
+    options = parser.parse_args(arguments)
+    try:
+        keys = options.keys and ClusterKeys.parse(options.keys.read_text(errors="replace"))
+        if options.path.is_dir():
+            return _audit_directory(options, keys)
+        options.path.stat()
+        if not keys or options.cluster or options.head or options.checkpoint or options.archive:
+            parser.error("a file needs --keys, and no other option")
+        return _audit_file(options.path, keys)
+    except Damage as damage:
+        print(f"PROBLEM {damage.text}")
+        return 1
+    except OSError as error:
+        print(error, file=sys.stderr)
+        return 2

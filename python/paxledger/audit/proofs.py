@@ -1,0 +1,88 @@
+"""Proofs, receipts and backups (docs/reference/proof-format.md)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from hashlib import sha256
+from typing import BinaryIO
+
+from .checkpoints import Checkpoint, ClusterKeys
+from .reader import Damage, Reader
+from .tree import STATE_PREFIX, Entry, KeyRange, verify_range
+
+RECEIPT_MAGIC = b"paxledger/receipt/1\n"
+BACKUP_MAGIC = b"paxledger/backup/1\n"
+RECEIPT_PREFIX = STATE_PREFIX + b"receipt/"
+SYSTEM_PREFIX = b"\xffpaxledger/"
+PAGE_BYTES_MAX = 1 << 26
+
+
+@dataclass(frozen=True)
+class Proof:
+    """All entries of a range at a checkpoint, whose signatures are not checked yet."""
+
+    checkpoint: Checkpoint
+    range: KeyRange
+    entries: list[Entry]
+    consistency: bytes
+
+    @classmethod
+    def decode(cls, data: bytes) -> Proof:
+        """Read a proof, and verify its entries against its checkpoint. Raises Damage."""
+        reader = Reader(data)
+        note, start, end, tree, consistency = (reader.string() for _ in range(5))
+        reader.finish()
+        checkpoint, keys = Checkpoint.parse(note.decode(errors="replace")), KeyRange(start, end)
+        return cls(checkpoint, keys, verify_range(tree, checkpoint.state, keys), consistency)
+
+
+@dataclass(frozen=True)
+class Receipt:
+    """A write that a majority of the nodes has signed."""
+
+    key: bytes
+    value: bytes
+    revision: int
+    height: int  # of the block with the write
+    timestamp: int  # microseconds since 1970, by the leader's clock
+    checkpoint: Checkpoint
+    signers: list[str]
+
+
+def verify_receipt(data: bytes, keys: ClusterKeys) -> Receipt:
+    """Return the write that the bytes of a receipt file prove. Raises Damage."""
+    if not data.startswith(RECEIPT_MAGIC):
+        raise Damage("not a receipt of version 1")
+    reader = Reader(data[len(RECEIPT_MAGIC) :])
+    value, proof = reader.string(), Proof.decode(reader.take(reader.left))
+    signers = proof.checkpoint.verify(keys)
+    name = proof.range.start
+    is_receipt = name[:-8] == RECEIPT_PREFIX and proof.range.end == name + b"\0"
+    if not is_receipt or not proof.entries or proof.consistency:
+        raise Damage("the proof is not that of one receipt entry")
+    record = Reader(proof.entries[0].value)
+    timestamp, height = record.integer(8), record.integer(8)
+    if record.take(32) != sha256(value).digest():
+        raise Damage("the value is not the one that was written")
+    key, revision = record.take(record.left), int.from_bytes(name[-8:], "big")
+    return Receipt(key, value, revision, height, timestamp, proof.checkpoint, signers)
+
+
+def verify_backup(pages: BinaryIO, keys: ClusterKeys) -> tuple[Checkpoint, int]:
+    """Verify what follows BACKUP_MAGIC. Return the checkpoint and the number of users' keys."""
+    checkpoint, start, count = None, b"", 0
+    while checkpoint is None or start:
+        size = Reader(pages.read(4)).integer(4)
+        if size > PAGE_BYTES_MAX:
+            raise Damage(f"a page of {size} bytes, expected at most {PAGE_BYTES_MAX}")
+        page = Proof.decode(Reader(pages.read(size)).take(size))
+        if checkpoint is None:
+            checkpoint = page.checkpoint
+            checkpoint.verify(keys)
+        if page.checkpoint != checkpoint or page.range.start != start or start not in page.range:
+            raise Damage("a page does not continue the one before it")
+        start = page.range.end
+        count += sum(not entry.key.startswith(SYSTEM_PREFIX) for entry in page.entries)
+    if pages.read(1):
+        raise Damage("bytes follow the last page")
+    return checkpoint, count
