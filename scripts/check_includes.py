@@ -37,9 +37,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "wire/peer_messages.hpp",
         }
     ),
-    "console": frozenset(
-        {"base", "client", "control", "ledger", "kv/command.hpp", "node/configuration.hpp"}
-    ),
+    "console": frozenset({"base", "client", "control", "ledger", "kv", "node/configuration.hpp"}),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage"}),
     "cli": frozenset(
         {
@@ -51,8 +49,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "ledger",
             "engine/membership_change.hpp",
             "engine/snapshot.hpp",
-            "kv/command.hpp",
-            "kv/user.hpp",
+            "kv",
             "net/curve.hpp",
             "net/key_file.hpp",
             "node/configuration.hpp",

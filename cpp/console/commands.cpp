@@ -7,14 +7,17 @@
 #include <chrono>
 #include <limits>
 #include <map>
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/block_reader.hpp"
+#include "client/verifier.hpp"
 #include "control/local_cluster.hpp"
 #include "kv/command.hpp"
+#include "kv/proof.hpp"
 #include "ledger/block.hpp"
 #include "ledger/merkle.hpp"
 
@@ -158,6 +161,19 @@ Result<Json> get(const Context& context) {
   return Json{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
 }
 
+// Asks for the keys each time, since the page changes the voters.
+Result<Json> verify(const Context& context) {
+  const auto verifier = std::make_shared<client::Verifier>(context.db);
+  const auto proven = verifier->get(bytes_of(context.command, "key"));
+  if (!proven) return proven.error();
+  const auto proof = kv::decode_proof(proven->page.proof.view());
+  if (!proof) return proof.error();
+  return Json{{"height", proven->checkpoint.height.value()},
+              {"state", proven->checkpoint.state.hex()},
+              {"note", proven->note},
+              {"tree", to_hex(proof->tree)}};
+}
+
 Result<Json> scan(const Context& context) {
   const auto limit = context.command.value("limit", std::size_t{20});
   const std::string prefix = bytes_of(context.command, "prefix");
@@ -209,13 +225,19 @@ Result<Json> history(const Context& context) {
     below = newest.height.value() + 1;
   }
   std::vector<Json> found;
+  std::uint64_t blocks = kHistoryBlocksAtOnce;
   while (below > 1 && found.empty() && std::chrono::steady_clock::now() < until) {
-    const std::uint64_t first = below - std::min(below - 1, kHistoryBlocksAtOnce);
+    const std::uint64_t first = below - std::min(below - 1, blocks);
     const auto add = [&](const ledger::Block& block) -> Result<void> {
       add_changes(block, key, found);
       return {};
     };
     const auto read = client::read_blocks(context.db, {}, Height(first), Height(below - 1), add);
+    if (!read && read.error().code == ErrorCode::pruned && blocks > 1) {
+      blocks /= 2;  // the newer ones may be left
+      found.clear();
+      continue;
+    }
     if (!read) return read.error();
     below = first;
   }
@@ -268,6 +290,7 @@ const std::map<std::string, Action>& actions() {
       {"put", {put}},
       {"delete", {remove}},
       {"get", {get, true}},
+      {"verify", {verify, true}},
       {"scan", {scan, true}},
       {"history", {history, true}},
       {"block", {block, true}},

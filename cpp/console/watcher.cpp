@@ -81,6 +81,7 @@ void Watcher::look() {
     add_voters();
     add_links(*faults);
   }
+  add_checkpoints();
   add_blocks();
   const auto now = Clock::now();
   if (now - sampled_ >= kSampleInterval) add_sample(now);
@@ -187,6 +188,22 @@ void Watcher::add_voters() {
   if (voters.empty() || voters == voters_) return;
   voters_ = voters;
   events_.add("voters", {{"voters", std::move(voters)}}, Keep::history, "voters");
+}
+
+void Watcher::add_checkpoints() {
+  Json all = Json::object();
+  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+    const Json checkpoint = field(nodes_[i].status, "checkpoint", Json::object());
+    if (checkpoint.empty()) continue;
+    all[std::to_string(configuration_.nodes[i].id.value())] = {
+        {"height", height_of(checkpoint)},
+        {"state", field(checkpoint, "state", std::string())},
+        {"signers", field(checkpoint, "signers", Json::array())},
+        {"snapshot", field(nodes_[i].status, "snapshot", std::uint64_t{0})}};
+  }
+  if (all == checkpoints_) return;
+  checkpoints_ = all;
+  events_.add("checkpoints", {{"checkpoints", std::move(all)}}, Keep::latest, "checkpoints");
 }
 
 void Watcher::add_links(const control::FaultRecord& faults) {

@@ -203,6 +203,23 @@ def test_keys_are_written_compared_and_deleted(cluster: Cluster, page: Page) -> 
     assert b"zoe" not in client.scan()
 
 
+def test_a_key_is_verified_against_a_checkpoint(cluster: Cluster, page: Page) -> None:
+    client, proof = cluster.client(), page.locator(".proof")
+    for name in (b"alice", b"alina", b"bob", b"carol"):
+        assert client.put(name, b"<b>555").ok
+    for key, shown in (("alice", "is “<b>555”, revision 1"), ("ali", "does not exist")):
+        page.get_by_label("Key").fill(key)
+        button(page, "Verify").click()
+        expect(proof.locator("h3")).to_have_text(f"{key} {shown}")
+        expect(proof.locator("pre")).to_contain_text("— node-")
+        page.keyboard.press("Escape")
+    cluster.wait_same_heads()
+    signed = cluster.node(1).status()["checkpoint"]
+    expect(proof.locator("td").last).to_have_text(signed["state"][:8])
+    page.get_by_role("button", name=f"Checkpoint {signed['height']}, signed by").click()
+    expect(page.locator(".checkpoints code")).to_have_text([signed["state"][:8]] * 3)
+
+
 def test_hostile_keys_and_values_are_text(cluster: Cluster, page: Page) -> None:
     client, answer = cluster.client(), page.locator(".data output")
     for key, value, key_text, value_text in (

@@ -56,8 +56,11 @@ export function renderConsole(element, source) {
 function makePanels(cluster, send, compact) {
   const ring = new RingPanel(cluster, send), panels = [new StatusPanel(cluster, send), ring];
   panels.push(cluster.plan ? new TimePanel(cluster, send, compact) : new ChartPanel());
-  const first = panels.length, chain = new ChainPanel(send);
-  if (!cluster.plan) panels.push(new DataPanel(cluster, send, height => chain.open(height)));
+  const first = panels.length, checkpoints = new CheckpointPanel(cluster), chain = new ChainPanel(send, checkpoints.button);
+  if (!cluster.plan) {
+    const proof = new ProofPanel();
+    panels.push(new DataPanel(cluster, send, height => chain.open(height), proof.open), checkpoints, proof);
+  }
   panels.push(new LogPanel(cluster), chain);
   const views = panels.map(panel => panel.view);
   if (compact) views.push(h("details", {}, h("summary", {}, "Keys, events and blocks"), ...views.splice(first)));
@@ -716,10 +719,10 @@ class ChainPanel {
   #detail = h("div", {class: "detail", hidden: true});
   #close = h("button", {hidden: true, onclick: () => this.#select(null)}, "Close block");
 
-  constructor(send) {
+  constructor(send, checkpoint) {
     this.send = send;
     this.view = h("section", {class: "chain"},
-      h("h2", {}, "Chain", h("span", {}, "Each block names the hash of the one before."), this.#close),
+      h("h2", {}, "Chain", h("span", {}, "Each block names the hash of the one before."), checkpoint, this.#close),
       this.#list, this.#detail);
     this.view.addEventListener("keydown", event => { if (event.key === "Escape") this.#select(null); });
   }
@@ -843,6 +846,81 @@ class ChainPanel {
   }
 }
 
+// ---------------------------------------------------------------------------------------------- checkpoints, proofs
+
+class CheckpointPanel {
+  #table = h("div");
+  view = h("div", {popover: "auto", class: "sheet checkpoints"}, h("h3", {}, "The newest checkpoint of each node"),
+           h("p", {}, "Every node hashes all its data after the same block. A majority signs the result."), this.#table);
+  button = h("button", {hidden: true, onclick: () => this.view.showPopover()});
+
+  constructor(cluster) { this.cluster = cluster; }
+
+  checkpoints({checkpoints}) {
+    const [newest] = Object.values(checkpoints).sort((a, b) => b.height - a.height);
+    this.button.hidden = !newest;
+    if (newest) setText(this.button, `Checkpoint ${format(newest.height)}, signed by ${newest.signers.join(", ")}`);
+    const rows = [...this.cluster.nodes.keys()].map(id => {
+      if (!checkpoints[id]) return [id, "none"];
+      const {height, state, signers, snapshot} = checkpoints[id];
+      return [id, format(height), shortHash(state), signers.join(", "), snapshot ? format(snapshot) : "none"];
+    });
+    this.#table.replaceChildren(table(["node", "block", "hash of all data", "signed by", "snapshot on disk"], rows));
+  }
+}
+
+class ProofPanel {
+  view = h("div", {popover: "auto", class: "sheet proof"});
+  open = (name, answer) => {
+    this.view.replaceChildren(...drawProof(name, answer));
+    if (this.view.isConnected) this.view.showPopover();
+  };
+}
+
+// What the answer to "verify" shows: the way from a key to the hash that the nodes signed.
+function drawProof(name, {height, state, note, tree}) {
+  const {entry, steps, root} = hashProof(tree);
+  if (root !== state) return [h("p", {class: "error", role: "alert"}, "The proof does not lead to the signed hash.")];
+  return [
+    h("h3", {}, entry ? `${name} is “${shorten(preview(entry.value), 40)}”, revision ${format(entry.revision)}`
+      : `${name} does not exist`),
+    h("p", {}, `This browser hashed the proof of ${count(tree.length / 2, "byte")} again, from `
+      + `${entry ? "the key" : "the key that is in its place"} up to the hash of all data.`),
+    table(["step", "left", "right", "hash"], steps.map(([step, ...hashes]) => [step, ...hashes.map(shortHash)])),
+    h("p", {}, "A majority of the nodes signed ", shortHash(state),
+      ` after block ${format(height)}. The console checked their signatures:`),
+    h("pre", {tabindex: 0}, note)];
+}
+
+// Computes the root of a tree proof (docs/reference/proof-format.md). All bytes are hexadecimal.
+function hashProof(tree) {
+  let at = 0, entry = null, root = "00".repeat(32);
+  const take = size => tree.slice(at, at += 2 * size), sized = () => take(Number(integer(take(4), 0, 4)));
+  const hash = hex => toHex(sha256(fromHex(hex))), steps = [], path = [];
+  const leaf = hasValue => {
+    const start = at, key = sized(), revision = integer(take(24), 8, 8), head = tree.slice(start, at);
+    if (hasValue) entry = {revision, value: sized()};
+    steps.push([shorten(keyText(key), 20), "", "", hash(`02${head}${hasValue ? hash(entry.value) : take(32)}`)]);
+    return steps.at(-1).at(-1);
+  };
+  while (at < tree.length) {
+    const tag = take(1);
+    if (tag === "02") { path.push({position: take(2)}); continue; }
+    root = tag === "03" ? take(32) : leaf(tag === "00");
+    while (path.at(-1)?.left) {
+      const {position, left} = path.pop(), right = root;
+      root = hash(`03${position}${left}${right}`);
+      steps.push([`branch at bit ${integer(position, 0, 2)}`, left, right, root]);
+    }
+    if (path.length) path.at(-1).left = root;
+  }
+  return {entry, steps, root};
+}
+
+const shortHash = hash => h("code", {title: hash}, hash.slice(0, 8));
+const table = (titles, rows) => h("table", {}, h("thead", {}, h("tr", {}, ...titles.map(title => h("th", {}, title)))),
+  h("tbody", {}, ...rows.map(cells => h("tr", {}, ...cells.map(cell => h("td", {}, cell))))));
+
 // ---------------------------------------------------------------------------------------------- formats and hashes
 
 // An encoded header, as hexadecimal text (docs/reference/chain-format.md).
@@ -857,13 +935,17 @@ const HEADER = {
   }),
 };
 
-const COMMANDS = ["", "open session", "close session", "put", "delete", "read", "put", "change voters"];
+const COMMANDS = ["", "open session", "close session", "put", "delete", "read", "put", "change voters",
+                  "begin checkpoint", "checkpoint", "raise revision"];
+const RECEIPT_BIT = 0x80;
 
 // The parts of an encoded command to show; key and value are hexadecimal.
 function readCommand(command) {
   if (command.leaf) return {name: "too large to show", key: "", value: ""};
-  const kind = Number(integer(command, 1, 1)), end = 80 + 2 * Number(integer(command, 2, 2));
+  const kind = Number(integer(command, 1, 1)) & ~RECEIPT_BIT, end = 80 + 2 * Number(integer(command, 2, 2));
   const value = command.slice(end);
+  if (COMMANDS[kind] === "checkpoint" && value.length >= 32)
+    return {name: `checkpoint of block ${format(integer(value, 8, 8))}`, key: "", value: ""};
   return {name: COMMANDS[kind] ?? "unknown", key: command.slice(80, end), value,
           canChange: (kind === 3 || kind === 6) && value.length <= 400};
 }
@@ -961,7 +1043,8 @@ class DataPanel {
   #value = h("textarea", {placeholder: "value", "aria-label": "Value", spellcheck: "false", rows: 1,
                           onkeydown: event => this.#submitOnEnter(event)});
   #answer = h("output", {}, SEARCH_HINT);
-  #actions = h("span", {hidden: true}, h("button", {onclick: () => this.#showHistory()}, "History"));
+  #actions = h("span", {hidden: true}, h("button", {onclick: () => this.#showHistory()}, "History"),
+               h("button", {title: "Verify this key", onclick: () => this.#verify()}, "Verify"));
   #rows = h("tbody");
   #prefix = "";
   #opened = null;            // {key, revision}: what the fields were filled from
@@ -969,9 +1052,10 @@ class DataPanel {
   #searchError = null;       // shown until a search succeeds
   #history = null;           // the key whose history is shown instead of the search
 
-  constructor(cluster, send, openBlock) {
+  constructor(cluster, send, openBlock, showProof) {
     this.send = send;
     this.openBlock = openBlock;
+    this.showProof = showProof;
     const submit = event => { event.preventDefault(); if (cluster.canChange) this.#write("put"); };
     const form = h("form", {onsubmit: submit}, this.#key, this.#value);
     this.#value.readOnly = !cluster.canChange;
@@ -1070,6 +1154,15 @@ class DataPanel {
     this.#opened = {key, revision: newer};
     const state = newer ? `is now “${shorten(preview(entry.value), 40)}”` : "was deleted";
     this.#say(`Not done: ${shorten(keyText(key), 30)} ${state}. Try again to overwrite it.`, true);
+  }
+
+  async #verify() {
+    const key = fromText(this.#key.value), name = shorten(keyText(key), 30);
+    this.#say(`Verifying ${name}: waiting for a checkpoint`);
+    const answer = await this.#ask({action: "verify", key});
+    if (!answer) return;
+    this.#say(`${name} verified at block ${format(answer.height)}`);
+    this.showProof(name, answer);
   }
 
   async #showHistory(key = fromText(this.#key.value), below = undefined) {
