@@ -10,6 +10,7 @@
 #   paxledger::crc32c   ISA-L                        #include <isa-l/crc.h>, crc32_iscsi()
 #   paxledger::http     GNU libmicrohttpd            #include <microhttpd.h>
 #   paxledger::sodium   libsodium                    #include <sodium.h>
+#   paxledger::zstd     Zstandard                    #include <zstd.h>
 #   OpenSSL::Crypto, Threads::Threads                under their own names
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -67,3 +68,6 @@ paxledger_dependency(crc32c PkgConfig::isal)
 
 pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)
 paxledger_dependency(http PkgConfig::libmicrohttpd)
+
+pkg_check_modules(libzstd REQUIRED IMPORTED_TARGET libzstd>=1.4)
+paxledger_dependency(zstd PkgConfig::libzstd)

@@ -143,7 +143,8 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
 }  // namespace
 
 Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages) {
-  if (std::filesystem::exists(file) && !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
+  if (std::filesystem::exists(file) &&
+      !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
     return Error{ErrorCode::io, "cannot replace " + file.string() + ": not a regular file"};
   }
   std::string partial = file.string() + ".partial-XXXXXX";

@@ -6,6 +6,7 @@
 #include "cli/format.hpp"
 #include "engine/membership_change.hpp"
 #include "kv/command.hpp"
+#include "ledger/checkpoint.hpp"
 
 namespace paxledger::cli {
 
@@ -24,19 +25,40 @@ std::string voters_text(const kv::Command& command, std::string_view bytes) {
   return text;
 }
 
+std::string checkpoint_text(std::string_view value) {
+  const auto record = ledger::decode_checkpoint(value);
+  if (!record) return "checkpoint (invalid)";
+  std::string text = fmt::format("checkpoint of block {} with the state {}, signed by",
+                                 record->checkpoint.height.value(),
+                                 record->checkpoint.state.hex().substr(0, kHashDigits));
+  for (const auto& each : record->signatures) text += fmt::format(" {}", each.node.value());
+  return text;
+}
+
+void add_checkpoint(Json& json, std::string_view value) {
+  const auto record = ledger::decode_checkpoint(value);
+  if (!record) return;
+  json["height"] = record->checkpoint.height.value();
+  json["chain"] = record->checkpoint.chain.hex();
+  json["state"] = record->checkpoint.state.hex();
+  json["signers"] = Json::array();
+  for (const auto& each : record->signatures) json["signers"].push_back(each.node.value());
+}
+
 }  // namespace
 
 std::string operation_text(std::string_view bytes, bool full) {
   const auto command = kv::parse_command(bytes);
   if (!command) return fmt::format("unknown command ({})", format_size(bytes.size()));
   const auto shown = [&](std::string_view part) { return full ? escape(part) : shorten(part); };
+  const char* const receipt = command->receipt ? " with a receipt" : "";
   switch (command->kind) {
     case kv::CommandKind::open_session:
       return fmt::format("open session for {} ms", command->argument);
     case kv::CommandKind::close_session:
       return "close session " + session_text(command->session);
     case kv::CommandKind::put:
-      return fmt::format("put {} \"{}\"", shown(command->key), shown(command->value));
+      return fmt::format("put {} \"{}\"", shown(command->key), shown(command->value)) + receipt;
     case kv::CommandKind::remove:
       return "delete " + shown(command->key) +
              (command->argument == 0 ? "" : fmt::format(" if revision {}", command->argument));
@@ -44,11 +66,18 @@ std::string operation_text(std::string_view bytes, bool full) {
       return "read " + shown(command->key);
     case kv::CommandKind::change_members:
       return voters_text(*command, bytes);
+    case kv::CommandKind::begin_checkpoint:
+      return "begin checkpoint";
+    case kv::CommandKind::checkpoint:
+      return checkpoint_text(command->value);
+    case kv::CommandKind::raise_revision:
+      return fmt::format("raise the revision to {}", command->argument);
     case kv::CommandKind::compare_and_put:
       break;
   }
   return fmt::format("put {} \"{}\" if revision {}", shown(command->key), shown(command->value),
-                     command->argument);
+                     command->argument) +
+         receipt;
 }
 
 Json operation_json(std::string_view bytes) {
@@ -68,8 +97,9 @@ Json operation_json(std::string_view bytes) {
       json["voters"] = Json::array();
       for (const auto& voter : next->voters()) json["voters"].push_back(voter.node.value());
     }
-    return json;
   }
+  if (command.kind == kv::CommandKind::checkpoint) add_checkpoint(json, command.value);
+  if (kv::is_leader_command(command.kind)) return json;
   // The id of a new session follows from its place in the log.
   const bool opens = command.kind == kv::CommandKind::open_session;
   if (!opens) json["session"] = session_text(command.session);
@@ -83,6 +113,8 @@ Json operation_json(std::string_view bytes) {
     json["expected_revision"] = command.argument;
   }
   if (compares || command.kind == kv::CommandKind::put) set_bytes(json, "value", command.value);
+  if (command.receipt) json["receipt"] = true;
+  if (command.kind == kv::CommandKind::raise_revision) json["revision"] = command.argument;
   return json;
 }
 

@@ -29,6 +29,7 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& targ
 void add_cluster_commands(CommandLine& line);  // up, down, restart, status and queue
 void add_join_commands(CommandLine& line);     // init and join
 void add_recover_command(CommandLine& line);
+void add_backup_commands(CommandLine& line);  // backup and restore
 void add_member_commands(CommandLine& line);  // member list, add, replace and remove
 void add_user_commands(CommandLine& line);    // keygen; user list, add and remove
 void add_key_commands(CommandLine& line);     // put, get, delete and scan
@@ -40,5 +41,9 @@ void add_bench_command(CommandLine& line);
 // The program `paxledger-sim` runs these two; `paxledger` starts it (start_simulator.cpp).
 void add_sim_command(CommandLine& line);
 void add_explore_command(CommandLine& line);
+
+// `verify FILE` for a backup; `keys_file` may be empty.
+[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, const std::string& file,
+                                             const std::string& keys_file);
 
 }  // namespace paxledger::cli

@@ -14,6 +14,7 @@
 #include <set>
 #include <utility>
 
+#include "cli/new_cluster.hpp"
 #include "control/client_options.hpp"
 #include "ledger/sha256.hpp"
 
@@ -21,14 +22,17 @@ namespace paxledger::cli {
 namespace {
 
 Result<node::Configuration> read_configuration(const CommonOptions& options) {
-  if (!options.file.empty()) return node::read_configuration(options.file);
   std::error_code ignored;
-  if (std::filesystem::exists("cluster.yaml", ignored)) {
-    return node::read_configuration("cluster.yaml");
+  if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
+    return Error{ErrorCode::configuration,
+                 "no cluster.yaml in this directory; name a configuration with -f FILE or a node "
+                 "with --endpoint HOST:PORT"};
   }
-  return Error{ErrorCode::configuration,
-               "no cluster.yaml in this directory; name a configuration with -f FILE or a node "
-               "with --endpoint HOST:PORT"};
+  auto configuration =
+      node::read_configuration(options.file.empty() ? "cluster.yaml" : options.file);
+  if (!configuration) return configuration;
+  if (auto complete = check_complete(*configuration); !complete) return complete.error();
+  return configuration;
 }
 
 // The name does not depend on what a node says, or a node could make the client forget.

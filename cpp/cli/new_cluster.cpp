@@ -86,6 +86,10 @@ Result<void> describe_cluster(const node::Configuration& old, const std::string&
   if (!text) return text.error();
   if (auto made = storage::PosixDisk().make_directories(old.data_dir); !made) return made;
   if (auto written = replace_durably(incomplete_file(old), *text); !written) return written;
+  // What the command line remembers would refuse the new cluster, but may be evidence.
+  if (const auto trust = old.data_dir / "client.trust"; std::filesystem::exists(trust)) {
+    std::filesystem::rename(trust, old.data_dir / ("old-" + old.cluster + ".trust"));
+  }
   if (!old.has_keys()) return {};
   node::Configuration next = old;
   next.cluster = name;

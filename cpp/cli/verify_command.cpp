@@ -1,4 +1,4 @@
-// verify: checks every chain, and compares them with each other; or checks a receipt.
+// verify: checks every chain, and compares them with each other; or checks a receipt or a backup.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/backup_file.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/divergence.hpp"
@@ -236,17 +237,21 @@ Result<ExitCode> verify_file(const CommonOptions& options, const std::string& fi
 
 struct VerifyArguments {
   std::optional<std::uint32_t> node;
-  std::string data_dir;  // of nodes that do not run
-  std::string history;   // a file of `paxledger export`
-  std::string receipt;
-  std::string keys;  // a cluster.pub
+  std::string data_dir;             // of nodes that do not run
+  std::string history;              // a file of `paxledger export`
+  std::optional<std::string> file;  // a receipt or a backup
+  std::string keys;                 // a cluster.pub
 };
 
 Result<ExitCode> verify_receipt_file(const CommonOptions& options,
                                      const VerifyArguments& arguments) {
+  if (arguments.keys.empty()) {
+    return Error{ErrorCode::configuration,
+                 *arguments.file + " is not a backup, and a receipt requires --keys"};
+  }
   const auto keys = client::read_keys(arguments.keys);
   if (!keys) return keys.error();
-  const auto bytes = client::read_file(arguments.receipt);
+  const auto bytes = client::read_file(*arguments.file);
   if (!bytes) return bytes.error();
   const auto write = client::verify_receipt(*bytes, *keys);
   if (!write) return write.error();
@@ -264,7 +269,10 @@ Result<ExitCode> verify_receipt_file(const CommonOptions& options,
 }
 
 Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
-  if (!arguments.keys.empty()) return verify_receipt_file(options, arguments);
+  if (arguments.file && is_backup(*arguments.file)) {
+    return verify_backup(options, *arguments.file, arguments.keys);
+  }
+  if (arguments.file) return verify_receipt_file(options, arguments);
   if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
   if (!arguments.history.empty()) return verify_file(options, arguments.history);
   auto connection = connect(options);
@@ -294,8 +302,9 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
 
 void add_verify_command(CommandLine& line) {
   const auto arguments = std::make_shared<VerifyArguments>();
-  auto* app = line.add(line.app, "verify", "Verify the history of every node, or a receipt",
-                       [=](const CommonOptions& options) { return verify(options, *arguments); });
+  auto* app =
+      line.add(line.app, "verify", "Verify the history of every node, a receipt or a backup",
+               [=](const CommonOptions& options) { return verify(options, *arguments); });
   auto* node = app->add_option("--node", arguments->node, "Only this node");
   auto* data_dir =
       app->add_option("--data-dir", arguments->data_dir, "Data directory of nodes that do not run")
@@ -303,13 +312,13 @@ void add_verify_command(CommandLine& line) {
   app->add_option("--history", arguments->history, "File of `paxledger export`")
       ->excludes(node)
       ->excludes(data_dir);
-  auto* receipt =
-      app->add_option("receipt", arguments->receipt, "File of `paxledger put --receipt`")
+  auto* file =
+      app->add_option("proof", arguments->file, "File of `paxledger put --receipt` or `backup`")
           ->excludes(node, data_dir)
           ->excludes("--history");
-  receipt->needs(app->add_option("--keys", arguments->keys, "File of `paxledger member keys`")
-                     ->check(CLI::ExistingFile)
-                     ->needs(receipt));
+  app->add_option("--keys", arguments->keys, "File of `paxledger member keys`")
+      ->check(CLI::ExistingFile)
+      ->needs(file);
 }
 
 }  // namespace paxledger::cli

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "kv/command.hpp"
+#include "ledger/checkpoint.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -39,6 +40,19 @@ TEST(OperationJson, HasTheFieldsOfItsKind) {
   EXPECT_EQ(json_of(command_of(Kind::open_session, {}, {}, 30'000)),
             R"({"kind":"open_session","sequence":0,"acknowledged":0,"ttl_ms":30000})");
   EXPECT_EQ(json_of("garbage"), R"({"kind":"unknown","bytes":"garbage"})");
+}
+
+TEST(OperationJson, ShowsCheckpointsAndReceipts) {
+  const std::string record = ledger::encode_checkpoint(
+      {{.height = Height(7)}, {{NodeId(2), std::string(32, 'k'), std::string(64, 's')}}});
+  const std::string zero = Digest().hex();
+  EXPECT_EQ(dump(operation_json(kv::leader_command(Kind::checkpoint, record).view())),
+            R"({"kind":"checkpoint","height":7,"chain":")" + zero + R"(","state":")" + zero +
+                R"(","signers":[2]})");
+  std::string put = command_of(Kind::put, "k", "v");
+  put[1] = '\x83';
+  EXPECT_TRUE(json_of(put).ends_with(R"("value":"v","receipt":true})"));
+  EXPECT_TRUE(json_of(command_of(Kind::raise_revision, {}, {}, 9)).ends_with(R"("revision":9})"));
 }
 
 TEST(OperationText, EscapesAndShortensKeysAndValues) {

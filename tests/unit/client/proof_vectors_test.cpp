@@ -51,12 +51,14 @@ TEST_F(ProofVectors, Ranges) {
   for (const Json& each : file_.at("ranges")) {
     const kv::KeyRange range{bytes(each.at("from")), bytes(each.at("to"))};
     const std::string proof = bytes(each.at("proof"));
-    const auto entries = kv::verify_range(proof, digest(each.value("state", file_.at("state"))), range);
+    const auto entries =
+        kv::verify_range(proof, digest(each.value("state", file_.at("state"))), range);
     if (!expect_verdict(each, entries.ok())) continue;
     std::vector<std::string> keys;
     for (const kv::Entry& entry : *entries) keys.push_back(to_hex(entry.key));
     EXPECT_EQ(keys, each.at("keys").get<std::vector<std::string>>());
-    EXPECT_EQ(kv::prove_range(proof.empty() ? kv::Tree() : tree, range), proof) << text(each.at("name"));
+    EXPECT_EQ(kv::prove_range(proof.empty() ? kv::Tree() : tree, range), proof)
+        << text(each.at("name"));
   }
 }
 
@@ -74,7 +76,8 @@ TEST_F(ProofVectors, Inclusion) {
     std::vector<Digest> path;
     for (const Json& hash : each.at("proof")) path.push_back(digest(hash));
     EXPECT_TRUE(ledger::verify_inclusion(ledger::merkle_leaf(bytes(each.at("entry"))),
-        number(each.at("index")), number(each.at("size")), path, digest(each.at("root"))));
+                                         number(each.at("index")), number(each.at("size")), path,
+                                         digest(each.at("root"))));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "kv/command.hpp"
+#include "kv/state_keys.hpp"
 #include "support/vector_file.hpp"
 
 namespace paxledger::kv {
@@ -17,6 +18,7 @@ Vectors vector_of(const Command& command) {
           {"sequence", command.sequence.value()},
           {"acknowledged", command.acknowledged.value()},
           {"argument", command.argument},
+          {"receipt", command.receipt},
           {"key", to_hex(command.key)},
           {"value", to_hex(command.value)},
           {"bytes", to_hex(encode_command(command))}};
@@ -34,6 +36,10 @@ Vectors good() {
       {CommandKind::remove, session, Sequence(UINT64_MAX), Sequence(UINT64_MAX - 1), 0, "b", {}},
       {CommandKind::close_session, session, Sequence(6), Sequence(5), 0, {}, {}},
       {CommandKind::change_members, session, {}, {}, 4, {}, "twelve bytes"},
+      {CommandKind::begin_checkpoint, session, {}, {}, 0, {}, {}},
+      {CommandKind::checkpoint, session, {}, {}, 0, {}, "a record"},
+      {CommandKind::raise_revision, session, Sequence(7), {}, std::uint64_t{1} << 56, {}, {}},
+      {CommandKind::put, session, Sequence(8), {}, 0, "alice", "555-0100", true},
   };
   Vectors list = Vectors::array();
   for (const Command& command : commands) list.push_back(vector_of(command));
@@ -63,7 +69,18 @@ Vectors bad() {
   add("an byte follows", bytes + "x");
   add("version 3", changed_at(0, 3));
   add("kind 0", changed_at(1, 0));
-  add("kind 8", changed_at(1, 8));
+  add("kind 11", changed_at(1, 11));
+  add("receipt of a remove",
+      encode_command({CommandKind::remove, SessionId(1), Sequence(1), {}, 0, "k", {}, true}));
+  add("key of the state",
+      encode_command({CommandKind::put, SessionId(1), Sequence(1), {}, 0, kCountersKey, {}}));
+  add("revision too high", encode_command({CommandKind::raise_revision,
+                                           SessionId(1),
+                                           Sequence(1),
+                                           {},
+                                           (std::uint64_t{1} << 56) + 1,
+                                           {},
+                                           {}}));
   add("session 0", changed_at(8, 0));
   add("sequence 0", changed_at(16, 0));
   add("acknowledges itself", changed_at(24, 1));

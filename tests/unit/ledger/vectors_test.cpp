@@ -6,7 +6,6 @@
 
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
-#include "ledger/checkpoint.hpp"
 #include "ledger/merkle.hpp"
 #include "support/vector_file.hpp"
 
@@ -141,11 +140,7 @@ Vectors chain() {
     vector["bytes"] = to_hex(encode_block(block));
     blocks.push_back(std::move(vector));
   }
-  const Checkpoint checkpoint{cluster, chain.height(), chain.hash()};
-  return {{"cluster", kClusterName},
-          {"blocks", blocks},
-          {"checkpoint_text", to_text(checkpoint)},
-          {"checkpoint_bytes", to_hex(encode_checkpoint(checkpoint))}};
+  return {{"cluster", kClusterName}, {"blocks", blocks}};
 }
 
 TEST(LedgerVectors, AreWhatTheFormatSays) {

@@ -7,7 +7,6 @@
 
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
-#include "ledger/checkpoint.hpp"
 #include "storage/block_file.hpp"
 #include "storage/crc32c.hpp"
 #include "support/vector_file.hpp"
@@ -71,10 +70,7 @@ TEST(BlockFileVectors, AreWhatTheFormatSays) {
     checksums.push_back({{"bytes", to_hex(text)}, {"crc32c", crc32c(text)}});
   }
   test::expect_vectors("block_files",
-                       {{"cluster", kClusterName},
-                        {"files", files},
-                        {"checkpoint", ledger::to_text({cluster, chain.height(), chain.hash()})},
-                        {"checksums", checksums}});
+                       {{"cluster", kClusterName}, {"files", files}, {"checksums", checksums}});
 }
 
 }  // namespace
