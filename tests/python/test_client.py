@@ -117,8 +117,8 @@ def test_a_scan_streams_all_keys_of_a_prefix_in_order(db: paxledger.Client) -> N
     assert next(entries).key == "n/00000"
     db.put("n/99999", "2500")
     rest = list(entries)
-    assert [entry.key for entry in rest[:-1]] == [f"n/{number:05}" for number in range(1, 2500)]
-    assert [entry.value for entry in rest] == list(range(1, 2501)), "later pages are fresh"
+    assert [entry.key for entry in rest] == [f"n/{number:05}" for number in range(1, 2500)]
+    assert [entry.value for entry in rest] == list(range(1, 2500)), "all pages are of one state"
     assert len(list(db.scan())) == 2503
 
 

@@ -219,13 +219,14 @@ client::FakeNode::Behaviour pages(bool endless) {
   };
 }
 
-TEST(CommandLine, ScansPageAfterPageWithinOneTimeout) {
+TEST(CommandLine, ScansPageAfterPageUpToTheLimit) {
   const client::FakeNode node(pages(false));
   const Answer whole = say({"scan", "--endpoint", node.endpoint(), "-o", "json"});
   EXPECT_EQ(whole.code, 0) << whole.err;
   EXPECT_EQ(parse(whole.out)["items"].size(), 3u) << whole.out;
   const client::FakeNode endless(pages(true));
-  EXPECT_EQ(say({"scan", "--endpoint", endless.endpoint(), "--timeout", "100ms"}).code, 5);
+  const Answer part = say({"scan", "--endpoint", endless.endpoint(), "--limit", "5", "-o", "json"});
+  EXPECT_EQ(parse(part.out)["items"].size(), 5u) << part.out;
 }
 
 }  // namespace
