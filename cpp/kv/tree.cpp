@@ -27,7 +27,7 @@ std::uint16_t first_difference(std::string_view a, std::string_view b) {
 // Visits the nodes that `wanted` selects, children before their parents. In a large tree each node
 // is a cache miss. Going level by level lets the processor load many at once.
 template <class Wanted, class Visit>
-void visit_bottom_up(const TreeNode* root, Wanted wanted, Visit visit) {
+void visit_bottom_up(const TreeNode* root, const Tree::Pause& pause, Wanted wanted, Visit visit) {
   constexpr std::size_t kAhead = 8;
   std::vector<const TreeNode*> nodes;
   const auto prefetch = [&nodes](std::size_t far, std::size_t near, std::size_t child_bytes)
@@ -43,6 +43,7 @@ void visit_bottom_up(const TreeNode* root, Wanted wanted, Visit visit) {
   };
   if (root != nullptr && wanted(*root)) nodes.push_back(root);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (pause && i % 4096 == 4095) pause();
     prefetch(i + 2 * kAhead, i + kAhead, 64);
     if (nodes[i]->is_leaf()) continue;
     for (const std::size_t side : {0U, 1U}) {
@@ -51,6 +52,7 @@ void visit_bottom_up(const TreeNode* root, Wanted wanted, Visit visit) {
     }
   }
   for (std::size_t i = nodes.size(); i-- > 0;) {
+    if (pause && i % 512 == 511) pause();
     prefetch(i - 2 * kAhead, i - kAhead, 384);
     visit(*nodes[i]);
   }
@@ -183,15 +185,15 @@ std::optional<Entry> Tree::Cursor::next() {
   return at->entry();
 }
 
-Digest Tree::digest() const {
-  visit_bottom_up(root(), std::mem_fn(&TreeNode::needs_hashing),
+Digest Tree::digest(const Pause& pause) const {
+  visit_bottom_up(root(), pause, std::mem_fn(&TreeNode::needs_hashing),
                   std::mem_fn(&TreeNode::store_digest));
   return root() == nullptr ? Digest() : root_->digest();
 }
 
-bool Tree::is_intact() const {
+bool Tree::is_intact(const Pause& pause) const {
   bool intact = true;
-  visit_bottom_up(root(), std::mem_fn(&TreeNode::stores_digest),
+  visit_bottom_up(root(), pause, std::mem_fn(&TreeNode::stores_digest),
                   [&](const TreeNode& node) { intact = intact && node.has_right_digest(); });
   return intact;
 }

@@ -1,6 +1,7 @@
 // A sorted map with a digest, and with copies that cost O(1): a copy-on-write Merkle crit-bit tree.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -49,10 +50,12 @@ class Tree {
   // Starts at the first key that is not below `from`.
   [[nodiscard]] Cursor seek(std::string_view from) const;
 
+  // Called about once per millisecond of hashing, so that a background thread can let others run.
+  using Pause = std::function<void()>;
   // Hashes the nodes that changed. All zero for an empty tree.
-  [[nodiscard]] Digest digest() const;
+  [[nodiscard]] Digest digest(const Pause& pause = {}) const;
   // Hashes everything again, to find corrupt memory. Precondition: digest() was called.
-  [[nodiscard]] bool is_intact() const;
+  [[nodiscard]] bool is_intact(const Pause& pause = {}) const;
 
  private:
   // The leaf that has `key`, if any has. Precondition: the tree is not empty.

@@ -65,7 +65,7 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
     std::future<Digest> hashing;
     const auto read = reader.read_all([&](const SharedBytes& piece) {
       if (!hashing.valid() || hashing.wait_for(seconds(0)) == std::future_status::ready) {
-        hashing = std::async(std::launch::async, &kv::Tree::digest, decoder.tree());
+        hashing = std::async(std::launch::async, [tree = decoder.tree()] { return tree.digest(); });
       }
       return decoder.add(piece.view());
     });

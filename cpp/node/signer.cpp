@@ -23,7 +23,7 @@ Signer::Signer(NodeId self, const Digest& secret)
 void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done) {
   thread_.run([this, copy = std::move(copy), done = std::move(done)](const storage::Pace&) {
     ledger::Checkpoint checkpoint = copy.record.checkpoint;
-    checkpoint.state = copy.tree.digest();
+    checkpoint.state = copy.tree.digest(std::this_thread::yield);
     done({checkpoint, ledger::sign(checkpoint, self_, secret_)});
   });
 }

@@ -52,7 +52,8 @@ void SnapshotTasks::write(engine::StateCopy copy, bool is_repairing) {
 SnapshotsUpdated SnapshotTasks::write_now(engine::StateCopy copy, const storage::Pace& pace) {
   const Instant began = monotonic_now();
   const Height height = copy.height();
-  if (!copy.tree.is_intact()) return {SnapshotsUpdated::Cause::corrupt_memory};
+  if (!copy.tree.is_intact([&pace] { (void)pace(); }))
+    return {SnapshotsUpdated::Cause::corrupt_memory};
   engine::SnapshotEncoder encoder(std::move(copy), storage::kSnapshotPieceBytes);
   const auto bytes = store_->write(
       height, [&encoder] { return encoder.next(); }, pace);

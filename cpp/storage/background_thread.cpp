@@ -12,7 +12,7 @@ namespace {
 // A tenth of a busy processor. With less, the history could grow faster than it is pruned.
 constexpr int kNiceness = 10;
 // After each piece, so that the log finds the disk idle.
-constexpr std::chrono::milliseconds kPause{1};
+constexpr std::chrono::milliseconds kPause{3};
 
 }  // namespace
 
