@@ -44,8 +44,9 @@ def start_seconds(system: Paxledger) -> float:
 
 
 def is_writing_snapshot(system: Paxledger) -> bool:
-    """Whether any node has an incomplete snapshot."""
-    return any(file.suffix != ".snapshot" for file in system.folder.glob("data/*/snapshots/*"))
+    """Whether any node has begun a snapshot and not written it yet."""
+    logs = [file.read_text(encoding="utf-8") for file in system.folder.glob("node-*.log")]
+    return any(log.rfind("begins the snapshot") > log.rfind("wrote the snapshot") for log in logs)
 
 
 def measure_start(system: Paxledger) -> None:
@@ -55,8 +56,11 @@ def measure_start(system: Paxledger) -> None:
     while commands < 10_000_000:
         commands += system.run(MILLION_KEYS)["completed"]
     for _ in range(6):
-        commands += system.run(replace(MILLION_KEYS, seconds=1))["completed"]
-        wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+        commands += system.run(replace(MILLION_KEYS, seconds=2))["completed"]
+        time.sleep(1)  # for the last checkpoint
+        for _ in range(2):  # the next snapshot may be due at once
+            wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+            time.sleep(0.2)
         print(f"{commands:,} commands: starts in {start_seconds(system):.2f} s", flush=True)
 
 

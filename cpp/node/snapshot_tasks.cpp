@@ -52,6 +52,7 @@ void SnapshotTasks::write(engine::StateCopy copy, bool is_repairing) {
 SnapshotsUpdated SnapshotTasks::write_now(engine::StateCopy copy, const storage::Pace& pace) {
   const Instant began = monotonic_now();
   const Height height = copy.height();
+  spdlog::info("begins the snapshot of height {}", height.value());
   if (!copy.tree.is_intact([&pace] { (void)pace(); }))
     return {SnapshotsUpdated::Cause::corrupt_memory};
   engine::SnapshotEncoder encoder(std::move(copy), storage::kSnapshotPieceBytes);

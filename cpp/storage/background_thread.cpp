@@ -11,8 +11,8 @@ namespace {
 
 // A tenth of a busy processor. With less, the history could grow faster than it is pruned.
 constexpr int kNiceness = 10;
-// After each piece, so that the log finds the disk idle.
-constexpr std::chrono::milliseconds kPause{3};
+// From one piece to the next, so that the log mostly finds disk and processor idle.
+constexpr std::chrono::milliseconds kPieceInterval{4};
 
 }  // namespace
 
@@ -50,9 +50,12 @@ BackgroundThread::Task BackgroundThread::take() {
 void BackgroundThread::work(const char* name) {
   ::pthread_setname_np(::pthread_self(), name);
   [[maybe_unused]] const int niceness = ::nice(kNiceness);  // in Linux, of this thread only
-  const Pace pace = [this]() -> Result<void> {
+  auto began = std::chrono::steady_clock::now();
+  const Pace pace = [this, &began]() -> Result<void> {
     std::unique_lock lock(mutex_);
-    if (!changed_.wait_for(lock, kPause, [this] { return stopping_; })) return {};
+    changed_.wait_until(lock, began + kPieceInterval, [this] { return stopping_; });
+    began = std::chrono::steady_clock::now();
+    if (!stopping_) return {};
     return Error{ErrorCode::shutting_down, "the node stops"};
   };
   while (const Task task = take()) task(pace);
