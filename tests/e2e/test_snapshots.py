@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chain_files import flip
+from chain_files import flip, forge
 from cluster import Cluster, Node, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, Promise, check_kept
@@ -194,6 +194,18 @@ def test_damage_below_the_snapshot_is_repaired(make_cluster: MakeCluster, histor
     assert node.status()["first_block"] == (1 if history == "keep" else int(files[2].stem))
 
 
+def test_forged_blocks_below_the_snapshot_are_replaced(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(settings=LIMITS).start()
+    promise = fill(cluster)
+    node = cluster.node(2)
+    assert node.stop() == 0
+    forge(node.directory, lambda command: command.replace(b"large/4", b"large/9"))
+    node.start()
+    wait_log(node, "the snapshot was made after another block")
+    check_kept(cluster, promise)
+    assert b"large/9" not in node.client().scan()
+
+
 def test_the_only_node_refuses_to_start_without_a_snapshot(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1, settings=PRUNING).start()
     node = cluster.node(1)
@@ -204,4 +216,18 @@ def test_the_only_node_refuses_to_start_without_a_snapshot(make_cluster: MakeClu
         flip(file, 5000)
     assert node.start().wait_exit() == REFUSED
     wait_log(node, "no usable snapshot")
+    assert not node.files("quarantine/*")
+
+
+def test_a_wrong_state_is_rebuilt_without_losing_blocks(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, settings=LIMITS).start()
+    node = cluster.node(1)
+    fill(cluster)
+    assert node.stop() == 0
+    for file in snapshots(node):
+        file.unlink()
+    forge(node.directory, lambda command: command.replace(b"large/4", b"large/9"))
+    node.start()
+    wait_log(node, r"(?s)rebuilding the state.*restored height")
+    assert not node.status()["ready"], "the blocks still contradict their checkpoints"
     assert not node.files("quarantine/*")
