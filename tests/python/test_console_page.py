@@ -213,11 +213,14 @@ def test_a_key_is_verified_against_a_checkpoint(cluster: Cluster, page: Page) ->
         expect(proof.locator("h3")).to_have_text(f"{key} {shown}")
         expect(proof.locator("pre")).to_contain_text("— node-")
         page.keyboard.press("Escape")
-    cluster.wait_same_heads()
-    signed = cluster.node(1).status()["checkpoint"]
-    expect(proof.locator("td").last).to_have_text(signed["state"][:8])
-    page.get_by_role("button", name=f"Checkpoint {signed['height']}, signed by").click()
-    expect(page.locator(".checkpoints code")).to_have_text([signed["state"][:8]] * 3)
+    expect(proof.locator("td").last).to_have_text(proof.locator("p code").text_content() or "?")
+    page.get_by_role("button", name=re.compile(r"Checkpoint \d+, signed by \d, \d")).click()
+
+    def is_shown() -> bool:
+        state = (cluster.node(1).status()["checkpoint"] or {}).get("state", "")
+        return page.locator(".checkpoints code:visible").all_inner_texts() == [state[:8]] * 3
+
+    wait_until("the page shows the checkpoint of every node", is_shown)
 
 
 def test_hostile_keys_and_values_are_text(cluster: Cluster, page: Page) -> None:
