@@ -27,7 +27,7 @@ def imported(file: str) -> set[str]:
             base = (node.module or "").removeprefix("paxledger").lstrip(".")
             for name in node.names:
                 path = f"{base}.{name.name}".lstrip(".").replace(".", "/")
-                exists = any((PACKAGE / f"{path}{end}").exists() for end in (".py", ".pyi"))
+                exists = any((PACKAGE / f"{path}{end}").exists() for end in (".py", ".pyi", "/"))
                 found.add(path.replace("/", ".") if exists else base)
     return found
 
