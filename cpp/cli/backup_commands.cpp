@@ -124,7 +124,8 @@ void add_backup_commands(CommandLine& line) {
         line.add(line.app, "restore", "Make a new cluster of a backup",
                  [=](const CommonOptions& options) { return restore(options, *arguments); })}) {
     app->add_option("backup", arguments->file, "The file of the backup")->required();
-    app->add_option("--keys", arguments->keys, "cluster.pub: a majority must have signed the data");
+    app->add_option("--keys", arguments->keys, "cluster.pub: a majority must have signed the data")
+        ->check(CLI::ExistingFile);
   }
 }
 

@@ -220,7 +220,8 @@ void add_key_commands(CommandLine& line) {
                       "Only if the key has this revision; 0: only if it does not exist");
   add_keys_option(
       *put_app, *keys,
-      put_app->add_option("--receipt", keys->receipt, "Save a proof of the write in this file"));
+      put_app->add_option("--receipt", keys->receipt, "Save a proof of the write in this file")
+          ->check([](const std::string& file) { return file.empty() ? "must not be empty" : ""; }));
 
   auto* get_app = line.add(line.app, "get", "Read a value",
                            [keys](const CommonOptions& options) { return get(options, *keys); });

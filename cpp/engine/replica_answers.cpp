@@ -53,8 +53,8 @@ void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
 
 // The lowest checkpoint that gives the answer which the newest state gives.
 Height Replica::Impl::checkpoint_needed(const Prove& prove) const {
-  const Height lowest =
-      std::max({Height(1), applied_.epoch_began(), std::min(prove.known, applied_.height())});
+  const Height lowest = std::max(
+      {Height(1), applied_.epoch_began(), std::min(prove.known, applied_.checkpoint_height())});
   const std::string& key = prove.range.from;
   if (checkpoints_.verified && prove.range == kv::KeyRange::of_key(key)) {
     const auto entry = applied_.store().find(key);

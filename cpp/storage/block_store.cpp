@@ -322,10 +322,10 @@ Result<void> BlockStore::prune(Height through, Timestamp now) {
       if (!policy.age_max) break;
       // All blocks of a file are older than the first one of the next file.
       const auto ended = began(next);
-      if (!ended) continue;
+      if (!ended || *ended > now) continue;  // a clock was wrong: the next files decide
       const auto age_max =
           static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
-      if (*ended > now || now.microseconds() - ended->microseconds() < age_max) break;
+      if (now.microseconds() - ended->microseconds() < age_max) break;
     }
     count = next;
   }

@@ -68,4 +68,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left"
-          description: The history only grows. Without space a node accepts no writes.
+          description: Without space a node accepts no writes. The setting `history` limits what it keeps.
+
+      - alert: PaxledgerCannotPrune
+        expr: increase(paxledger_snapshot_failures_total[1h]) + increase(paxledger_pruning_failures_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not write a snapshot or remove old files"
+          description: Its log names the cause. Correct it while the disk has room for another snapshot.

@@ -86,6 +86,8 @@ tests:
       - {series: 'paxledger_open_descriptors{job="paxledger", instance="a"}', values: 450x30}
       - {series: 'paxledger_descriptors_max{job="paxledger", instance="a"}', values: 1000x30}
       - {series: 'paxledger_disk_free_bytes{job="paxledger", instance="a"}', values: 9000000000x30}
+      - {series: 'paxledger_snapshot_failures_total{job="paxledger", instance="a"}', values: 0+1x30}
+      - {series: 'paxledger_pruning_failures_total{job="paxledger", instance="a"}', values: 0x30}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 30m
@@ -95,3 +97,4 @@ tests:
           - {labels: '{alertname="PaxledgerSlowDisk"}', value: 1}
           - {labels: '{alertname="PaxledgerFewDescriptors"}', value: 1}
           - {labels: '{alertname="PaxledgerLittleDiskSpace"}', value: 1}
+          - {labels: '{alertname="PaxledgerCannotPrune"}', value: 1}

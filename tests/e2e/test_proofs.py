@@ -27,6 +27,8 @@ def test_reads_and_receipts_are_proven(make_cluster: MakeCluster, with_keys: boo
     keys, receipt = save_keys(cluster), cluster.root / "receipt"
     assert keys.read_text().split()[1:] == [node.status()["signing_key"] for node in cluster.nodes]
     assert cluster.command("put", "a", "1", "--receipt", receipt / "x").returncode == OTHER
+    assert "must not be empty" in cluster.command("put", "a", "1", "--receipt", "").stderr
+    assert "--keys" in cluster.command("backup", cluster.root / "backup", "--keys", "").stderr
     assert cluster.command("get", "a", "--verify").returncode == NOT_FOUND
     revision = cluster.json("put", "a", "first value", "--receipt", receipt)["revision"]
     cluster.json("put", "a", "2")

@@ -55,6 +55,8 @@ TEST_F(Proofs, OfAnUnchangedKeyNeedNoNewCheckpoint) {
   const Height first = checkpoint_of(prove(kTwo, "a"));
   write("b", "2");
   EXPECT_EQ(checkpoint_of(prove(kTwo, "a")), first);
+  // A reader cannot force checkpoints by naming one that never was.
+  EXPECT_EQ(reply_to(prove(kTwo, "a", Height(1'000'000))).height, first);
 }
 
 TEST_F(Proofs, ComeFromACheckpointThatTheNextLeaderCompletes) {
