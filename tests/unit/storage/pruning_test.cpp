@@ -46,6 +46,20 @@ TEST(Pruning, FollowsThePolicy) {
   EXPECT_EQ(by_age.files(), std::vector{files.back()});
 }
 
+TEST(Pruning, ByAgeContinuesAfterALeaderWhoseClockWasAhead) {
+  const auto disk = new_block_disk();
+  const auto store =
+      open_blocks(*disk, {}, {.file_bytes = 1, .history = {.age_max = std::chrono::seconds(1)}})
+          .store;
+  ledger::Chain chain(kBlockPlace.cluster);
+  for (const std::uint64_t second : {1U, 999U, 3U, 9U}) {
+    const auto block = chain.extend({}, {}, {Timestamp(second * 1'000'000)}, 0, 0);
+    ASSERT_TRUE(store->append({&block, 1}));
+  }
+  ASSERT_TRUE(store->sync() && store->prune(Height(4), Timestamp(9'000'000)));
+  EXPECT_EQ(store->first(), Height(3));
+}
+
 TEST(Pruning, ArchivingSurvivesEveryCrash) {
   const auto whole = prunable_node();
   crash_everywhere(
