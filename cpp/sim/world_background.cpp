@@ -1,4 +1,5 @@
 // The background work of the nodes: hashing, writing and fetching snapshots, and pruning.
+#include <algorithm>
 #include <utility>
 
 #include "base/invariant.hpp"
@@ -51,7 +52,8 @@ void World::run_task(NodeId id, std::uint64_t number, Prng* chaos) {
   if (end_if_failed(n)) return;
   if (n.disk.has_received()) {
     note_task(n, "install", "installs the snapshot of height", n.disk.snapshot());
-    return reopen(n, {});
+    return reopen(n,
+                  {.through = std::max(n.replica->applied().height(), status(id).repair_through)});
   }
   if (result) step(n, {std::move(*result)});
   tell_disk(n);
@@ -123,7 +125,9 @@ void World::rebuild_state(Node& n, Height at) {
   n.disk.quarantine_snapshots(at);
   if (end_if_failed(n)) return;
   n.forged_snapshot = false;
-  reopen(n, {.checks_state = true});
+  reopen(n, {.reason = "its state is not that of the majority",
+             .through = n.replica->applied().height(),
+             .checks_state = true});
 }
 
 void World::corrupt_memory(NodeId id) {

@@ -194,8 +194,8 @@ void World::start(Node& n, const Repair& repair) {
   }
   if (!repair.reason.empty()) {
     recovered->damage = repair.reason + (recovered->damage.empty() ? "" : "; " + recovered->damage);
-    recovered->repair_through = std::max(recovered->repair_through, repair.through);
   }
+  recovered->repair_through = std::max(recovered->repair_through, repair.through);
   n.needs = recovered->repair_through;
   if (recovered->log_complete_above > slot_of(recovered->applied.height())) {
     n.needs = std::max(n.needs, height_of(recovered->log_complete_above));
