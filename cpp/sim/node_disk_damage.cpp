@@ -12,6 +12,11 @@ namespace paxledger::sim {
 
 namespace {
 
+bool is_checkpoint_command(std::string_view command) {
+  return kv::has_kind(command, kv::CommandKind::begin_checkpoint) ||
+         kv::has_kind(command, kv::CommandKind::checkpoint);
+}
+
 std::string snapshot_path(const storage::DirectoryPaths& paths, Height height) {
   return paths.snapshots() + "/" + storage::height_name(height, storage::kSnapshotSuffix);
 }
@@ -96,8 +101,14 @@ void NodeDisk::forge_blocks(Height from, const AgreedHistory& history) {
       forged.push_back(block);
       continue;
     }
-    // The block loses its operations, so the hash of every later block changes.
-    forged.push_back(chain.extend(SharedBytes(), {}, block.header.proposal, 0, 0));
+    // The block loses its operations, so the hash of every later block changes. Half of the
+    // forgeries keep the checkpoints, which contradict the state then.
+    auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
+    const bool keeps = from.value() % 2 == 0 && block.header.height > from &&
+                       std::any_of(commands.begin(), commands.end(), is_checkpoint_command);
+    if (!keeps) commands.clear();
+    forged.push_back(
+        chain.extend(keeps ? block.ops : SharedBytes(), commands, block.header.proposal, 0, 0));
   }
   disk_->lose(paths().blocks());
   const auto made = disk_->make_directories(paths().blocks());
