@@ -166,8 +166,14 @@ void Simulation::await_recovery() {
     const Height height = world_->replica(node).applied().height();
     missing = std::max(missing, world_->history().height().value() - height.value());
   }
+  // A node that lost its disk gets no vote while its earlier messages still arrive.
+  Duration delayed{0};
+  for (const auto& [id, flight] : world_->in_flight()) {
+    if (flight.incarnation == world_->disk(flight.from).identity().incarnation) continue;
+    delayed = std::max(delayed, flight.due - world_->now());
+  }
   const Duration taken = wait_for("10 election timeouts after everything was healed",
-                                  recovery_limit(missing), [this](auto* why) {
+                                  delayed + recovery_limit(missing), [this](auto* why) {
                                     probe_all();
                                     return serves(why);
                                   });

@@ -30,7 +30,8 @@ Each of these bugs changes one or two lines of the sources. `make test-planted` 
 with all of them, and runs it with each until a checker finds the bug. If none does, it fails. This
 shows that the checkers work.
 
-`tests/planted/bugs.json` defines the bugs. `tests/planted/run.py` writes this page.
+`tests/planted/bugs.json` defines the bugs. `tests/planted/run.py` writes this page. "case" is a
+stored run in `tests/sim/cases`.
 
 | bug | file | what it breaks | caught by | at seed |
 |---|---|---|---|---|
@@ -50,28 +51,31 @@ unit tests of their modules find them.
 class Catch:
     """What became of a bug."""
 
-    seed: int
+    seed: str  # or "case"
     rule: str
     text: str
 
 
 def hunt(program: str, number: int, seeds: int, recorded: int = 0) -> Catch | None:
-    """Runs the recorded seed with a bug; if that finds nothing, the seeds 1 to `seeds`."""
+    """Runs a bug's cases and recorded seed; if they find nothing, the seeds 1 to `seeds`."""
+    for path in CASES.glob(f"{number}-*.json") if number else ():
+        if catch := run(program, number, str(path), "--case"):
+            return catch
     if recorded and (catch := run(program, number, f"{recorded}..{recorded}")):
         return catch
     return run(program, number, f"1..{seeds}")
 
 
-def run(program: str, number: int, seeds: str) -> Catch | None:
-    """Runs seeds with a bug until it is caught."""
-    command = [program, "--bug", str(number), "--seeds", seeds]
+def run(program: str, number: int, what: str, option: str = "--seeds") -> Catch | None:
+    """Runs seeds, or a case, with a bug until it is caught."""
+    command = [program, "--bug", str(number), option, what]
     done = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)
     if done.returncode not in (0, 1):
         raise SystemExit(f"{' '.join(command)}: exit code {done.returncode}: {done.stderr}")
     if done.returncode == 1:
         return None
     _, seed, rule, text = done.stdout.rstrip("\n").split("\t", 3)
-    return Catch(int(seed), rule, text)
+    return Catch(seed if option == "--seeds" else "case", rule, text)
 
 
 def stale_cases(program: str) -> list[str]:
@@ -163,7 +167,7 @@ def main() -> int:
             faults.append(f"{name}: not caught within {bug['seeds_max']} seeds")
             print(f"{name:64} NOT CAUGHT")
             continue
-        print(f"{name:64} {catch.rule:16} seed {catch.seed:5}  {catch.text[:120]}")
+        print(f"{name:64} {catch.rule:16} seed {catch.seed:>5}  {catch.text[:120]}")
         if arguments.write:
             bug["caught_by"] = [catch.rule]
     if arguments.write and wanted is None and not faults:
