@@ -40,11 +40,16 @@ bool Node::may_install(NodeId from, const paxos::SnapshotPiece& piece) {
   const storage::SnapshotFrame frame{piece.height, piece.offset, piece.bytes};
   if (!frame.is_intact()) return false;
   if (engine::is_vouched_for(frame.piece().view(), replica_->applied(), self_, from)) return true;
+  // If no other node could send one, the cluster may need this node for a majority.
+  const auto is_other = [from](const auto& peer) { return peer.heard && peer.node != from; };
+  const auto peers = replica_->status(now_).peers;
+  const bool had_time = now_ - started_ > 10 * configuration_.timing.election_timeout;
+  if (had_time && std::none_of(peers.begin(), peers.end(), is_other)) return true;
   if (peer_errors_.allow(now_)) {
     spdlog::error(
-        "refused the snapshot of node {}: no other node signed it with a known key. If the other "
-        "nodes or their keys were replaced, stop this node, move its data directory away and start "
-        "it again",
+        "refused the snapshot of node {}: no other node signed it with a known key. If the keys "
+        "were changed and the cluster serves without this node, stop it, move its data directory "
+        "away and start it again",
         from.value());
   }
   return false;

@@ -53,7 +53,7 @@ std::string CheckpointCheck::proves(const engine::Prove& asked, Height floor,
       !compare(*checkpoint).empty()) {
     return what + "the log has no such checkpoint";
   }
-  if (asked.known != Height(0)) {
+  if (checkpoints_.contains(asked.known)) {
     const auto extends =
         ledger::verify_extends(checkpoints_.at(asked.known), *checkpoint, proof->consistency);
     if (!extends) return what + extends.error().message;

@@ -110,6 +110,33 @@ def test_an_idle_node_archives_old_files_once_it_can(make_cluster: MakeCluster) 
     assert chain["blocks"] == chain["height"]
 
 
+def test_unknown_signatures_count_only_if_no_third_node_is_heard(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(settings=PRUNING).start()
+    fill(cluster)
+    behind = cluster.node(3)
+
+    def knows_all_keys() -> bool:
+        cluster.json("put", "a", "1", "--receipt", cluster.root / "receipt")
+        checkpoint = behind.status()["checkpoint"]
+        return bool(checkpoint and {1, 2} <= set(checkpoint["signers"]))
+
+    wait_until("the log has the keys of the others", knows_all_keys)
+    height = behind.status()["height"]
+    cluster.stop()
+    others = cluster.others(behind)
+    for node in others:
+        node.directory.with_suffix(".signing-key").unlink()
+        node.start()
+    cluster.wait_serving(others)
+    fill(cluster)
+    wait_until("pruned", lambda: all(node.status()["first_block"] > height + 9 for node in others))
+    behind.start()
+    wait_log(behind, "refused the snapshot")
+    cluster.node(2).kill()
+    cluster.wait_serving([cluster.node(1), behind])
+    assert behind.metric("snapshots_received_total") > 0
+
+
 @pytest.mark.parametrize("wiped", [True, False])
 def test_a_node_far_behind_gets_a_snapshot_under_load(
     make_cluster: MakeCluster, wiped: bool

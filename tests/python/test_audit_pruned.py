@@ -60,7 +60,9 @@ def test_what_is_pruned_is_verified_with_and_without_its_archive(
     assert "not even a whole header" in said(1, archive)
     for file in snapshots(node):
         forge_snapshot(file, b"555-0100", b"555-0666")
-    node.files("blocks/*.blocks")[0].unlink()
+    (marker,) = node.files("blocks/*.first")
+    missing = found.first - 1
+    marker.rename(marker.with_stem(f"{missing:020}"))
     problems = said(1, node.directory)
-    for text in ("do not match its checkpoint", "no snapshot covers", f"expected {found.first}"):
+    for text in ("do not match its checkpoint", "no snapshot covers", f"expected {missing}"):
         assert text in problems

@@ -99,7 +99,7 @@ TEST_F(TwoNodes, CountWhatIsNotForThem) {
   const std::vector<std::pair<std::vector<std::string>, DropReason>> cases{
       {{"garbage"}, DropReason::malformed},
       {{""}, DropReason::malformed},
-      {{"\x92\x05\xc0"}, DropReason::other_version},
+      {{"\x92\x63\xc0"}, DropReason::other_version},
       {{valid(b_, {ClusterId(78), NodeId(1), NodeId(2), {}})}, DropReason::other_cluster},
       {{valid(b_, {kCluster, NodeId(1), NodeId(3), {}})}, DropReason::other_recipient},
       {{valid(b_, {kCluster, NodeId(9), NodeId(2), {}})}, DropReason::unknown_sender},
