@@ -161,21 +161,22 @@ def test_a_node_far_behind_gets_a_snapshot_under_load(
 
 def test_a_transfer_continues_after_a_kill(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(settings=PRUNING).start()
-    node = cluster.node(3)
-    peers = cluster.others(node)
+    peer, other, node = cluster.nodes
     node.kill()
     promise = fill(cluster, keys=60)
-    wait_pruned(*peers)
-    node.start(*(f"--fault={json.dumps({'peer': peer.id, 'delay_ms': 100})}" for peer in peers))
+    wait_pruned(peer)
+    other.kill()  # its newest snapshot may be another one
+    node.start(f"--fault={json.dumps({'peer': peer.id, 'delay_ms': 100})}")
     partial = wait_until("it fetches", lambda: node.files("snapshots/*.partial"))[0]
     wait_until("it has a part", lambda: partial.stat().st_size > 2_000_000)
     node.kill()
     assert partial.exists()
-    before = sum(peer.metric("snapshot_sent_bytes_total") for peer in peers)
-    node.start()
-    check_kept(cluster, promise)
-    sent = sum(peer.metric("snapshot_sent_bytes_total") for peer in peers) - before
+    before = peer.metric("snapshot_sent_bytes_total")
+    node.start().wait_ready()
+    sent = peer.metric("snapshot_sent_bytes_total") - before
     assert sent < partial.with_suffix(".snapshot").stat().st_size
+    other.start()
+    check_kept(cluster, promise)
 
 
 @pytest.mark.parametrize("all_of_them", [False, True])

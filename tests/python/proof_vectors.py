@@ -1,7 +1,7 @@
 """Makes tests/vectors/proofs.json: valid proofs, and what a forger would try.
 
 Each case has a `name`, and is `valid` or not. Notes and keys are text, other bytes hexadecimal.
-test_proofs.py compares the file with this; PAXLEDGER_REWRITE_VECTORS=1 writes it instead.
+test_audit_proofs.py compares the file with this; PAXLEDGER_REWRITE_VECTORS=1 writes it instead.
 """
 
 from __future__ import annotations
