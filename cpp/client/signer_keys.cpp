@@ -16,7 +16,7 @@
 namespace paxledger::client {
 namespace {
 
-constexpr auto kStatusTimeout = std::chrono::seconds(1);
+constexpr auto kStatusTimeout = std::chrono::seconds(3);
 
 // Nobody knows the secret of a public key that is a hash.
 std::string placeholder(NodeId node) {
@@ -85,7 +85,7 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
     if (!checkpoint) return done(Error{ErrorCode::unverified, checkpoint.error().message});
     cluster = client.options().cluster.value_or(checkpoint->cluster);
     statuses.resize(client.options().endpoints.size());
-    const Duration timeout = std::min<Duration>(kStatusTimeout, *budget.left().deadline / 3);
+    const Duration timeout = std::min<Duration>(kStatusTimeout, *budget.left().deadline / 2);
     for (std::size_t i = 0; i < statuses.size(); ++i) {
       client.admin("status", {}, {timeout, i}, [self = shared_from_this(), i](Outcome status) {
         self->statuses[i] = std::move(status);

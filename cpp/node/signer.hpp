@@ -30,7 +30,7 @@ class Signer {
   const NodeId self_;
   const Digest secret_;
   const std::string verifier_key_;
-  storage::BackgroundThread thread_{"signer"};
+  storage::BackgroundThread thread_{"signer"};  // at normal priority: proofs wait for it
 };
 
 }  // namespace paxledger::node

@@ -63,7 +63,8 @@ class SnapshotTasks {
   std::atomic<bool> is_pruning_ = false;
   std::atomic<bool> is_receiving_ = false;
   std::atomic<int> verifications_ = 0;
-  storage::BackgroundThread thread_{"snapshots"};
+  // A tenth of a busy processor. With less, the history could grow faster than it is pruned.
+  storage::BackgroundThread thread_{"snapshots", 10};
 };
 
 }  // namespace paxledger::node

@@ -9,14 +9,13 @@
 namespace paxledger::storage {
 namespace {
 
-// A tenth of a busy processor. With less, the history could grow faster than it is pruned.
-constexpr int kNiceness = 10;
 // From one piece to the next, so that the log mostly finds disk and processor idle.
 constexpr std::chrono::milliseconds kPieceInterval{4};
 
 }  // namespace
 
-BackgroundThread::BackgroundThread(const char* name) : thread_([this, name] { work(name); }) {}
+BackgroundThread::BackgroundThread(const char* name, int niceness)
+    : thread_([this, name, niceness] { work(name, niceness); }) {}
 
 BackgroundThread::~BackgroundThread() {
   stop();
@@ -47,9 +46,9 @@ BackgroundThread::Task BackgroundThread::take() {
   return task;
 }
 
-void BackgroundThread::work(const char* name) {
+void BackgroundThread::work(const char* name, int niceness) {
   ::pthread_setname_np(::pthread_self(), name);
-  [[maybe_unused]] const int niceness = ::nice(kNiceness);  // in Linux, of this thread only
+  [[maybe_unused]] const int result = ::nice(niceness);  // in Linux, of this thread only
   auto began = std::chrono::steady_clock::now();
   const Pace pace = [this, &began]() -> Result<void> {
     std::unique_lock lock(mutex_);

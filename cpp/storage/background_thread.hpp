@@ -11,13 +11,13 @@
 
 namespace paxledger::storage {
 
-// Runs tasks in order, at a low priority. run() is thread-safe and does not wait.
+// Runs tasks in order. run() is thread-safe and does not wait.
 class BackgroundThread {
  public:
   // `pace` fails with shutting_down once stop() was called.
   using Task = std::function<void(const Pace& pace)>;
 
-  explicit BackgroundThread(const char* name);
+  explicit BackgroundThread(const char* name, int niceness = 0);
   ~BackgroundThread();
   BackgroundThread(const BackgroundThread&) = delete;
   BackgroundThread& operator=(const BackgroundThread&) = delete;
@@ -27,7 +27,7 @@ class BackgroundThread {
   void stop();
 
  private:
-  void work(const char* name);
+  void work(const char* name, int niceness);
   Task take();
 
   std::mutex mutex_;

@@ -161,5 +161,9 @@ def check_kept(cluster: Cluster, promise: Promise) -> None:
         assert revision == promise.changes, (
             f"node {node.id} applied {revision} changes for {promise.changes} acknowledged writes"
         )
-    heads = {report["head"] for report in cluster.verify()}
+    for _ in range(5):  # the blocks of a checkpoint may follow the last write
+        heads = {report["head"] for report in cluster.verify()}
+        if len(heads) == 1:
+            break
+        cluster.wait_same_heads(running)
     assert len(heads) == 1

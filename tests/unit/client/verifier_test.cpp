@@ -38,6 +38,7 @@ struct History {
       blocks.push_back(ledger::merkle_leaf(key));
       tree.write(key, "value", Revision(blocks.size()));
     }
+    static_cast<void>(tree.digest());  // before another thread gets a copy
   }
   std::string note() const {
     ledger::SignedCheckpoint record{
