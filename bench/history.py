@@ -20,6 +20,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import matplotlib.pyplot as plt
+
 from clusters import ROOT, Load, Paxledger, http_answer, wait_for
 
 MILLION_KEYS = Load(keys=1_000_000, outstanding=1000, warm_up=0)
