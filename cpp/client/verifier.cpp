@@ -14,16 +14,17 @@ Error refused_proof(const Client& client, std::size_t endpoint, const std::strin
           "refused the proof of " + client.options().endpoints[endpoint] + ": " + why};
 }
 
+// Callers would take these codes for a proven result, so never pass them on from a node.
+bool is_result(ErrorCode code) {
+  return code == ErrorCode::not_found || code == ErrorCode::compare_failed;
+}
+
 // Checks an answer against its own checkpoint, which it does not check.
 Result<Proven> read_proof(const Client& client, const kv::KeyRange& asked, const Outcome& answer) {
-  if (!answer.ok()) {
-    const bool is_result =
-        answer.code == ErrorCode::not_found || answer.code == ErrorCode::compare_failed;
-    return is_result ? refused_proof(client, answer.endpoint, "it is missing") : answer.error();
-  }
   const auto refused = [&](const std::string& why) {
     return refused_proof(client, answer.endpoint, why);
   };
+  if (!answer.ok()) return is_result(answer.code) ? refused("it is missing") : answer.error();
   const auto proof = kv::decode_proof(answer.value.view());
   if (!proof) return refused(proof.error().message);
   const auto checkpoint = ledger::parse_note(proof->note);
@@ -125,8 +126,10 @@ void Verifier::learn_keys(const CallPointer& call) {
     if (learning_.size() > 1) return;
   }
   fetch_keys(
-      client_, call->budget.left(),
-      [self = shared_from_this()](const Result<ledger::ClusterKeys>& keys) {
+      client_, call->budget.left(), [self = shared_from_this()](Result<ledger::ClusterKeys> keys) {
+        if (!keys && is_result(keys.error().code)) {
+          keys = Error{ErrorCode::unverified, "a node refused to name the keys of the voters"};
+        }
         std::unique_lock lock(self->mutex_);
         if (keys && !self->trust_.keys) self->trust_.keys = *keys;
         if (keys) fill_missing_keys(*self->trust_.keys, *keys);

@@ -134,6 +134,11 @@ TEST(Verifier, RefusesEveryLieAboutAKey) {
   EXPECT_EQ(outcome_of(reader.verifier->get("x")).code, ErrorCode::not_found);
 }
 
+TEST(Verifier, RefusesNotFoundInsteadOfTheKeys) {
+  const Reader reader({ErrorCode::not_found});
+  EXPECT_EQ(code_of(std::make_shared<Verifier>(*reader.db)->get("a")), ErrorCode::unverified);
+}
+
 TEST(Verifier, RefusesAnotherHistoryWithBothNotes) {
   History other_state("abc");
   other_state.tree.remove("a");
