@@ -198,6 +198,7 @@ Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& pro
   const auto held = file_.empty() ? std::shared_ptr<void>() : lock_beside(file_);
   if (!held) return held.error();
   if (auto loaded = reload(); !loaded) return loaded.error();
+  if (signed_note_.empty()) return Verdict::ask_again;  // the file has other keys now
   if (proven.checkpoint != trust_.checkpoint) {
     if (proven.checkpoint == call.known.checkpoint) return Verdict::accepted;
     // Another call has brought a checkpoint meanwhile, and nothing links the two. The oldest call
@@ -234,6 +235,12 @@ Result<void> Verifier::reload() {
   is_saved_ = false;
   if (!stored->keys) return {};
   if (!trust_.keys) trust_.keys = stored->keys;
+  if (!keys_given_ && trust_.keys != stored->keys &&
+      trust_.keys->cluster == stored->keys->cluster) {
+    const ledger::ClusterKeys before = std::exchange(*trust_.keys, *stored->keys);
+    fill_missing_keys(*trust_.keys, before);
+    if (*trust_.keys != before) signed_note_.clear();
+  }
   is_saved_ = trust_.keys == stored->keys;
   if (stored->checkpoint.height > trust_.checkpoint.height) {
     trust_.checkpoint = stored->checkpoint;

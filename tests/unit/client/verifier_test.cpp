@@ -2,6 +2,7 @@
 #include "client/verifier.hpp"
 
 #include <gmock/gmock.h>
+#include <unistd.h>
 
 #include <nlohmann/json.hpp>
 
@@ -160,6 +161,20 @@ TEST(Verifier, LinksTheCheckpointsOfConcurrentCalls) {
   const auto forked = Reader({"a", "ab", "axy"}).get_once_then_twice();
   EXPECT_TRUE(forked.first);
   EXPECT_EQ(code_of(forked.second), ErrorCode::unverified);
+}
+
+TEST(Verifier, DropsAKeyThatAnotherProcessRemovedFromTheFile) {
+  const std::string file = testing::TempDir() + "paxledger-trust-" + std::to_string(::getpid());
+  const Reader reader({"a"});
+  Trust trust{three_keys(), {}, History("a").note()};
+  ASSERT_TRUE(write_trust(file, trust));
+  const auto running = std::make_shared<Verifier>(*reader.db, std::nullopt, file);
+  EXPECT_TRUE(running->get("a"));
+  trust.keys->keys[NodeId(1)] = ledger::public_key_of(secret_of(4));
+  ASSERT_TRUE(write_trust(file, trust));
+  EXPECT_EQ(code_of(running->get("a")), ErrorCode::unverified);
+  EXPECT_EQ(read_trust(file)->keys, trust.keys);
+  for (const char* suffix : {"", ".lock"}) std::filesystem::remove(file + suffix);
 }
 
 TEST(VerifiedScan, RefusesPagesThatDoNotFit) {
