@@ -18,6 +18,7 @@ struct WantedReceipt {
   std::string key;
   std::string value;
   std::filesystem::path file;
+  Height known;  // of the newest checkpoint before the put
 
   [[nodiscard]] Result<void> save(const Result<Proven>& proven) const {
     if (!proven) return proven.error();
@@ -32,6 +33,9 @@ struct WantedReceipt {
     const auto write = verify_receipt(receipt, *verifier->trust().keys);
     if (!write) return write.error();
     if (write->key != key) return Error{ErrorCode::unverified, "the receipt is for another key"};
+    if (write->height <= known) {
+      return Error{ErrorCode::unverified, "the receipt is for an earlier write of the same value"};
+    }
     return write_atomically(file, receipt);
   }
 };
@@ -79,7 +83,8 @@ void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command com
          {}});
   }
   const auto wanted = std::make_shared<WantedReceipt>(
-      WantedReceipt{verifier, std::string(command.key), std::string(command.value), file});
+      WantedReceipt{verifier, std::string(command.key), std::string(command.value), file,
+                    verifier->remembered_height()});
   command.receipt = true;
   verifier->client().execute(
       command, call, [wanted, call, done = std::move(done)](const Outcome& put) {

@@ -77,6 +77,12 @@ Trust Verifier::trust() const {
   return trust_;
 }
 
+Height Verifier::remembered_height() {
+  const std::lock_guard lock(mutex_);
+  (void)reload();  // the next proof reports an unreadable file
+  return trust_.checkpoint.height;
+}
+
 void Verifier::get(std::string_view key, const CallOptions& call, Done<Proven> done) {
   if (const auto fits = check_sizes(key, {}); !fits) return done(fits.error());
   prove(kv::KeyRange::of_key(key), call, std::move(done));

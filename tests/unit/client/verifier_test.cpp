@@ -8,6 +8,7 @@
 
 #include "base/byte_reader.hpp"
 #include "client/receipt.hpp"
+#include "client/request.hpp"
 #include "client/scan.hpp"
 #include "client/signer_keys.hpp"
 #include "fake_node.hpp"
@@ -234,6 +235,27 @@ TEST(Receipts, NeedAnEntryThatOnlyTheClusterCanWriteAndEveryByte) {
     EXPECT_FALSE(verify_receipt(changed, keys)) << at;
     EXPECT_FALSE(verify_receipt(receipt.substr(0, at), keys)) << at;
   }
+}
+
+TEST(Receipts, DoNotConfirmALaterWriteOfTheSameValue) {
+  History history("a");
+  history.tree.write(kv::numbered_key(kv::kReceiptPrefix, 1),
+                     kv::encode_receipt({{}, Height(1), ledger::sha256({"value"}), "a"}), {});
+  static_cast<void>(history.tree.digest());
+  const FakeNode node([prove = in_turn({history})](const wire::ClientRequest& request) {
+    if (std::holds_alternative<wire::ProveRequest>(request)) return prove(request);
+    return FakeNode::always(ErrorCode::ok)(request);  // with revision 1
+  });
+  const auto db = *Client::connect({.endpoints = {node.endpoint()}});
+  const auto verifier = std::make_shared<Verifier>(*db, three_keys());
+  const std::string file = testing::TempDir() + "paxledger-receipt-" + std::to_string(::getpid());
+  const kv::Command put{.kind = kv::CommandKind::put, .key = "a", .value = "value"};
+  for (const ErrorCode expected : {ErrorCode::ok, ErrorCode::unverified}) {
+    auto outcome = as_future<ReceiptOutcome>(
+        [&](auto done) { put_with_receipt(verifier, put, file, {}, std::move(done)); });
+    EXPECT_EQ(code_of(outcome.get().receipt), expected);
+  }
+  std::filesystem::remove(file);
 }
 
 // A node that signs alone, names `voters`, and gives its own key as that of node 3.
