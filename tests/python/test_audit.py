@@ -8,10 +8,12 @@ import random
 import struct
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
+from proof_vectors import keys_text, note
 
 from cluster import ROOT
 from paxledger import audit
@@ -304,6 +306,15 @@ def test_a_rewritten_last_block_is_found_by_a_checkpoint(tmp_path: Path) -> None
     complaint = audit.check_checkpoint([found], checkpoint_at(5))
     assert complaint is not None
     assert "another history" in complaint
+
+
+def test_text_after_a_kept_note_does_not_replace_it(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    kept, trust = replace(checkpoint_at(5), chain=bytes(32)), tmp_path / "client.trust"
+    trust.write_text("\n".join([keys_text(), note(kept.body()), note(checkpoint_at(1).body(), [])]))
+    assert audit.main([str(write_node(tmp_path)), "--checkpoint", str(trust)]) == 1
+    assert "another history than checkpoint 5" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

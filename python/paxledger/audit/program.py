@@ -97,8 +97,9 @@ def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterato
 
 def _read_note(path: Path) -> Checkpoint:
     """Read a signed note, which may follow the keys, as in the trust file of a client."""
-    parts = path.read_text(encoding="utf-8", errors="replace").split("\n\n")
-    return Checkpoint.parse("\n\n".join(parts[-2:]))
+    text = path.read_text(encoding="utf-8", errors="replace")
+    first, _, rest = text.partition("\n\n")  # from the front: a node can append text to a note
+    return Checkpoint.parse(rest if "\nnode-" in first else text)
 
 
 def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> int:
