@@ -13,10 +13,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from proof_vectors import keys_text, note
+from proof_vectors import key_line, keys_text, note, sign, sized
 
 from cluster import ROOT
 from paxledger import audit
+from paxledger.audit.tree import STATE_PREFIX, Entry, tree_digest
 
 
 def vectors(name: str) -> Any:
@@ -330,6 +331,34 @@ def test_a_logged_checkpoint_is_compared_with_the_chain(
     found = audited(write_node(tmp_path, forged(vector_files(), 5, block)))
     assert [problem in each.text for each in found.problems] == ([True] if problem else [])
     assert found.confirmed == (None if problem else true)
+
+
+def write_snapshot(directory: Path, height: int, signers: list[int]) -> None:
+    """A snapshot that matches the blocks. `height` is a power of two."""
+    true, head = checkpoint_at(height), audit.decode_block(block_at(height)).hash
+    state = {b"chain/" + height.to_bytes(8, "big"): true.chain, b"engine": head}
+    entries = [Entry(STATE_PREFIX + key, 0, 0, 0, value) for key, value in state.items()]
+    claim = replace(true, state=tree_digest(entries))
+    record = struct.pack("<QQ", claim.cluster, height) + claim.chain + claim.state
+    for node in signers:
+        record += struct.pack("<I32s64s", node, *sign(node, claim.body().encode()))
+    data = b""
+    for piece in (record, *(each.head() + sized(each.value) for each in entries), b""):
+        header = struct.pack(
+            "<4sIQQII", b"PXLS", 1, height, len(data), len(piece), audit.crc32c(piece)
+        )
+        data += header + struct.pack("<I", audit.crc32c(header)) + piece
+    (directory / "snapshots").mkdir(exist_ok=True)
+    (directory / f"snapshots/{height:020}.snapshot").write_bytes(data)
+
+
+def test_a_signed_checkpoint_does_not_cover_an_invented_snapshot(tmp_path: Path) -> None:
+    keys = write_node(tmp_path) / "cluster.pub"
+    keys.write_text(f"paxledger/{audit.cluster_id(CLUSTER):016x}\n{key_line(1)}")
+    write_snapshot(tmp_path, 4, [1])
+    for signer, code in ((1, 0), (2, 1)):
+        write_snapshot(tmp_path, 2, [signer])
+        assert audit.main([str(tmp_path), "--keys", str(keys)]) == code
 
 
 def test_a_block_out_of_order_is_found(tmp_path: Path) -> None:

@@ -51,7 +51,7 @@ def test_what_is_pruned_is_verified_with_and_without_its_archive(
     assert "signed by node-1" in said(0, archive, "--checkpoint", early)
 
     found = audit.audit_node(node.directory)
-    newest = found.checkpoints[-1]
+    *_, newest = found.checkpoints
     assert found.chain_roots([newest.height]) == {newest.height: newest.chain}
     assert audit.check_checkpoint([found], newest) is None
     assert audit.check_checkpoint([found], replace(newest, state=bytes(32))) is not None

@@ -57,7 +57,7 @@ class NodeAudit:
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     hashes: dict[int, bytes] = field(default_factory=dict)  # by height, of intact blocks
-    checkpoints: list[Checkpoint] = field(default_factory=list)  # that its blocks hold
+    checkpoints: dict[Checkpoint, int] = field(default_factory=dict)  # with the block that logs it
     snapshots: list[Snapshot] = field(default_factory=list)  # intact ones, the oldest first
     confirmed: Checkpoint | None = None  # the newest one that matches its chain
 
@@ -102,7 +102,8 @@ def _audit_frames(
                 raise Damage(text, offset + 8, block.height)
             audit.blocks += 1
             audit.hashes[block.height] = block.hash
-            audit.checkpoints.extend(_logged_checkpoints(block))
+            for checkpoint in _logged_checkpoints(block):
+                audit.checkpoints.setdefault(checkpoint, block.height)
             audit.show(block)
     except Damage as damage:
         if is_last and isinstance(damage, BrokenFrame):

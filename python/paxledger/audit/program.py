@@ -85,12 +85,18 @@ def _audit_file(path: Path, keys: ClusterKeys) -> int:
 
 
 def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterator[str]:
-    """Yield problems of the newest checkpoints. They cover older ones, whose keys may differ."""
+    """Yield signature problems. Skip checkpoints in signed blocks, whose keys may be older."""
     for audit in audits:
         try:
             if not audit.confirmed:
                 raise Damage("no checkpoint covers its blocks")
             print(f"{audit.path}: {_signed(audit.confirmed, keys)}")
+            covered = {
+                each for each, at in audit.checkpoints.items() if at <= audit.confirmed.height
+            }
+            for snapshot in audit.snapshots:
+                if snapshot.checkpoint not in covered:
+                    snapshot.checkpoint.verify(keys)
         except Damage as damage:
             yield f"{audit.path}: {damage.text}"
 
