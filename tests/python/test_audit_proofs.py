@@ -61,6 +61,12 @@ def test_notes(case: Case) -> None:
         Checkpoint.parse(case["note"]).verify(ClusterKeys.parse(case.get("keys", VECTORS["keys"])))
 
 
+def test_a_note_cannot_demand_thousands_of_verifications() -> None:
+    note = VECTORS["notes"][0]["note"]
+    with pytest.raises(Damage, match="larger than"):
+        Checkpoint.parse(note + note.partition("\n\n")[2] * 1000)
+
+
 @cases("receipts")
 def test_receipts(case: Case, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "receipt").write_bytes(raw(case["receipt"]))

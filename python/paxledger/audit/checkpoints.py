@@ -11,6 +11,8 @@ from . import ed25519
 from .merkle import verify_consistency
 from .reader import Damage, Reader
 
+NOTE_BYTES_MAX = 16_384  # limits the signatures to verify
+
 _ORIGIN = r"paxledger/([0-9a-f]{16})"
 _BODY = re.compile(_ORIGIN + r"\n(0|[1-9][0-9]{0,19})\n(\S+)\nstate (\S+)")
 _SIGNATURE = re.compile(r"— (\S+) (\S+)")
@@ -71,6 +73,8 @@ class Checkpoint:
     @classmethod
     def parse(cls, note: str) -> Checkpoint:
         """Read a signed note. Raises Damage."""
+        if len(note.encode()) > NOTE_BYTES_MAX:
+            raise Damage(f"invalid checkpoint: larger than {NOTE_BYTES_MAX} bytes")
         body, separator, lines = note.partition("\n\n")
         found = _BODY.fullmatch(body)
         if found is None or not separator or not note.endswith("\n"):
