@@ -3,13 +3,13 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#include <cerrno>
 #include <cstdlib>
-#include <cstring>
 #include <fstream>
 #include <memory>
 #include <string>
 
+#include "base/byte_reader.hpp"
+#include "client/files.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
@@ -110,8 +110,7 @@ Result<BackupSummary> write_pages(storage::Disk& disk, const std::string& path,
   for (std::string bytes(kBackupMagic); !pages.empty(); bytes.clear()) {
     const auto page = pages.pop();
     if (!page) return page.error();
-    append_le(bytes, static_cast<std::uint32_t>(page->proof.size()));
-    bytes += page->proof.view();
+    append_sized(bytes, page->proof.view());
     if (auto written = out.write(bytes, pages.empty()); !written) return written.error();
   }
   if (auto synced = (*file)->sync(); !synced) return synced.error();
@@ -149,9 +148,7 @@ Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Sp
   }
   std::string partial = file.string() + ".partial-XXXXXX";
   const int descriptor = ::mkstemp(partial.data());  // with mode 0600
-  if (descriptor < 0) {
-    return Error{ErrorCode::io, "cannot write " + file.string() + ": " + std::strerror(errno)};
-  }
+  if (descriptor < 0) return client::io_error("write " + file.string());
   ::close(descriptor);
   storage::PosixDisk disk;
   auto summary = write_pages(disk, partial, pages);

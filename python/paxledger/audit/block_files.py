@@ -29,9 +29,8 @@ def _crc_table() -> list[int]:
             crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
         byte_table.append(crc)
     # What two bytes do to a register that held nothing else: the lower one passes twice.
-    once = [byte_table[low] for low in range(256)]
     return [
-        byte_table[(once[pair & 0xFF] ^ (pair >> 8)) & 0xFF] ^ (once[pair & 0xFF] >> 8)
+        byte_table[(byte_table[pair & 0xFF] ^ (pair >> 8)) & 0xFF] ^ (byte_table[pair & 0xFF] >> 8)
         for pair in range(65536)
     ]
 

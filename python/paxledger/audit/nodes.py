@@ -52,7 +52,6 @@ class NodeAudit:
     first: int = 1  # the blocks below were pruned
     files: int = 0
     blocks: int = 0  # intact ones
-    file_bytes: int = 0
     head: Head | None = None  # the end of the last file if that is intact, else None
     problems: list[Problem] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
@@ -264,7 +263,6 @@ def audit_node(
         is_last = file == files[-1] and file.parent == path / "blocks"
         head = _audit_file(audit, file, head, is_last)
         audit.files += 1
-        audit.file_bytes += file.stat().st_size
     audit.head = head
     _audit_checkpoints(audit)
     return audit
