@@ -1,5 +1,5 @@
 # Where PAXLEDGER_PREBUILT names another build of the same sources, its libraries and programs are
-# taken as they are, and an empty library stands for each of them here.
+# taken as they are, and an empty library replaces each one here.
 set(stand_in ${PROJECT_BINARY_DIR}/stand_in.cpp)
 file(CONFIGURE OUTPUT ${stand_in} CONTENT "// The code is elsewhere.\n")
 if(PAXLEDGER_PREBUILT)

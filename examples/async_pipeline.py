@@ -51,7 +51,7 @@ async def run(cluster: paxledger.Cluster, operations: int, outstanding: int) -> 
 
 def main() -> None:
     """Runs it on three nodes that exist as long as this program."""
-    parser = argparse.ArgumentParser(description="Puts with many of them under way.")
+    parser = argparse.ArgumentParser(description="Send many puts concurrently.")
     parser.add_argument("--operations", type=int, default=10_000)
     parser.add_argument("--outstanding", type=int, default=256)
     options = parser.parse_args()

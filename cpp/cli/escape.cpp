@@ -99,7 +99,7 @@ std::string shorten(std::string_view bytes, std::size_t columns) {
   for (std::string_view rest = bytes; !rest.empty();) {
     const Character next(rest);
     const std::string escaped = next.escaped();
-    // Combining marks have no width, but any number of them must not pass.
+    // Combining marks have no width, so limit their number too.
     used += std::max<std::size_t>(1, width(escaped));
     if (used > columns) return fmt::format("{}… ({})", text, format_size(bytes.size()));
     text += escaped;

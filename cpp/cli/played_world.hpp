@@ -11,7 +11,7 @@
 
 namespace paxledger::cli {
 
-// Time stands still until somebody presses "Play". All pages show the same world, and any of them
+// Time stands still until somebody presses "Play". All pages show the same world, and any page
 // may begin another one.
 class PlayedWorld final : public console::Source {
  public:

@@ -186,7 +186,7 @@ void Dispatcher::fail(std::uint64_t id, ErrorCode code, std::string message,
   const Request& request = requests_.at(id);
   if (message.empty()) message = to_string(code);
   if (id == opening_) {
-    // The writes that wait for the session get this message, and add what came of them.
+    // The writes that wait for the session get this message, and add their own outcome.
   } else if (request.is_unknown()) {
     code = ErrorCode::timeout;
     message = "timeout, outcome unknown: " + message + "; it may or may not have been written";

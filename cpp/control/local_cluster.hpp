@@ -119,7 +119,7 @@ class LocalCluster {
     ready,   // a linearizable read: the node knows the leader and has all decided blocks
   };
 
-  // Waits until each of the running `nodes` fulfils the need. After `timeout_for_all`, one of them
+  // Waits until each of the running `nodes` fulfils the need. After `timeout_for_all`, one node
   // is enough. Errors: no_quorum, bad_request (nodes of another cluster answer).
   Result<void> wait_for(const std::vector<NodeId>& nodes, Need need, Duration timeout,
                         Duration timeout_for_all);

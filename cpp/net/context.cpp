@@ -62,7 +62,7 @@ Error refused(std::string_view endpoint, std::string_view reason) {
 }  // namespace
 
 Result<Context> Context::create(int io_threads) {
-  // libzmq starts its threads with the first socket, and aborts the process if one of them gets no
+  // libzmq starts its threads with the first socket, and aborts the process if a thread gets no
   // descriptors (epoll.cpp). So check for free descriptors and start the threads here.
   if (!has_descriptors(2 * (io_threads + 1) + 4)) {
     return Error{ErrorCode::io, "cannot start ZeroMQ: too many open files (see ulimit -n)"};

@@ -22,7 +22,7 @@ namespace paxledger::paxos {
 //  2. window() holds every proposed slot that take_chosen() has not returned yet.
 //  3. A slot leaves the window in slot order, and only after a quorum accepted its value.
 //  4. A value that phase 1 recovered is proposed at its own slot. The slots without one below the
-//     highest of them, and barrier() above it, get no-ops.
+//     highest one, and barrier() above it, get no-ops.
 //  5. A membership change ends a leadership: nothing is proposed above it.
 class Leader {
  public:

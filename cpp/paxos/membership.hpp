@@ -45,7 +45,7 @@ class Membership {
     for (std::uint32_t i = 1; i <= count; ++i) nodes.emplace_back(i);
     return Membership(nodes);
   }
-  // For a node that has not read the log yet: it knows other nodes, and counts no vote of them.
+  // For a node that has not read the log yet: it knows other nodes, but ignores their votes.
   static Membership unknown(const std::vector<NodeId>& nodes) {
     return {Epoch(0), with(nodes, Incarnation(0))};
   }

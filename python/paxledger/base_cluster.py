@@ -226,7 +226,7 @@ class BaseCluster(ABC):
         A single group is cut off from all other nodes. Nodes without a group keep all their links.
 
         Args:
-            *groups: Lists of nodes. A node in several groups connects to all of them.
+            *groups: Lists of nodes. A node in several groups connects to each group.
             one_way: Only what earlier groups send to later ones is lost.
 
         Example:

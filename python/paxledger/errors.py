@@ -1,6 +1,6 @@
 """The exceptions of Paxledger.
 
-All of them are `Error`. The classes follow the codes of the protocol, which are the same in C++, on
+All derive from `Error`. The classes follow the codes of the protocol, which are the same in C++, on
 the wire and on the command line (docs/reference/client-protocol.md). What a write's exception says
 about its outcome:
 

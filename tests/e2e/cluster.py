@@ -274,7 +274,7 @@ class Cluster:
         return self
 
     def kill(self, nodes: Iterable[Node] | None = None) -> None:
-        """kill -9 of all of them at once."""
+        """Kill all nodes at once, with SIGKILL."""
         chosen = list(self.nodes if nodes is None else nodes)
         for node in chosen:
             os.kill(node.pid, signal.SIGKILL)

@@ -35,7 +35,7 @@ def pytest_runtest_makereport(
 
 @pytest.fixture
 def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[MakeCluster]:
-    """Makes clusters, not started yet. At the end nothing of them may have failed unnoticed."""
+    """Makes clusters, not started yet. Checks for unnoticed failures at the end."""
     for program in (DAEMON, COMMAND):
         assert program.exists(), f"there is no {program}; `scripts/build release all` makes it"
     made: list[Cluster] = []

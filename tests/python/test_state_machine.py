@@ -1,6 +1,6 @@
 """Random operations and faults on a real cluster, against a dictionary.
 
-PAXLEDGER_EXAMPLES=200 plays more of them; by default they are few, and always the same.
+PAXLEDGER_EXAMPLES=200 runs more examples; by default they are few, and always the same.
 """
 
 from __future__ import annotations

@@ -127,7 +127,7 @@ def is_interrupted_write(data: bytes, offset: int) -> bool:
 
     `data` is everything from the frame to the end of the last file, `offset` is where they start in
     it. Such a write leaves the file too short, or a disk sector zero; and nothing whole follows.
-    A changed last block that passes for one hides nothing: who can change it can cut it off.
+    An attacker gains nothing by imitating one, since truncating the file has the same effect.
     """
     for found in re.finditer(b"PXLF", data[1:]):
         header = data[found.start() + 1 :][: FRAME_HEADER.size]

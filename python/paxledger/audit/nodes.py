@@ -118,7 +118,7 @@ def _audit_frames(
 
 
 def _audit_file(audit: NodeAudit, path: Path, head: Head | None, is_last: bool) -> Head | None:
-    """Checks one block file that should go on from `head`, which is None after a problem."""
+    """Checks one block file that should continue `head`, which is None after a problem."""
     with path.open("rb") as file:
         try:
             header = read_file_header(file)
@@ -136,7 +136,7 @@ def _audit_file(audit: NodeAudit, path: Path, head: Head | None, is_last: bool) 
                 text = f"begins with height {header.first_height}, expected {head.height + 1}"
                 raise Damage(text, 16)
             if head is not None and before.hash != head.hash:
-                text = f"goes on from {before.hash.hex()}, the block before is {head.hash.hex()}"
+                text = f"links to {before.hash.hex()}, the block before is {head.hash.hex()}"
                 raise Damage(text, 24)
         except Damage as damage:
             if is_last and head is not None and isinstance(damage, BrokenFrame):

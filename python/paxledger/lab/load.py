@@ -1,4 +1,4 @@
-"""Sends the requests of workloads, and records how each of them ended."""
+"""Sends the requests of workloads, and records how each one ended."""
 
 from __future__ import annotations
 

@@ -312,7 +312,7 @@ class World(BaseCluster):
         Args:
             node: The node.
             unsynced: What happens to this data: "lost", "kept", "random" (some sectors survive) or
-                "torn" (parts of sectors survive). By default one of them at random.
+                "torn" (parts of sectors survive). By default a random one.
 
         Example:
             >>> with world.crash(3, unsynced="torn"):
@@ -459,7 +459,7 @@ class World(BaseCluster):
         return ClusterStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
 
     def chain(self, node: NodeName | None = None) -> Chain:
-        """Return the blocks that the nodes agreed on, or those of them that one node has.
+        """Return the blocks that the nodes agreed on, or only those that one node has.
 
         Example:
             >>> world.chain()[0].height
