@@ -45,6 +45,12 @@ Result<void> write_atomically(const std::filesystem::path& file, std::string_vie
     ::unlink(temporary.c_str());
   }
   ::close(out);
+  // The new name must survive a power failure, too. A directory that we cannot read has no sync.
+  const int directory = ::open((file.parent_path() / ".").c_str(), O_RDONLY | O_CLOEXEC);
+  if (directory < 0) return result;
+  if (result && ::fsync(directory) != 0 && errno != EINVAL)
+    result = io_error("sync " + file.string());
+  ::close(directory);
   return result;
 }
 
