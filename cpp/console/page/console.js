@@ -888,7 +888,7 @@ function drawProof(name, {height, state, note, tree}) {
       + `${entry ? "the key" : "the key that is in its place"} up to the hash of all data.`),
     table(["step", "left", "right", "hash"], steps.map(([step, ...hashes]) => [step, ...hashes.map(shortHash)])),
     h("p", {}, "A majority of the nodes signed ", shortHash(state),
-      ` after block ${format(height)}. The console checked their signatures:`),
+      ` after block ${format(height)}. The console checked their signatures, and ignored any other lines:`),
     h("pre", {tabindex: 0}, note)];
 }
 
