@@ -84,6 +84,11 @@ void AppliedState::log_checkpoint(std::string_view bytes) {
   logged_->record = std::move(*record);
 }
 
+void AppliedState::drop_trees_below(Height height) {
+  if (open_ && open_->height() < height) open_->tree = {};
+  if (logged_ && logged_->height() < height) logged_.reset();
+}
+
 std::string_view AppliedState::signing_key(NodeId node) const {
   return store_.find(kv::numbered_key(kv::kSignerPrefix, node.value())).value_or(kv::Entry()).value;
 }

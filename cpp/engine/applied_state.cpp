@@ -44,11 +44,11 @@ void AppliedState::run(Applied& applied) {
   history_bytes_ += ledger::kHeaderBytes + block.ops.size();
   const ledger::Proposal& proposal = block.header.proposal;
   store_.advance_time(clock_.advance(proposal), height(), proposal.timestamp);
-  store_.prefetch(applied.commands);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
   applied.results.reserve(applied.commands.size());
   for (const std::string_view command : applied.commands) {
+    store_.prefetch(applied.commands, applied.results.size());
     kv::CommandResult& result = applied.results.emplace_back();
     if (auto next = apply_change(membership_.epoch(), command)) {
       begin_epoch(std::move(*next));

@@ -63,6 +63,8 @@ class AppliedState {
   // The checkpoint that was begun and whose digests the log does not have yet, and the one before.
   [[nodiscard]] const std::optional<StateCopy>& open_checkpoint() const { return open_; }
   [[nodiscard]] const std::optional<StateCopy>& logged_checkpoint() const { return logged_; }
+  // Precondition: the block that logs checkpoint `height` is applied before these are used again.
+  void drop_trees_below(Height height);
   // Of the newer of these; 0 if there is none.
   [[nodiscard]] Height checkpoint_height() const {
     return open_ ? open_->height() : logged_ ? logged_->height() : Height(0);

@@ -8,13 +8,13 @@
 
 namespace paxledger::engine {
 
-// A start replays blocks of at most about half the size of the state. In return, snapshots write at
-// most twice as many bytes as blocks do.
+// A shorter interval would shorten a start. With this one, snapshots write at most three times as
+// many bytes as blocks do.
 void Replica::Impl::write_snapshot_if_due() {
   const auto& verified = checkpoints_.verified;
   if (snapshots_.is_writing || !verified || verified->height() <= snapshots_.newest) return;
   const std::uint64_t interval = std::max<std::uint64_t>(settings_.limits.checkpoint_bytes,
-                                                         verified->tree.encoded_bytes() / 2);
+                                                         verified->tree.encoded_bytes() / 3);
   if (verified->history_bytes < snapshots_.history_bytes + interval || is_disputed()) return;
   snapshots_.is_writing = true;
   snapshots_.history_bytes = verified->history_bytes;

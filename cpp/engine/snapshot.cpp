@@ -5,10 +5,11 @@ namespace paxledger::engine {
 
 std::optional<std::string> SnapshotEncoder::next() {
   if (!cursor_) {
-    cursor_ = copy_.tree.seek({});
+    cursor_.emplace(copy_.tree);
     return ledger::encode_checkpoint(copy_.record);
   }
   std::string piece;
+  piece.reserve(piece_bytes_ + piece_bytes_ / 8);
   while (const auto entry = cursor_->next()) {
     kv::append_entry(piece, *entry);
     if (piece.size() >= piece_bytes_) break;

@@ -19,11 +19,13 @@ class SnapshotEncoder {
 
   // Nothing after the last piece.
   std::optional<std::string> next();
+  // False if memory is corrupt: the pieces so far do not match the checkpoint.
+  [[nodiscard]] bool is_intact() const { return !cursor_ || cursor_->is_intact(); }
 
  private:
   StateCopy copy_;
   std::size_t piece_bytes_;
-  std::optional<kv::Tree::Cursor> cursor_;
+  std::optional<kv::Tree::CheckingCursor> cursor_;
 };
 
 // Errors: damaged.

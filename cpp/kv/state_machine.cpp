@@ -78,11 +78,13 @@ CommandResult StateMachine::apply(std::string_view bytes) {
   return run_in_session(*command);
 }
 
-void StateMachine::prefetch(std::span<const std::string_view> commands) const {
+void StateMachine::prefetch(std::span<const std::string_view> commands, std::size_t next) const {
   constexpr std::size_t kCachedKeysMax = 30'000;
-  if (tree_.size() <= kCachedKeysMax) return;
+  constexpr std::size_t kKeysAtOnce = 32;  // the paths of more would not stay in the cache
+  if (tree_.size() <= kCachedKeysMax || next % kKeysAtOnce != 0) return;
   std::vector<std::string_view> keys;
-  for (const std::string_view bytes : commands) {
+  keys.reserve(kKeysAtOnce);
+  for (const auto bytes : commands.subspan(next, std::min(kKeysAtOnce, commands.size() - next))) {
     if (const auto command = parse_command(bytes)) keys.push_back(command->key);
   }
   tree_.prefetch(keys);

@@ -50,8 +50,8 @@ class StateMachine {
   void advance_time(ClusterTime now, Height height = {}, Timestamp timestamp = {});
   // Applies one encoded command. Bytes that are not a command return `bad_request`.
   CommandResult apply(std::string_view command);
-  // Prepares the cache for the commands of a block. In a large tree it halves the searches.
-  void prefetch(std::span<const std::string_view> commands) const;
+  // Prepares the cache before each command of a block. In a large tree it halves the searches.
+  void prefetch(std::span<const std::string_view> commands, std::size_t next) const;
 
   // For the engine's own keys (kv/state_keys.hpp).
   void put_state(std::string_view key, std::string_view value) { tree_.put({key, value}); }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <functional>
+#include <deque>
 #include <memory>
 
 #include "base/invariant.hpp"
@@ -14,6 +14,10 @@ namespace {
 static_assert((kKeyBytesMax + 1) * kBitsPerKeyByte < TreeNode::kLeaf);
 
 constexpr std::size_t kCopiedValueBytesMax = 1024;
+// How much is loaded ahead: an inner node without its digest, and a typical leaf.
+constexpr std::size_t kLinkBytes = 24;
+constexpr std::size_t kLeafBytes = 320;
+constexpr std::ptrdiff_t kNodesAtOnce = 64;
 
 // The first position at which two keys differ; TreeNode::kLeaf if they are equal.
 std::uint16_t first_difference(std::string_view a, std::string_view b) {
@@ -24,38 +28,27 @@ std::uint16_t first_difference(std::string_view a, std::string_view b) {
   return static_cast<std::uint16_t>((in_a - a.begin()) * kBitsPerKeyByte + bit);
 }
 
-// Visits the nodes that `wanted` selects, children before their parents. In a large tree each node
-// is a cache miss. Going level by level lets the processor load many at once.
-template <class Wanted, class Visit>
-void visit_bottom_up(const TreeNode* root, const Tree::Pause& pause, Wanted wanted, Visit visit) {
-  constexpr std::size_t kAhead = 8;
-  std::vector<const TreeNode*> nodes;
-  const auto prefetch = [&nodes](std::size_t far, std::size_t near, std::size_t child_bytes)
-      __attribute__((always_inline)) {
-    if (far >= nodes.size()) return;
-    __builtin_prefetch(nodes[far]);
-    if (nodes[near]->is_leaf()) return;
-    for (std::size_t at = 0; at < child_bytes; at += 64) {
-      for (const std::size_t side : {0U, 1U}) {
-        __builtin_prefetch(reinterpret_cast<const char*>(nodes[near]->child(side).get()) + at);
-      }
+using Nodes = std::vector<const TreeNode*>;
+
+Nodes take_last(Nodes& nodes) {
+  const auto first = nodes.end() - std::min(std::ssize(nodes), kNodesAtOnce);
+  Nodes last(first, nodes.end());
+  nodes.erase(first, nodes.end());
+  return last;
+}
+
+// In a large tree each node is a cache miss. This lets the processor load many at the same time.
+void load_children(const Nodes& nodes) {
+  const auto each_child = [&nodes](auto load) {
+    for (const TreeNode* node : nodes) {
+      if (node->is_leaf()) continue;
+      for (const std::size_t side : {0U, 1U}) load(node->child(side).get());
     }
   };
-  if (root != nullptr && wanted(*root)) nodes.push_back(root);
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (pause && i % 4096 == 4095) pause();
-    prefetch(i + 2 * kAhead, i + kAhead, 64);
-    if (nodes[i]->is_leaf()) continue;
-    for (const std::size_t side : {0U, 1U}) {
-      const TreeNode* const child = nodes[i]->child(side).get();
-      if (wanted(*child)) nodes.push_back(child);
-    }
-  }
-  for (std::size_t i = nodes.size(); i-- > 0;) {
-    if (pause && i % 512 == 511) pause();
-    prefetch(i - 2 * kAhead, i - kAhead, 384);
-    visit(*nodes[i]);
-  }
+  each_child([](const TreeNode* child) { child->prefetch(); });
+  each_child([](const TreeNode* child) {
+    if (child->is_leaf()) child->prefetch(kLeafBytes);
+  });
 }
 
 }  // namespace
@@ -78,11 +71,13 @@ void Tree::prefetch(std::span<const std::string_view> keys) const {
     for (std::size_t i = 0; i < keys.size(); ++i) {
       if (at[i]->is_leaf()) continue;
       // Copying a node counts a reference to both children.
-      for (const std::size_t side : {0U, 1U}) __builtin_prefetch(at[i]->child(side).get());
+      for (const std::size_t side : {0U, 1U}) at[i]->child(side)->prefetch(kLinkBytes);
       at[i] = at[i]->child(bit_of(keys[i], at[i]->position())).get();
       descends = true;
     }
   }
+  if (root() == nullptr) return;
+  for (const TreeNode* leaf : at) leaf->prefetch(kLeafBytes);
 }
 
 SharedBytes Tree::share_value(const Entry& entry) const {
@@ -180,22 +175,77 @@ std::optional<Entry> Tree::Cursor::next() {
   subtrees_.pop_back();
   for (; !at->is_leaf(); at = at->child(0).get()) {
     subtrees_.push_back(at->child(1).get());
-    __builtin_prefetch(subtrees_.back());
+    subtrees_.back()->prefetch();
   }
   return at->entry();
 }
 
+// Depth first, but for a group of nodes at a time.
 Digest Tree::digest(const Pause& pause) const {
-  visit_bottom_up(root(), pause, std::mem_fn(&TreeNode::needs_hashing),
-                  std::mem_fn(&TreeNode::store_digest));
-  return root() == nullptr ? Digest() : root_->digest();
+  struct Group {
+    Nodes nodes;
+    Nodes children;  // that must be hashed before them
+  };
+  if (root() == nullptr) return {};
+  std::vector<Group> path;
+  if (root_->needs_hashing()) path.push_back({{}, {root()}});
+  for (std::size_t groups = 0; !path.empty();) {
+    if (path.back().children.empty()) {
+      for (const TreeNode* node : path.back().nodes) node->store_digest();
+      path.pop_back();
+      if (pause && ++groups % 8 == 0) pause();
+      continue;
+    }
+    Group group{take_last(path.back().children), {}};
+    load_children(group.nodes);
+    for (const TreeNode* node : group.nodes) {
+      if (node->is_leaf()) continue;
+      for (const std::size_t side : {0U, 1U}) {
+        if (node->child(side)->needs_hashing()) group.children.push_back(node->child(side).get());
+      }
+    }
+    path.push_back(std::move(group));
+  }
+  return root_->digest();
 }
 
-bool Tree::is_intact(const Pause& pause) const {
-  bool intact = true;
-  visit_bottom_up(root(), pause, std::mem_fn(&TreeNode::stores_digest),
-                  [&](const TreeNode& node) { intact = intact && node.has_right_digest(); });
-  return intact;
+void Tree::clear(const Pause& pause) {
+  std::deque<NodePointer> nodes;
+  if (root() != nullptr) nodes.push_back(std::exchange(*this, {}).root_);
+  for (std::size_t done = 1; !nodes.empty(); nodes.pop_front(), ++done) {
+    if (done % 1024 == 0) pause();
+    if (std::ssize(nodes) > kNodesAtOnce) nodes[kNodesAtOnce]->prefetch();
+    NodePointer& node = nodes.front();
+    if (node->is_shared() || node->is_leaf()) continue;
+    for (NodePointer& child : TreeNode::edit(node)) nodes.push_back(std::move(child));
+  }
+}
+
+Tree::CheckingCursor::CheckingCursor(const Tree& tree) {
+  if (tree.root() != nullptr) subtrees_.push_back(tree.root());
+}
+
+std::optional<Entry> Tree::CheckingCursor::next() {
+  if (subtrees_.empty()) return std::nullopt;
+  while (!subtrees_.back()->is_leaf()) descend();
+  const TreeNode* const leaf = subtrees_.back();
+  subtrees_.pop_back();
+  if (leaf->stores_digest() && !leaf->has_right_digest()) is_intact_ = false;
+  return leaf->entry();
+}
+
+// Replaces the next subtrees by their children.
+void Tree::CheckingCursor::descend() {
+  const Nodes nodes = take_last(subtrees_);
+  load_children(nodes);
+  for (const TreeNode* node : nodes) {
+    if (node->is_leaf()) {
+      subtrees_.push_back(node);
+      continue;
+    }
+    if (!node->has_right_digest()) is_intact_ = false;
+    for (const std::size_t side : {1U, 0U}) subtrees_.push_back(node->child(side).get());
+  }
 }
 
 }  // namespace paxledger::kv

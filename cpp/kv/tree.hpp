@@ -50,12 +50,28 @@ class Tree {
   // Starts at the first key that is not below `from`.
   [[nodiscard]] Cursor seek(std::string_view from) const;
 
-  // Called about once per millisecond of hashing, so that a background thread can let others run.
+  // Called several times per millisecond, so that a background thread can let others run.
   using Pause = std::function<void()>;
   // Hashes the nodes that changed. All zero for an empty tree.
   [[nodiscard]] Digest digest(const Pause& pause = {}) const;
-  // Hashes everything again, to find corrupt memory. Precondition: digest() was called.
-  [[nodiscard]] bool is_intact(const Pause& pause = {}) const;
+  // Empties the tree. If one thread frees a million nodes at once, malloc stalls the others.
+  void clear(const Pause& pause);
+
+  // Gives all entries in the order of their keys, and hashes them again to find corrupt memory.
+  class CheckingCursor {
+   public:
+    // Precondition: digest() was called.
+    explicit CheckingCursor(const Tree& tree);
+    std::optional<Entry> next();
+    // Whether the entries so far match the digest of the tree.
+    [[nodiscard]] bool is_intact() const { return is_intact_; }
+
+   private:
+    void descend();
+
+    std::vector<const TreeNode*> subtrees_;  // the next one last
+    bool is_intact_ = true;
+  };
 
  private:
   // The leaf that has `key`, if any has. Precondition: the tree is not empty.

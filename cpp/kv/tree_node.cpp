@@ -56,11 +56,11 @@ NodePointer TreeNode::make_inner(std::uint16_t position, NodePointer left, NodeP
   return NodePointer(new Inner{{position, true}, {std::move(left), std::move(right)}, {}});
 }
 
-// Without recursion, because clients choose the depth.
+// Without recursion, because clients choose the depth. Tree::clear() leaves null children.
 void TreeNode::release(TreeNode* node) {
   Inner* waiting = nullptr;  // nodes whose right child is next, linked in place of their left one
   for (;;) {
-    if (node->references_.fetch_sub(1, std::memory_order_acq_rel) == 1) {
+    if (node != nullptr && node->references_.fetch_sub(1, std::memory_order_acq_rel) == 1) {
       if (!node->is_leaf()) {
         auto* const inner = static_cast<Inner*>(node);
         node = std::exchange(inner->children[0].node_, std::exchange(waiting, inner));

@@ -44,11 +44,19 @@ class TreeNode {
   // tree refers to it. Precondition: this was done for all nodes above it.
   static std::array<NodePointer, 2>& edit(NodePointer& inner);
 
+  [[nodiscard]] bool is_shared() const { return references_.load(std::memory_order_acquire) != 1; }
   [[nodiscard]] bool is_leaf() const { return position_ == kLeaf; }
   // The first position at which the keys below differ.
   [[nodiscard]] std::uint16_t position() const { return position_; }
   [[nodiscard]] const NodePointer& child(std::size_t side) const;
   [[nodiscard]] Entry entry() const;
+  // Starts to load the first bytes of the node into the cache. An inner node has 56.
+  void prefetch(std::size_t bytes = 56) const {
+    const auto* const first = reinterpret_cast<const char*>(this);
+    for (std::size_t at = 0; at < bytes; at += 64) __builtin_prefetch(first + at);
+    __builtin_prefetch(first + bytes - 1);
+    asm volatile("");  // GCC removes calls of functions that only prefetch
+  }
 
   // Inner nodes store their digest, and so do leaves with a large value.
   [[nodiscard]] bool stores_digest() const { return stores_digest_; }
@@ -112,7 +120,7 @@ inline const NodePointer& TreeNode::child(std::size_t side) const {
 }
 
 inline std::array<NodePointer, 2>& TreeNode::edit(NodePointer& inner) {
-  if (inner->references_.load(std::memory_order_acquire) != 1) {
+  if (inner->is_shared()) {
     inner = make_inner(inner->position_, inner->child(0), inner->child(1));
   }
   inner->needs_hashing_ = true;

@@ -17,6 +17,7 @@ constexpr Duration kPruningInterval = std::chrono::seconds(1);
 // Precondition: the new blocks of `out` were handed to storage.
 void Node::carry_out_snapshots(engine::Output& out) {
   SnapshotTasks& tasks = storage_->snapshots();
+  tasks.set_signer_busy(signer_->is_busy());
   if (out.snapshot) tasks.write(std::move(*out.snapshot), replica_->status(now_).repairing);
   for (const engine::LoadSnapshot& wanted : out.snapshot_loads) {
     if (block_reads_.begin_for_peer()) tasks.read(wanted);  // otherwise the peer asks again
@@ -63,6 +64,7 @@ void Node::take(SnapshotsUpdated& event, engine::Output& out) {
   }
   ++(event.cause == Cause::written ? counters_.snapshots_written : counters_.snapshot_failures);
   replica_->step(engine::SnapshotsChanged{storage_->snapshots().newest()}, now_, out);
+  out.released.push_back(std::move(event.tree));
   prune_at_ = now_;
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "engine/replay.hpp"
 #include "engine/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
@@ -22,6 +23,8 @@ using std::chrono::seconds;
 
 // Above this, the replica stops producing blocks.
 constexpr std::size_t kQueuedBlockBytesMax = std::size_t{64} << 20;
+
+constexpr auto kInThreadIfPossible = std::launch::async | std::launch::deferred;
 
 // Logs a line per second.
 class ProgressLine {
@@ -65,7 +68,8 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
     std::future<Digest> hashing;
     const auto read = reader.read_all([&](const SharedBytes& piece) {
       if (!hashing.valid() || hashing.wait_for(seconds(0)) == std::future_status::ready) {
-        hashing = std::async(std::launch::async, [tree = decoder.tree()] { return tree.digest(); });
+        hashing =
+            std::async(kInThreadIfPossible, [tree = decoder.tree()] { return tree.digest(); });
       }
       return decoder.add(piece.view());
     });
@@ -73,9 +77,30 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
     auto loaded = read ? decoder.finish() : read.error();
     if (!loaded) return loaded.error();
     state = std::move(*loaded);
+    spdlog::info("loaded the snapshot of height {}", state.height().value());
     return storage::ChainHead{state.height(), state.head().hash};
   };
   return {load, [cluster, &state] { state = engine::AppliedState(cluster); }};
+}
+
+// This thread reads and verifies blocks while another one applies them.
+Result<storage::RecoveredStorage> recover(storage::Disk& disk,
+                                          const storage::StorageOptions& options,
+                                          engine::AppliedState& state) {
+  std::future<void> applying;
+  engine::Replay replay(state, [&applying](const std::function<void()>& task) {
+    if (applying.valid()) applying.get();
+    applying = std::async(kInThreadIfPossible, task);
+  });
+  const auto add = [&replay](const ledger::Block& block) -> Result<void> {
+    replay.add(block);
+    return {};
+  };
+  auto found = storage::recover_storage(disk, options, add, ProgressLine(monotonic_now()),
+                                        snapshot_consumer(options.cluster, state));
+  replay.flush();
+  applying.get();
+  return found;
 }
 
 StartFailure start_failure(const Error& error) {
@@ -116,20 +141,9 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   options.checks_all_blocks = checks_all_blocks;
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
-  ProgressLine progress(began);
-  const auto apply = [&](const ledger::Block& block) -> Result<void> {
-    if (const auto applied = recovered.applied.apply_block(block); !applied.ok()) {
-      return applied.error();
-    }
-    return {};
-  };
-  auto found = storage::recover_storage(
-      disk, options, apply, [&](std::uint64_t done, std::uint64_t total) { progress(done, total); },
-      snapshot_consumer(configuration.cluster_id, recovered.applied));
+  auto found = recover(disk, options, recovered.applied);
   if (!found.ok()) return start_failure(found.error());
   recovered.snapshot = found->snapshots->newest();
-  if (recovered.snapshot > Height(0))
-    spdlog::info("loaded the snapshot of height {}", recovered.snapshot.value());
   spdlog::info(
       "restored height {} in {} ms", recovered.applied.height().value(),
       std::chrono::duration_cast<std::chrono::milliseconds>(monotonic_now() - began).count());
@@ -179,6 +193,7 @@ void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> record
 }
 
 void NodeStorage::append(std::vector<ledger::Block> blocks) {
+  snapshots_->count(blocks);
   blocks_->append(std::move(blocks));
 }
 

@@ -21,7 +21,9 @@ Signer::Signer(NodeId self, const Digest& secret)
       verifier_key_(ledger::verifier_key(self, ledger::public_key_of(secret))) {}
 
 void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done) {
+  ++waiting_;
   thread_.run([this, copy = std::move(copy), done = std::move(done)](const storage::Pace&) {
+    --waiting_;
     ledger::Checkpoint checkpoint = copy.record.checkpoint;
     checkpoint.state = copy.tree.digest(std::this_thread::yield);
     done({checkpoint, ledger::sign(checkpoint, self_, secret_)});
@@ -30,7 +32,13 @@ void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed
 
 void Signer::release(std::vector<kv::Tree> trees) {
   if (trees.empty()) return;
-  thread_.run([trees = std::move(trees)](const storage::Pace&) mutable { trees.clear(); });
+  thread_.run([this, trees = std::move(trees)](const storage::Pace&) mutable {
+    for (kv::Tree& tree : trees) {
+      tree.clear([this] {
+        if (waiting_ == 0) (void)thread_.sleep(std::chrono::milliseconds(1));
+      });
+    }
+  });
 }
 
 }  // namespace paxledger::node

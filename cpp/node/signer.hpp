@@ -1,6 +1,7 @@
 // The thread that hashes and signs copies of the state, and frees them.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -25,11 +26,13 @@ class Signer {
   // Calls `done` in the thread.
   void sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done);
   void release(std::vector<kv::Tree> trees);
+  [[nodiscard]] bool is_busy() const { return thread_.is_busy(); }
 
  private:
   const NodeId self_;
   const Digest secret_;
   const std::string verifier_key_;
+  std::atomic<int> waiting_ = 0;                // calls of sign(), for which release() hurries
   storage::BackgroundThread thread_{"signer"};  // at normal priority: proofs wait for it
 };
 

@@ -8,6 +8,7 @@
 #include "base/invariant.hpp"
 #include "engine/snapshot.hpp"
 #include "node/clock.hpp"
+#include "node/snapshot_pace.hpp"
 #include "storage/pruning.hpp"
 #include "storage/quarantine.hpp"
 
@@ -36,38 +37,56 @@ void SnapshotTasks::report_loss(Height newest_before) {
 }
 
 void SnapshotTasks::write(engine::StateCopy copy, bool is_repairing) {
-  // The snapshot thread takes the tree out, because destroying it may take long.
   const auto shared = std::make_shared<engine::StateCopy>(std::move(copy));
   blocks_.sync([this, shared, is_repairing](Height /*synced*/) {
-    thread_.run([this, shared, is_repairing](const storage::Pace& pace) {
-      const SnapshotsUpdated updated = write_now(std::move(*shared), pace);
+    thread_.run([this, shared, is_repairing](const storage::Pace& /*pace*/) {
+      SnapshotsUpdated updated{write_now(*shared), std::move(shared->tree)};
       if (updated.cause == SnapshotsUpdated::Cause::written && !is_repairing) {
         (void)storage::clean_quarantine(disk_, paths_.quarantine());  // may hold a large snapshot
       }
-      push(updated);
+      push(std::move(updated));
     });
   });
 }
 
-SnapshotsUpdated SnapshotTasks::write_now(engine::StateCopy copy, const storage::Pace& pace) {
+void SnapshotTasks::count(const std::vector<ledger::Block>& appended) {
+  for (const ledger::Block& block : appended) {
+    appended_bytes_ += ledger::kHeaderBytes + block.ops.size();
+  }
+}
+
+SnapshotsUpdated::Cause SnapshotTasks::write_now(const engine::StateCopy& copy) {
   const Instant began = monotonic_now();
   const Height height = copy.height();
   spdlog::info("begins the snapshot of height {}", height.value());
-  if (!copy.tree.is_intact([&pace] { (void)pace(); }))
-    return {SnapshotsUpdated::Cause::corrupt_memory};
-  engine::SnapshotEncoder encoder(std::move(copy), storage::kSnapshotPieceBytes);
-  const auto bytes = store_->write(
-      height, [&encoder] { return encoder.next(); }, pace);
+  engine::SnapshotEncoder encoder(copy, storage::kSnapshotPieceBytes);
+  const std::uint64_t appended_before = appended_bytes_;
+  std::uint64_t written = 0;
+  const auto next = [&] {
+    auto piece = encoder.next();
+    if (piece) written += piece->size();
+    return piece;
+  };
+  const auto pace = [&]() -> Result<void> {
+    if (!encoder.is_intact()) return Error{ErrorCode::damaged, "memory is corrupt"};
+    if (waiting_clients_ > 0) return thread_.sleep({});
+    const auto elapsed_us =
+        static_cast<std::uint64_t>((monotonic_now() - began) / std::chrono::microseconds(1));
+    return thread_.sleep(
+        snapshot_pause(written, appended_bytes_ - appended_before, elapsed_us, is_signer_busy_));
+  };
+  const auto bytes = store_->write(height, next, pace);
+  if (!encoder.is_intact()) return SnapshotsUpdated::Cause::corrupt_memory;
   if (!bytes) {
     if (bytes.error().code != ErrorCode::shutting_down) {
       spdlog::error("cannot write the snapshot of height {}: {}", height.value(),
                     bytes.error().message);
     }
-    return {SnapshotsUpdated::Cause::failed};
+    return SnapshotsUpdated::Cause::failed;
   }
   spdlog::info("wrote the snapshot of height {}: {} KiB in {} ms", height.value(), *bytes >> 10,
                (monotonic_now() - began) / std::chrono::milliseconds(1));
-  return {SnapshotsUpdated::Cause::written};
+  return SnapshotsUpdated::Cause::written;
 }
 
 void SnapshotTasks::read(const engine::LoadSnapshot& wanted) {
@@ -127,8 +146,10 @@ void SnapshotTasks::verify(RequestKey request, bool while_repairing) {
   ++verifications_;
   blocks_.verify([this, request, while_repairing](Result<storage::VerifyReport> report) {
     --verifications_;
+    ++waiting_clients_;
     thread_.run([this, event = ChainVerified{request, while_repairing, std::move(report)}](
                     const storage::Pace& /*pace*/) mutable {
+      --waiting_clients_;
       const Height before = newest();
       if (auto problems = store_->verify()) {
         event.snapshot_problems = std::move(*problems);

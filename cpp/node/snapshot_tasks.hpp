@@ -27,6 +27,9 @@ class SnapshotTasks {
 
   // Syncs the blocks first. Answers by SnapshotsUpdated.
   void write(engine::StateCopy copy, bool is_repairing);
+  // Both set the pace of write().
+  void set_signer_busy(bool is_busy) { is_signer_busy_ = is_busy; }
+  void count(const std::vector<ledger::Block>& appended);
   // Answers by SnapshotRead.
   void read(const engine::LoadSnapshot& wanted);
   // Answers by SnapshotReceived. Drops the piece if the last one is not stored yet.
@@ -46,7 +49,7 @@ class SnapshotTasks {
   [[nodiscard]] std::uint64_t history_bytes() const { return history_bytes_; }
 
  private:
-  SnapshotsUpdated write_now(engine::StateCopy copy, const storage::Pace& pace);
+  SnapshotsUpdated::Cause write_now(const engine::StateCopy& copy);
   Result<void> prune_blocks(storage::BlockStore& blocks, Height through, Timestamp now);
   void report_pruning(const Error& error);
   void report_loss(Height newest_before);
@@ -60,9 +63,12 @@ class SnapshotTasks {
   EventMailbox& events_;
   std::atomic<Height> first_block_;
   std::atomic<std::uint64_t> history_bytes_;
+  std::atomic<std::uint64_t> appended_bytes_ = 0;
+  std::atomic<bool> is_signer_busy_ = false;
   std::atomic<bool> is_pruning_ = false;
   std::atomic<bool> is_receiving_ = false;
   std::atomic<int> verifications_ = 0;
+  std::atomic<int> waiting_clients_ = 0;  // for the snapshot thread
   // A tenth of a busy processor. With less, the history could grow faster than it is pruned.
   storage::BackgroundThread thread_{"snapshots", 10};
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "engine/replay.hpp"
 #include "ledger/chain.hpp"
 #include "storage/block_file.hpp"
 #include "storage/verify.hpp"
@@ -64,12 +65,15 @@ storage::BlockPlace NodeDisk::block_place() const {
 // --- starting ---------------------------------------------------------------------------------
 
 Result<storage::RecoveredStorage> NodeDisk::recover(engine::AppliedState& state) {
-  const auto apply = [&](const ledger::Block& block) -> Result<void> {
-    const auto applied = state.apply_block(block);
-    return applied ? Result<void>() : applied.error();
+  engine::Replay replay(state, [](const auto& task) { task(); });
+  const auto add = [&replay](const ledger::Block& block) -> Result<void> {
+    replay.add(block);
+    return {};
   };
   const auto reset = [&] { state = engine::AppliedState(cluster_); };
-  return storage::recover_storage(*disk_, storage_options(), apply, {}, {loader(state), reset});
+  auto found = storage::recover_storage(*disk_, storage_options(), add, {}, {loader(state), reset});
+  replay.flush();
+  return found;
 }
 
 Result<engine::Recovered> NodeDisk::start() {

@@ -36,6 +36,7 @@ void NodeDisk::write_snapshot(const engine::StateCopy& copy) {
   if (failure_ || synced_ < copy.height()) return;
   engine::SnapshotEncoder encoder(copy, options_.snapshot_piece_bytes);
   if (storage_->snapshots->write(copy.height(), [&] { return encoder.next(); })) note_snapshots();
+  invariant(encoder.is_intact(), "later commands do not change a copy of the tree");
 }
 
 Result<paxos::SnapshotPiece> NodeDisk::load_piece(Height height, std::uint64_t offset) {

@@ -81,7 +81,6 @@ engine::StateHashed World::hash_state(Node& n, const engine::StateCopy& copy) {
 engine::SnapshotsChanged World::write_snapshot(Node& n, const engine::StateCopy& copy) {
   ledger::Checkpoint checkpoint = copy.record.checkpoint;
   checkpoint.state = copy.tree.digest();
-  invariant(copy.tree.is_intact(), "later commands do not change a copy of the tree");
   if (!n.forged) report_violation(n, checkpoints_.compare(checkpoint));
   n.disk.write_snapshot(copy);
   if (n.disk.snapshot() == copy.height()) {

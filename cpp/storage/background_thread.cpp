@@ -9,8 +9,8 @@
 namespace paxledger::storage {
 namespace {
 
-// From one piece to the next, so that the log mostly finds disk and processor idle.
-constexpr std::chrono::milliseconds kPieceInterval{4};
+// Between two steps, so that the log mostly finds disk and processor idle.
+constexpr std::chrono::milliseconds kPause{4};
 
 }  // namespace
 
@@ -36,6 +36,12 @@ void BackgroundThread::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
+Result<void> BackgroundThread::sleep(std::chrono::microseconds duration) {
+  std::unique_lock lock(mutex_);
+  if (!changed_.wait_for(lock, duration, [this] { return stopping_; })) return {};
+  return Error{ErrorCode::shutting_down, "the node stops"};
+}
+
 // Empty if the thread must end.
 BackgroundThread::Task BackgroundThread::take() {
   std::unique_lock lock(mutex_);
@@ -49,15 +55,12 @@ BackgroundThread::Task BackgroundThread::take() {
 void BackgroundThread::work(const char* name, int niceness) {
   ::pthread_setname_np(::pthread_self(), name);
   [[maybe_unused]] const int result = ::nice(niceness);  // in Linux, of this thread only
-  auto began = std::chrono::steady_clock::now();
-  const Pace pace = [this, &began]() -> Result<void> {
-    std::unique_lock lock(mutex_);
-    changed_.wait_until(lock, began + kPieceInterval, [this] { return stopping_; });
-    began = std::chrono::steady_clock::now();
-    if (!stopping_) return {};
-    return Error{ErrorCode::shutting_down, "the node stops"};
-  };
-  while (const Task task = take()) task(pace);
+  const Pace pace = [this] { return sleep(kPause); };
+  while (const Task task = take()) {
+    is_busy_ = true;
+    task(pace);
+    is_busy_ = false;
+  }
 }
 
 }  // namespace paxledger::storage

@@ -1,6 +1,8 @@
 // A thread for work that no write waits for: hashing the state, snapshots, and removing old files.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <functional>
@@ -23,6 +25,9 @@ class BackgroundThread {
   BackgroundThread& operator=(const BackgroundThread&) = delete;
 
   void run(Task task);
+  [[nodiscard]] bool is_busy() const { return is_busy_; }
+  // For a task that sets its own pace. Fails as `pace` does.
+  Result<void> sleep(std::chrono::microseconds duration);
   // Abandons the running task. Waiting and later tasks never run. Idempotent.
   void stop();
 
@@ -34,6 +39,7 @@ class BackgroundThread {
   std::condition_variable changed_;
   std::deque<Task> tasks_;
   bool stopping_ = false;
+  std::atomic<bool> is_busy_ = false;
   std::thread thread_;
 };
 

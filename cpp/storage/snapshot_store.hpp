@@ -35,6 +35,7 @@ class SnapshotStore {
   using Pieces = std::function<std::optional<std::string>()>;
   // Returns the size of the file. Precondition: the blocks up to `height` are synced.
   // Errors: disk_full, io, those of `pace`.
+  // Calls `pace` after the last piece, too, so it can still abandon the file.
   Result<std::uint64_t> write(Height height, const Pieces& next, const Pace& pace = {});
 
   // Removes all snapshots but the newest two and `in_use`. Returns the height up to which none of

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/membership_change.hpp"
+#include "engine/replay.hpp"
 #include "engine_fixture.hpp"
 #include "kv/state_keys.hpp"
 #include "ledger/signed_note.hpp"
@@ -17,7 +18,9 @@ class SnapshotTest : public ::testing::Test {
   AppliedState::Applied apply(const SharedBytes& command) {
     time_us += 40'000;
     const ledger::Proposal proposal{Timestamp(time_us), Round(1), NodeId(1), time_us};
-    return state.apply_batch(*decode_batch(encode_batch(proposal, 0, {command})));
+    auto applied = state.apply_batch(*decode_batch(encode_batch(proposal, 0, {command})));
+    blocks.push_back(applied.block);
+    return applied;
   }
   // Returns the block that logs it.
   ledger::Block take_checkpoint() {
@@ -56,6 +59,7 @@ class SnapshotTest : public ::testing::Test {
   }
 
   AppliedState state{kCluster};
+  std::vector<ledger::Block> blocks;
   Prng prng{Seed{1}};
   std::uint64_t time_us = 0;
 };
@@ -76,6 +80,43 @@ TEST_F(SnapshotTest, ARestoredStateContinuesAsTheOriginal) {
     ASSERT_EQ(restored.store().tree().digest(), state.store().tree().digest());
     take_checkpoint();
   }
+}
+
+TEST_F(SnapshotTest, AReplayKeepsTheTreesOfTheLastCheckpointsOnly) {
+  const auto digest_of = [](const std::optional<StateCopy>& copy) {
+    return copy ? copy->tree.digest() : Digest();
+  };
+  for (int step = 0; step < 200; ++step) {
+    if (prng.chance(1, 9)) take_checkpoint();
+    if (prng.chance(1, 9)) apply(leader_command(kv::CommandKind::begin_checkpoint));
+    if (prng.chance(1, 9) && state.logged_checkpoint()) {  // a new leader repeats it
+      apply(leader_command(kv::CommandKind::checkpoint,
+                           encode_checkpoint(state.logged_checkpoint()->record)));
+    }
+    if (prng.chance(2, 3)) apply(draw_command());
+
+    AppliedState replayed(kCluster);
+    Replay replay(replayed, [](const auto& task) { task(); });
+    for (const ledger::Block& block : blocks) replay.add(block);
+    ASSERT_EQ(digest_of(replayed.logged_checkpoint()), Digest());
+    replay.flush();
+    ASSERT_EQ(replayed.store().tree().digest(), state.store().tree().digest());
+    ASSERT_EQ(digest_of(replayed.logged_checkpoint()), digest_of(state.logged_checkpoint()));
+    ASSERT_EQ(digest_of(replayed.open_checkpoint()), digest_of(state.open_checkpoint()));
+  }
+}
+
+TEST_F(SnapshotTest, ACheckpointThatNeverBeganDoesNotMakeAReplayedStateWrong) {
+  take_checkpoint();
+  ledger::SignedCheckpoint record = state.logged_checkpoint()->record;
+  record.checkpoint.height = state.height();
+  apply(leader_command(kv::CommandKind::checkpoint, encode_checkpoint(record)));
+  AppliedState replayed(kCluster);
+  Replay replay(replayed, [](const auto& task) { task(); });
+  for (const ledger::Block& block : blocks) replay.add(block);
+  replay.flush();
+  replayed.check_state();
+  EXPECT_FALSE(replayed.wrong_at());
 }
 
 TEST_F(SnapshotTest, AnyChangedByteIsFoundWithoutAChecksum) {

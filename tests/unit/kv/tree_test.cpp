@@ -50,6 +50,14 @@ KeyRange draw_range(Prng& prng) {
   return {draw_key(prng), draw_key(prng)};
 }
 
+// Nothing if the tree does not match its digest.
+std::optional<Pairs> checked_pairs(const Tree& tree) {
+  Pairs pairs;
+  Tree::CheckingCursor cursor(tree);
+  while (const auto entry = cursor.next()) pairs.emplace_back(entry->key, entry->value);
+  return cursor.is_intact() ? std::optional(pairs) : std::nullopt;
+}
+
 TEST(Tree, AndItsCopiesBehaveAsPlainMaps) {
   Prng prng(Seed{1});
   std::vector<std::pair<Tree, PlainMap>> copies(6);
@@ -68,8 +76,21 @@ TEST(Tree, AndItsCopiesBehaveAsPlainMaps) {
     ASSERT_EQ(tree.size(), map.size());
     ASSERT_EQ(tree.encoded_bytes(), fresh.encoded_bytes());
     ASSERT_EQ(tree.digest(), fresh.digest());
-    copies[prng.below(copies.size())] = copies[prng.below(copies.size())];
+    ASSERT_EQ(checked_pairs(tree), pairs_in(map, {}));
+    const auto copy = copies[prng.below(copies.size())];
+    std::exchange(copies[prng.below(copies.size())], copy).first.clear([] {});
   }
+}
+
+TEST(Tree, FreesOnlyItsOwnNodesAndPausesMeanwhile) {
+  Tree tree;
+  for (int i = 0; i < 10'000; ++i) tree.put({std::to_string(i), "v"});
+  int pauses = 0;
+  Tree(tree).clear([&pauses] { ++pauses; });
+  EXPECT_EQ(pauses, 0);
+  tree.clear([&pauses] { ++pauses; });
+  EXPECT_GE(pauses, 10);
+  EXPECT_EQ(tree.size(), 0U);
 }
 
 TEST(Tree, CountsTheVersionsOfAKeySinceItWasCreated) {
@@ -85,11 +106,14 @@ TEST(Tree, CountsTheVersionsOfAKeySinceItWasCreated) {
 TEST(Tree, FindsABitThatFlippedInMemory) {
   for (const std::size_t size : {1U, 1000U}) {
     Tree tree;
-    for (const char* key : {"a", "b", "c"}) tree.put({key, std::string(size, 'v')});
+    for (int i = 0; i < 200; ++i) tree.put({std::to_string(i), std::string(size, 'v')});
     static_cast<void>(tree.digest());
-    EXPECT_TRUE(tree.is_intact());
-    *const_cast<char*>(tree.find("b")->value.data()) ^= 1;
-    EXPECT_FALSE(tree.is_intact());
+    for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
+      for (const bool is_intact : {false, true}) {
+        *const_cast<char*>(entry->value.data()) ^= 1;
+        ASSERT_EQ(checked_pairs(tree).has_value(), is_intact);
+      }
+    }
   }
 }
 

@@ -1,0 +1,47 @@
+#include "engine/replay.hpp"
+
+#include <algorithm>
+
+namespace paxledger::engine {
+namespace {
+
+constexpr std::size_t kWaitingBytesMax = std::size_t{128} << 20;
+
+// 0 if the block logs none. A leader puts a checkpoint into a block of its own.
+Height checkpoint_logged_by(const ledger::Block& block) {
+  if (block.header.op_count != 1) return Height(0);
+  const auto command = kv::parse_command(ledger::split_ops(block.ops.view(), 1)->front());
+  if (!command || command->kind != kv::CommandKind::checkpoint) return Height(0);
+  const auto record = ledger::decode_checkpoint(command->value);
+  return record ? record->checkpoint.height : Height(0);
+}
+
+}  // namespace
+
+void Replay::add(const ledger::Block& block) {
+  waiting_.push_back(block);
+  waiting_bytes_ += sizeof(block) + block.ops.size();
+  const Height logged = checkpoint_logged_by(block);
+  if (logged > logged_ && logged < block.header.height) {
+    logged_ = logged;
+    apply_below(logged);
+  }
+  if (waiting_bytes_ > kWaitingBytesMax) flush();
+}
+
+void Replay::apply_below(Height end) {
+  const auto rest = std::ranges::find_if(
+      waiting_, [end](const ledger::Block& block) { return block.header.height >= end; });
+  std::vector<ledger::Block> blocks(waiting_.begin(), rest);
+  waiting_.erase(waiting_.begin(), rest);
+  for (const ledger::Block& block : blocks) waiting_bytes_ -= sizeof(block) + block.ops.size();
+  run_([&state = state_, logged = logged_, blocks = std::move(blocks)] {
+    for (const ledger::Block& block : blocks) {
+      const bool links = state.apply_block(block).ok();
+      invariant(links, "storage has checked that its blocks are a chain");
+      state.drop_trees_below(logged);
+    }
+  });
+}
+
+}  // namespace paxledger::engine

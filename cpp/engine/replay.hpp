@@ -1,0 +1,38 @@
+// Applies the blocks of a disk at start-up.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "engine/applied_state.hpp"
+
+namespace paxledger::engine {
+
+// Applying blocks is three times as fast while no checkpoint shares the tree. A node needs only its
+// last checkpoints, so blocks wait here until it is known whether a later one was logged.
+//
+// Invariant: after all tasks, the state is that of AppliedState::apply_block for each block.
+// Only if a forged block logs a checkpoint that never began, the state lacks the one before.
+class Replay {
+ public:
+  // Runs tasks one after the other, in any thread.
+  using Run = std::function<void(std::function<void()> task)>;
+
+  Replay(AppliedState& state, Run run) : state_(state), run_(std::move(run)) {}
+
+  // Precondition: the block is from ledger::decode_block, and links to the one before.
+  void add(const ledger::Block& block);
+  // Runs a task for the blocks that still wait.
+  void flush() { apply_below(Height(UINT64_MAX)); }
+
+ private:
+  void apply_below(Height end);
+
+  AppliedState& state_;
+  Run run_;
+  std::vector<ledger::Block> waiting_;
+  std::size_t waiting_bytes_ = 0;
+  Height logged_;  // the newest checkpoint that the blocks so far have logged
+};
+
+}  // namespace paxledger::engine
