@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import random
 import statistics
 import tempfile
 import time
@@ -24,7 +25,8 @@ import matplotlib.pyplot as plt
 from clusters import ROOT, Load, Paxledger, http_answer, wait_for
 
 MILLION_KEYS = Load(keys=1_000_000, outstanding=1000, warm_up=0)
-STEADY = Load(rate=10_000, connections=4, warm_up=0.2)
+STEADY = Load(keys=1_000_000, rate=10_000, connections=4, warm_up=0.2)
+CHECKPOINT_SECONDS = 10.4  # from one checkpoint to the next under this load
 
 
 def fill(system: Paxledger) -> None:
@@ -34,7 +36,7 @@ def fill(system: Paxledger) -> None:
 
 def start_seconds(system: Paxledger) -> float:
     """Kill a follower and start it; return the time until it has read its disk and answers."""
-    node = system.follower()
+    node = random.choice(sorted(set(system.ports) - {system.leader()}))
     system.kill(node)
     begin = time.perf_counter()
     system.start(node)
@@ -56,30 +58,33 @@ def measure_start(system: Paxledger) -> None:
     commands = MILLION_KEYS.keys
     while commands < 10_000_000:
         commands += system.run(MILLION_KEYS)["completed"]
-    for _ in range(6):
-        commands += system.run(replace(MILLION_KEYS, seconds=2))["completed"]
-        time.sleep(1)  # for the last checkpoint
-        for _ in range(2):  # the next snapshot may be due at once
+    for is_idle in [False, True] * 3:
+        commands += system.run(MILLION_KEYS)["completed"]
+        for _ in range(2 * is_idle):  # the next snapshot may be due at once
+            time.sleep(1)
             wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
-            time.sleep(0.2)
-        print(f"{commands:,} commands: starts in {start_seconds(system):.2f} s", flush=True)
+        when = "when idle" if is_idle else "right after full load"
+        taken = start_seconds(system)
+        print(f"{commands:,} commands, killed {when}: starts in {taken:.2f} s", flush=True)
 
 
 def measure_snapshot(system: Paxledger, minutes: float) -> None:
-    """Compare the seconds in which a snapshot is written with the others."""
+    """Compare the periods in which a snapshot is written with the others."""
     fill(system)
     p99: dict[bool, list[float]] = {False: [], True: []}
     end = time.monotonic() + 60 * minutes
     with ThreadPoolExecutor() as threads:
         while time.monotonic() < end:
-            load = threads.submit(system.run, replace(STEADY, keys=MILLION_KEYS.keys, seconds=1))
+            load = threads.submit(system.run, replace(STEADY, seconds=CHECKPOINT_SECONDS))
             writing = [is_writing_snapshot(system)]
             while not load.done():
                 time.sleep(0.1)
                 writing.append(is_writing_snapshot(system))
-            p99[statistics.mode(writing)].append(load.result()["latency_ms"]["p99"])
+            if abs(statistics.mean(writing) - 0.5) > 0.25:  # leave out mixed periods
+                p99[statistics.mode(writing)].append(load.result()["latency_ms"]["p99"])
     for name, values in zip(("without a snapshot", "during a snapshot"), p99.values(), strict=True):
-        print(f"{name}: p99 {statistics.median(values):.2f} ms, median of {len(values)} seconds")
+        each = ", ".join(f"{value:.1f}" for value in values)
+        print(f"{name}: p99 {statistics.median(values):.2f} ms, the median of {each}")
 
 
 def disk_gb(system: Paxledger) -> float:
@@ -95,6 +100,7 @@ def measure_soak(system: Paxledger, minutes: int) -> None:
     """Print one line per minute, and draw them. One follower is restarted each minute."""
     names = ("disk of a node, GB", "most memory of a node, MiB", "p50, ms", "p99, ms", "start, s")
     print("minute | failed |", " | ".join(names))
+    fill(system)
     rows = []
     for minute in range(1, minutes + 1):
         found = system.run(replace(STEADY, seconds=60))
@@ -116,7 +122,7 @@ def main() -> None:
     """Run the program."""
     parser = argparse.ArgumentParser(description="Measure what a long history costs.")
     parser.add_argument("what", choices=("start", "snapshot", "soak"))
-    parser.add_argument("--minutes", type=int, help="default: 3 for snapshot, 60 for soak")
+    parser.add_argument("--minutes", type=int, help="default: 5 for snapshot, 60 for soak")
     parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
     options = parser.parse_args()
     settings = "history: 1GB" if options.what == "soak" else ""
@@ -127,7 +133,7 @@ def main() -> None:
         if options.what == "start":
             measure_start(system)
         elif options.what == "snapshot":
-            measure_snapshot(system, options.minutes or 3)
+            measure_snapshot(system, options.minutes or 5)
         else:
             measure_soak(system, options.minutes or 60)
 
