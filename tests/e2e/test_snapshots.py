@@ -166,13 +166,18 @@ def test_a_transfer_continues_after_a_kill(make_cluster: MakeCluster) -> None:
     promise = fill(cluster, keys=60)
     wait_pruned(peer)
     other.kill()  # its newest snapshot may be another one
+    # A newer snapshot would start the transfer again. `verify` waits for one that is being written,
+    # after which one more may be due.
+    for _ in range(2):
+        cluster.json("verify", "--node", peer.id)
     node.start(f"--fault={json.dumps({'peer': peer.id, 'delay_ms': 100})}")
     partial = wait_until("it fetches", lambda: node.files("snapshots/*.partial"))[0]
     wait_until("it has a part", lambda: partial.stat().st_size > 2_000_000)
     node.kill()
     assert partial.exists()
     before = peer.metric("snapshot_sent_bytes_total")
-    node.start().wait_ready()
+    node.start()
+    wait_until("it installs the snapshot", partial.with_suffix(".snapshot").exists)
     sent = peer.metric("snapshot_sent_bytes_total") - before
     assert sent < partial.with_suffix(".snapshot").stat().st_size
     other.start()
