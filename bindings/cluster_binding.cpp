@@ -112,7 +112,7 @@ bool has_exception() {
 
 // Threads: any, each with the GIL; calls run one after another. Every wait of a call hears Ctrl-C.
 //
-// Invariant: once end() has begun no other call goes on for long, nor does one begin.
+// Invariant: once end() has begun running calls return soon, and no new call starts.
 class ClusterBinding {
  public:
   using Progress = std::function<void(const py::str&)>;

@@ -95,7 +95,7 @@ void Operation::check_process() const {
 }
 
 void Operation::complete(Completion completion) {
-  // Under the lock to the end: whoever waits may destroy the operation as soon as it is released.
+  // Under the lock to the end: a waiter may destroy the operation as soon as it is released.
   const std::lock_guard lock(mutex_);
   completion_ = std::move(completion);
   if (changed_) changed_->notify_all();

@@ -3,7 +3,7 @@
     python chain_audit.py
 
 First a client checks the chain as the nodes give it out. Then the nodes are stopped, and the files
-of one of them are changed by a single bit; paxledger.audit, which needs nothing but Python's
+of one node are changed by a single bit; paxledger.audit, which needs nothing but Python's
 standard library, says where.
 """
 

@@ -17,7 +17,7 @@ from pathlib import Path
 
 MODULES = ("base", "ledger", "paxos", "kv", "engine")
 
-# Symbols as the linker sees them, whole; a C++ name stands in its mangled form.
+# Symbols as the linker sees them, whole; C++ names are mangled.
 FORBIDDEN = {
     "a clock": (
         r"clock|clock_gettime|clock_getres|gettimeofday|time|ftime|timespec_get|localtime(_r)?|"

@@ -2,7 +2,7 @@
 
 Usage: plant.py ROOT OUT     ROOT holds cpp/ and tests/planted/bugs.json; OUT becomes what cpp/ is.
 
-Every bug names a text that occurs exactly once in its file, and what stands in its place when the
+Every bug names a text that occurs exactly once in its file, and what replaces it when the
 bug is chosen. The sources themselves know nothing of it. Fails if a text occurs not once, for then
 the table no longer fits the sources. Files that would not change are left alone.
 """

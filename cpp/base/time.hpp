@@ -42,7 +42,7 @@ class Instant {
   Duration since_origin_{0};
 };
 
-// Wall time as it stands in blocks: microseconds since 1970-01-01T00:00Z, without leap seconds.
+// Wall time as stored in blocks: microseconds since 1970-01-01T00:00Z, without leap seconds.
 class Timestamp {
  public:
   constexpr Timestamp() = default;

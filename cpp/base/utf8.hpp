@@ -6,7 +6,7 @@
 
 namespace paxledger {
 
-// How many bytes at the start are whole characters of UTF-8: bytes.size() if all of them are.
+// How many bytes at the start are whole characters of UTF-8: bytes.size() if all are.
 [[nodiscard]] std::size_t utf8_length(std::string_view bytes);
 
 }  // namespace paxledger

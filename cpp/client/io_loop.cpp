@@ -238,7 +238,7 @@ void IoLoop::connect_again(Clock::time_point now) {
 void IoLoop::poll() {
   std::optional<Duration> timeout;
   if (!dispatcher_.idle()) timeout = next_tick_ - Clock::now();
-  // flush() left what a connection did not take. If it takes more by now, that is no reason to
+  // flush() left what a connection did not take. If it takes more by now, do not
   // sleep; else its descriptor will tell.
   for (const std::size_t endpoint : open_) {
     if (dispatcher_.has_queued(endpoint) && connections_[endpoint].dealer->is_writable()) {
@@ -252,7 +252,7 @@ void IoLoop::poll() {
   }
   poller_.wait(timeout);
   {
-    // From here on whoever submits, callbacks above all, finds the loop at work.
+    // From here on submitters, especially callbacks, see the loop as busy.
     const std::lock_guard lock(mutex_);
     asleep_ = false;
   }

@@ -37,7 +37,7 @@ class EventLog {
 
   class Reader;
 
-  // Adds "type" and, if it is missing, "time" to the fields of the event. An empty key is no key.
+  // Adds "type" and, if it is missing, "time" to the fields of the event. An empty key means none.
   void add(const char* type, Json fields, Keep keep, const std::string& key = {});
 
   // `first` is the event that a reader gets before all others.

@@ -17,7 +17,7 @@ namespace paxledger::engine {
 // client.
 //
 // Example: a round trip takes 400 us, and the leader has just answered 20 clients. After 60 us, 18
-// of them have sent another command. The batch leaves when the last two have, too, or after another
+// have sent another command. The batch leaves when the last two have, too, or after another
 // 50 us. If only 10 clients send another command, it leaves after 1200 us.
 //
 // Two cases are different:
@@ -25,7 +25,7 @@ namespace paxledger::engine {
 //  - If many commands are queued already when the clients get their answers, the batch leaves at
 //    once. But there may be two groups of clients that take turns: one is answered while the
 //    commands of the other are queued, and each fills half a batch. So some of these batches wait
-//    for both groups, which makes one group of them. If that does not help, it is tried less and
+//    for both groups, which merges them. If that does not help, it is tried less and
 //    less often.
 class BatchWait {
  public:
@@ -72,7 +72,7 @@ class BatchWait {
   // Merging two groups of clients.
   bool merging_ = false;         // the last batch with a target waited for both
   std::size_t merge_every_ = 1;  // so many batches that could
-  std::size_t merge_in_ = 1;     // so many more of them
+  std::size_t merge_in_ = 1;     // such batches left
 };
 
 }  // namespace paxledger::engine

@@ -148,7 +148,7 @@ using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted
 
 // --- outputs --------------------------------------------------------------------------------
 
-// Records to write in order, and the messages to send once all of them are durable.
+// Records to write in order, and the messages to send once all records are durable.
 struct Persist {
   Ticket ticket;
   std::vector<paxos::DurableRecord> records;

@@ -210,7 +210,7 @@ void Replica::Impl::lead() {
 }
 
 // Proposes the values again that phase 1 found, since they may have been chosen. After a power
-// failure there may be more of them than fit into the window: then the rest follows later.
+// failure there may be more than fit into the window: then the rest follows later.
 void Replica::Impl::propose_recovered() {
   while (leader_ && !leader_->is_past_barrier() && window_has_room()) {
     if (auto value = leader_->take_recovered()) {

@@ -120,7 +120,7 @@ class Replica::Impl {
   // The chains of `from` and this node were compared.
   void on_compared(NodeId from, Height at, bool is_new_conflict);
   void catch_up(bool urgent);
-  // Returns whether all blocks were valid, and some of them new.
+  // Returns whether all blocks were valid, and some were new.
   bool apply_fetched(NodeId from, const paxos::Blocks& message);
   // Whether `run`, blocks of `message`, may become part of this node's history.
   [[nodiscard]] bool may_apply(NodeId from, const std::vector<ledger::Block>& run,
@@ -198,7 +198,7 @@ class Replica::Impl {
   void answer(const Origin& origin, const kv::CommandResult& result, std::string message);
   void refuse_read(const Reader& reader, ErrorCode code, std::string message);
   void drive_reads();
-  // Whether the next round for reads waits for more of them; if not, it begins now.
+  // Whether the next round for reads waits for more reads; if not, it begins now.
   [[nodiscard]] bool reads_wait();
   void confirm_reads(Slot index);
   void expire();
@@ -264,7 +264,7 @@ class Replica::Impl {
   paxos::Membership first_;  // counts until the log names the voters
   Settings settings_;
   std::vector<NodeId> peers_;   // all other nodes
-  std::vector<NodeId> voters_;  // of them, those that vote in this epoch
+  std::vector<NodeId> voters_;  // the peers that vote in this epoch
 
   // Durable state, including records that are still being written.
   paxos::Acceptor acceptor_;

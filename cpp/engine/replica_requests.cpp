@@ -237,7 +237,7 @@ void Replica::Impl::refuse_read(const Reader& reader, ErrorCode code, std::strin
                            kv::CommandResult{code, {}, {}}, applied_.height(), std::move(message)});
 }
 
-// All waiting reads share one round of messages, so a round waits for more of them, as a batch
+// All waiting reads share one round of messages, so a round waits for more reads, as a batch
 // does.
 bool Replica::Impl::reads_wait() {
   const Instant begins_at = read_wait_.leaves_at(reads_.waiting(), 0, false, now_);

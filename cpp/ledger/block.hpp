@@ -1,7 +1,7 @@
 // Blocks: the commands that were chosen for one slot, linked to the block before.
 //
 //   block    := header:bytes[116] ops
-//   ops      := { length:u32 command:bytes[length] }*          (header.op_count of them)
+//   ops      := { length:u32 command:bytes[length] }*          (header.op_count entries)
 //   header   := format_version:u16 work_bits:u8 reserved:u8 op_count:u32 height:u64 nonce:u64
 //               proposal previous:bytes[32] ops_root:bytes[32]
 //   proposal := timestamp:u64 round:u64 leader:u32 leader_time_us:u64

@@ -37,7 +37,7 @@ class MerkleFrontier {
   [[nodiscard]] std::uint64_t size() const { return size_; }
 
  private:
-  std::array<Digest, 64> subtrees_;  // the largest first; popcount(size_) of them count
+  std::array<Digest, 64> subtrees_;  // the largest first; popcount(size_) are in use
   std::uint64_t size_ = 0;
 };
 

@@ -446,7 +446,7 @@ YAML::Mark mark_of(std::string_view text, std::size_t at) {
   return mark;
 }
 
-// Precondition: it is no UTF-8. A file that an editor has stored in another encoding begins with a
+// Precondition: it is not UTF-8. A file that an editor has stored in another encoding begins with a
 // mark that tells which.
 std::string not_utf8(std::string_view text) {
   const std::size_t at = utf8_length(text);

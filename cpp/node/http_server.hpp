@@ -19,7 +19,7 @@ namespace paxledger::node {
 //  1. About kConnectionsMax connections are open, or an eighth of the process's descriptors if that
 //     is less. A further connection closes the oldest one.
 //  2. A connection carries one request without a body, and is closed after kTimeout of silence.
-//  3. Concurrent requests share one report, so a slow event loop delays all of them only once.
+//  3. Concurrent requests share one report, so a slow event loop delays them only once.
 class HttpServer {
  public:
   static constexpr unsigned kConnectionsMax = 256;

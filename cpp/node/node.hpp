@@ -68,7 +68,7 @@ class Node {
   static constexpr std::size_t kRequestsPerPoll = 2048;  // of clients
   static constexpr std::size_t kBytesPerPoll = std::size_t{2} << 20;
   // Reply bytes of the reads that run at the same time. Linearizable reads share a round of
-  // messages between nodes, so more of them may run together.
+  // messages between nodes, so more may run together.
   static constexpr std::size_t kLocalReadBytes = std::size_t{4} << 20;
   static constexpr std::size_t kLinearizableReadBytes = std::size_t{16} << 20;
   static constexpr std::size_t kAdminBytesPerPoll = std::size_t{1} << 20;

@@ -97,7 +97,7 @@ void Node::take(ChainVerified& event) {
   }
   const bool intact = event.report.ok() && event.report->intact();
   if (intact && event.while_repairing && !status.repairing && event.snapshot_problems.empty()) {
-    // The repair ended meanwhile and added blocks, so read all of them.
+    // The repair ended meanwhile and added blocks, so read all blocks.
     storage_->verify(event.request, false);
     return;
   }

@@ -19,7 +19,7 @@ namespace paxledger::node {
 //
 // Invariants:
 //  1. A key is never used twice, and take() returns its request at most once.
-//  2. size() <= requests_max; each connection has at most per_connection_max of them.
+//  2. size() <= requests_max; each connection has at most per_connection_max requests.
 class PendingRequests {
  public:
   PendingRequests(std::size_t requests_max, std::size_t per_connection_max)

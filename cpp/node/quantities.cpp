@@ -32,7 +32,7 @@ constexpr std::array kSizeUnits{
     Unit{"TiB", 1ull << 40},
 };
 
-// The quantity in base units, rounded to the nearest; nothing if `text` is no number with a unit.
+// The quantity in base units, rounded to the nearest; nothing unless `text` is a number and a unit.
 std::optional<std::uint64_t> parse(std::string_view text, std::span<const Unit> units,
                                    std::string_view default_unit) {
   const std::size_t digits = text.find_first_not_of("0123456789.");

@@ -143,7 +143,7 @@ void Clients::session_answered(Client& client, const Answered& answered) {
   client.session = kv::decode_session_id(result.value.view());
 }
 
-// Whether the close arrives or not, the client goes on with another session.
+// Whether the close arrives or not, the client continues with another session.
 void Clients::close_session(Client& client, World& world) {
   const NodeId node = choose_node(client, world);
   if (node == kNobody) return;

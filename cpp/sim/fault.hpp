@@ -33,7 +33,7 @@ struct LinkEffect {
 
 enum class FaultKind : std::uint8_t {
   cut,         // `links` carry nothing
-  mend,        // `links` work again; no links: all of them
+  mend,        // `links` work again; empty means all links
   disturb,     // `effect` applies to `links`
   crash,       // power failure of `node`; `unsynced` and `draw` decide about unsynced data
   kill,        // the process of `node` ends; its disk keeps all writes

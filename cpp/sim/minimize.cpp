@@ -22,7 +22,7 @@ class Minimizer {
   }
 
   Minimized run(const std::vector<TimedFault>& recorded) {
-    // Random faults become a script, so that some of them can be left out. If the run needs
+    // Random faults become a script, so that some can be left out. If the run needs
     // randomness itself to fail, only the rest can be made smaller.
     attempt([&recorded](Plan& plan) {
       plan.script = recorded;

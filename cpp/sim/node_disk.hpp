@@ -44,7 +44,7 @@ struct DiskOptions {
 // being written.
 struct Remembered {
   paxos::DurableState durable;           // as far as it is known to be kept
-  std::vector<engine::Persist> pending;  // each of them whole or not at all, in this order
+  std::vector<engine::Persist> pending;  // each whole or not at all, in this order
   Height synced;
   Height snapshot;  // the newest that was reported durable; 0 if it may be damaged
   Height decided;   // at the start before; of slots up to it the log may say more than `durable`

@@ -16,7 +16,7 @@ namespace paxledger::sim {
 inline constexpr std::uint32_t kPlanNodesMax = 9;
 inline constexpr std::uint64_t kAny = UINT64_MAX;
 inline constexpr std::uint64_t kHourUs = 3'600'000'000;
-// Limits all times, so that sums of them cannot overflow.
+// Limits all times, so that their sums cannot overflow.
 inline constexpr std::uint64_t kDayMs = 86'400'000;
 inline constexpr std::uint64_t kDayUs = kDayMs * 1000;
 

@@ -117,7 +117,7 @@ void draw_long_pauses(Prng& prng, Profile& profile) {
   profile.safety_phase = milliseconds(prng.between(4000, 9000));
 }
 
-// Runs with a checkpoint every few blocks. Most of them prune, so that nodes need snapshots of
+// Runs with a checkpoint every few blocks. Most prune, so that nodes need snapshots of
 // peers.
 void draw_checkpoints(Prng& prng, std::uint64_t heartbeat_us, Profile& profile) {
   profile.options.limits.checkpoint_bytes = prng.between(1, 4000);

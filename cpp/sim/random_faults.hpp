@@ -26,7 +26,7 @@ class RandomFaults {
 
   RandomFaults(const World& world, Prng prng, const Profile& profile, After after, Act act);
 
-  // Draws one fault, or begins a sequence of them.
+  // Draws one fault, or begins a sequence of faults.
   void inject();
   // Draws no more faults and drops the planned ones.
   void stop() { stopped_ = true; }
@@ -87,7 +87,7 @@ class RandomFaults {
   After after_;
   Act act_;
   bool stopped_ = false;
-  // Voters that were asked for, and the epoch that this would end. Until it ends, any of them may
+  // Voters that were asked for, and the epoch that this would end. Until it ends, any such set may
   // come.
   std::vector<std::pair<Epoch, std::vector<NodeId>>> wanted_;
 };

@@ -65,7 +65,7 @@ class Simulation {
   [[nodiscard]] const Clients& clients() const { return clients_; }
   // All faults so far, those of the script and random ones.
   [[nodiscard]] const std::vector<TimedFault>& faults() const { return done_; }
-  // Whether one of them was more than a cluster can survive (RandomFaults::allows).
+  // Whether any fault was more than a cluster can survive (RandomFaults::allows).
   [[nodiscard]] bool beyond_limits() const { return beyond_limits_; }
   [[nodiscard]] bool paused(NodeId node) const {
     return hosts_.at(node).paused_until > world_->now();

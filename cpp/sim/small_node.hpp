@@ -157,7 +157,7 @@ class SmallNode {
   paxos::DurableState durable_;
   std::deque<Write> writes_;
   std::size_t held_ = 1;     // blocks in the files: the first of decided_
-  std::size_t synced_ = 1;   // of them, those that a crash keeps
+  std::size_t synced_ = 1;   // held blocks that a crash keeps
   std::size_t syncing_ = 1;  // will be synced_ once the current sync is done
   // For the rules.
   Values votes_;

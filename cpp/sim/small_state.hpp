@@ -14,7 +14,7 @@ namespace paxledger::sim {
 struct SmallWorldBounds {
   std::uint32_t nodes = 3;
   std::uint32_t leaders = 2;      // nodes 1 … leaders may run for leader
-  std::uint32_t candidacies = 1;  // of all of them together
+  std::uint32_t candidacies = 1;  // total for all leaders
   std::uint32_t commands = 1;
   std::uint32_t strays = 0;   // commands to nodes that do not lead
   std::uint32_t retries = 0;  // repetitions of the newest command, to any node

@@ -31,7 +31,7 @@ struct World::Node {
   bool settling = false;
   bool paused = false;
   Instant resumed_at;                                  // when it was paused last, or never
-  std::deque<std::function<engine::Input()>> waiting;  // requests that it takes when it goes on
+  std::deque<std::function<engine::Input()>> waiting;  // requests that it takes when it resumes
   bool forged = false;  // its history is not the cluster's, and it does not know
   Height forged_from;
   bool forged_snapshot = false;

@@ -74,7 +74,7 @@ class BlockStore {
   Result<void> quarantine_from(Height first);
 
   // Gives up the oldest files that the policy does not keep and that have no block above `through`,
-  // but never the last one. sweep_blocks() removes them. Errors: as for append().
+  // but never the last one. sweep_blocks() removes them. Errors: see append().
   Result<void> prune(Height through, Timestamp now);
 
   [[nodiscard]] Height first() const { return first_; }

@@ -286,7 +286,7 @@ Result<void> Log::quarantine_before(std::uint64_t begin) {
     const auto moved = move_to_quarantine(disk_, place_.directory, name, place_.quarantine);
     if (!moved) return fail(moved.error());
   }
-  // Sync the new directory first, so that a crash leaves each file in at least one of them.
+  // Sync the new directory first, so that a crash leaves each file in at least one directory.
   for (const std::string& directory : {place_.quarantine, place_.directory}) {
     const auto settled = disk_.sync_directory(directory);
     if (!settled) return fail(settled.error());

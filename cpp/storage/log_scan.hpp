@@ -76,7 +76,7 @@ struct LogScan {
   std::uint64_t last_frame_offset = 0;
 };
 
-// Errors: io; configuration (newer format). Damage is no error.
+// Errors: io; configuration (newer format). Damage is not an error.
 [[nodiscard]] Result<LogScan> scan_log(Disk& disk, const LogPlace& place);
 
 }  // namespace paxledger::storage

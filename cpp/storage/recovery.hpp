@@ -57,7 +57,7 @@ struct RecoveredStorage {
 // Opens or creates the directory, reads the log, passes the newest usable snapshot to `snapshot`,
 // and every later block to `consume` in order. If `consume` refuses a block, the chain is damaged
 // there. Errors: those of DataDirectory::open, Log::open, recover_snapshots and BlockStore::open.
-// Damage that peers can repair is no error.
+// Damage that peers can repair is not an error.
 [[nodiscard]] Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& options,
                                                        const BlockConsumer& consume,
                                                        const Progress& progress,

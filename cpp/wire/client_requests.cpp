@@ -201,7 +201,7 @@ std::uint64_t read_id(Unpacker& in) {
   return in.failed() ? 0 : id;
 }
 
-// Answers the request that begins at `start` and could not be read, and goes on behind it if it is
+// Answers the request that begins at `start` and could not be read, and skips it if it is
 // at least msgpack. Leaves the reader failed otherwise.
 void refuse_unreadable(Unpacker& in, std::size_t start, RequestPacket& packet) {
   const std::string message = in.error().message;

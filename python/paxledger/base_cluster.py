@@ -408,11 +408,11 @@ class BaseCluster(ABC):
 
     @abstractmethod
     def link_faults(self) -> dict[Link, LinkEffect]:
-        """Return the disturbed links as {(from, to): effect}, whoever disturbed them."""
+        """Return link faults from any source as {(from, to): effect}."""
 
     @abstractmethod
     def heal(self, timeout: float = 30.0) -> None:
-        """Undo all faults, whoever injected them."""
+        """Undo all faults from any source."""
 
     def _begin(self, fault: Fault) -> Fault:
         self._faults.append(fault)

@@ -99,7 +99,7 @@ class PendingFutures(Futures):
 class Client(Blocking):
     """A client of a cluster.
 
-    Any number of threads may use it at once. Ctrl-C ends every wait; the request goes on, so the
+    Any number of threads may use it at once. Ctrl-C ends every wait; the request continues, so the
     outcome of a write is then unknown. A client belongs to the process that created it: in a fork,
     every use raises ForkedError.
 
@@ -187,9 +187,9 @@ class Client(Blocking):
             prefix: Of the keys, which are returned as `bytes` if it is `bytes`, else as `str`.
             limit: At most so many entries.
             verify: Demand a proof that the entries are right and that none is missing.
-            consistency: `"linearizable"` or `"local"`, as for `get`.
-            node: As for `get`.
-            codec: As for `get`.
+            consistency: `"linearizable"` or `"local"`; see `get`.
+            node: See `get`.
+            codec: See `get`.
             timeout: Seconds for each page.
 
         Example:
@@ -222,7 +222,7 @@ class Client(Blocking):
         Args:
             first: The first height; by default the oldest block that is not pruned.
             last: The last height; by default the head of the chain when reading begins.
-            node: As for `get`.
+            node: See `get`.
             timeout: Seconds for each page of blocks.
 
         Raises:

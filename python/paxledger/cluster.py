@@ -193,7 +193,7 @@ class Cluster(BaseCluster):
         super().wipe(node)
 
     def heal(self, timeout: float = 30.0) -> None:
-        """Undo all faults, whoever injected them, and wait until the cluster serves requests.
+        """Undo all faults from any source, and wait until the cluster serves requests.
 
         Clears all links, resumes paused nodes and starts killed ones.
 
@@ -281,7 +281,7 @@ class Cluster(BaseCluster):
         """Return a new `Client`, which is closed with the cluster.
 
         Args:
-            **options: As for `Client`, such as `codec` and `timeout`.
+            **options: Options of `Client`, such as `codec` and `timeout`.
 
         Example:
             >>> db = cluster.client(codec="json")
@@ -295,7 +295,7 @@ class Cluster(BaseCluster):
         """Return a new `AsyncClient`, which is closed with the cluster.
 
         Args:
-            **options: As for `AsyncClient`.
+            **options: Options of `AsyncClient`.
         """
         return self._adopt(AsyncClient(self._address, **options))
 
@@ -429,7 +429,7 @@ class Cluster(BaseCluster):
         self._fault_history.append(fault)
 
     def link_faults(self) -> dict[Link, LinkEffect]:
-        """Return the disturbed links as {(from, to): effect}, whoever disturbed them."""
+        """Return link faults from any source as {(from, to): effect}."""
         fields = LinkEffect.__dataclass_fields__
         links = {
             (link["from"], link["to"]): LinkEffect(**{name: link[name] for name in fields})

@@ -242,7 +242,7 @@ class Operations:
         """Delete a key.
 
         Args:
-            key: As for `put`.
+            key: See `put`.
             if_revision: Only if the key has this revision.
             timeout: Seconds; by default the client's.
 
@@ -285,7 +285,7 @@ class Operations:
         """Return the value of a key, or `default` if it does not exist.
 
         Args:
-            key: As for `put`.
+            key: See `put`.
             default: For a key that does not exist.
             verify: Demand a proof of the value, or that the key does not exist.
             consistency: `"linearizable"` sees every write that was acknowledged before;
@@ -359,7 +359,7 @@ class Operations:
         Args:
             action: `"status"`, `"queue"`, `"verify"`, `"fault"` or `"faults"`.
             argument: Anything that JSON can express.
-            node: As for `get`.
+            node: See `get`.
             timeout: Seconds; `"verify"` reads the whole chain from the node's disk.
 
         Returns:

@@ -45,7 +45,7 @@ class _PageWidget(anywidget.AnyWidget):
         """Note that a page was closed."""
 
     def _order(self, command: dict[str, Any]) -> Any:
-        """Do what is no fault."""
+        """Run a command that is not a fault."""
         raise NotImplementedError
 
     def _on_message(self, _: Any, message: dict[str, Any], __: Any) -> None:

@@ -59,7 +59,7 @@ class Node:
             *(str(DAEMON), "--config", str(self._cluster.config), "--node", str(self.id)),
             *flags,
         ]
-        # A node whose disk fails ends at once and joins no thread, which is no finding.
+        # A node whose disk fails ends at once and joins no thread, which is not a bug.
         # Nor can leaks be looked for under strace.
         leaks = ":detect_leaks=0" if wrapper else ""
         environment = {

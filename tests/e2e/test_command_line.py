@@ -101,7 +101,7 @@ def test_a_tour(lab: Cluster, tmp_path: Path) -> None:
 def test_heal_brings_back_every_node_and_link(lab: Cluster) -> None:
     before = lab.daemons()
     lab.json("fault", "kill", 3)
-    os.kill(before[4], signal.SIGSTOP)  # heal() resumes it, whoever paused it
+    os.kill(before[4], signal.SIGSTOP)  # heal() resumes externally paused nodes too
     wait_until("node 4 is paused", lambda: status(lab)[4]["process"] == "paused")
     lab.json("fault", "delay", 1, 2, "5ms")
     faults = lab.json("fault", "list")

@@ -201,7 +201,7 @@ def test_a_paused_leader_serves_no_stale_read_when_it_wakes_up(cluster: Cluster)
 def test_a_node_that_was_paused_for_long_under_load_goes_on_when_it_is_continued(
     cluster: Cluster,
 ) -> None:
-    """Longer than every timeout of a connection, so that all of them have run out meanwhile."""
+    """Longer than every timeout of a connection, so that all expire meanwhile."""
     node = cluster.others(cluster.leader())[0]
     with Load(cluster, 2, through=cluster.others(node)) as load:
         load.wait_progress(100)

@@ -169,7 +169,7 @@ def check_repair(
     copies = {copy: copy.read_bytes() for copy in quarantined(node)}
     assert copies, "what was damaged is quarantined"
     assert any(copy.name.endswith(file.name) for copy in copies), list(copies)
-    # The damaged bytes are still there for whoever wants to look: a block file may be cut at the
+    # The damaged bytes are kept for inspection: a block file may be cut at the
     # damage, and then the part quarantined is the one with the damage.
     tail = data[-64:] if file.suffix == ".blocks" else data[:4096]
     assert any(tail in copy for copy in copies.values())
@@ -383,7 +383,7 @@ def test_directories_with_different_histories_are_told_apart_without_a_node(
 
 
 def test_a_forged_node_serves_nothing_while_the_third_is_away(cluster: Cluster) -> None:
-    """The leader remembers that the third node confirmed its history, so it goes on serving."""
+    """The leader remembers that the third node confirmed its history, so it keeps serving."""
     client = cluster.client()
     assert client.put(b"alice", b"555-0100").ok
     promise = fill(cluster)

@@ -57,7 +57,7 @@ READY = b"\x04\x1c\x05READY\x0bSocket-Type\x00\x00\x00\x06DEALER"
 
 
 def raw_bytes(port: int, rng: random.Random) -> None:
-    """Random bytes over plain TCP, some of them after a correct ZMTP handshake."""
+    """Random bytes over plain TCP, sometimes after a correct ZMTP handshake."""
     openings = [b"", b"GET / HTTP/1.1\r\n\r\n", GREETING, GREETING + READY, b"\xff" * 64]
     huge = b"\x02" + struct.pack(">Q", 1 << 62)  # a ZMTP frame that declares 4 EiB
     for opening in [*openings, GREETING + READY + huge]:
@@ -249,7 +249,7 @@ def test_who_asks_for_gigabytes_and_reads_gets_an_answer_to_each(cluster: Cluste
     client = cluster.client(node)
     for number in range(200):
         assert client.put(b"much/%d" % number, bytes(350)).ok
-    # A node goes on until 8 MiB wait to be read, which are 108 of these answers. Several times, for
+    # A node replies until 8 MiB wait to be read, which are 108 of these answers. Several times, for
     # whether the client has read enough may change between two looks of the node.
     for _ in range(6):
         with dealer(node.client_port) as reader:

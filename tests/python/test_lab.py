@@ -107,7 +107,7 @@ def test_a_node_killed_by_hand_shows_in_the_result(lab_cluster: Cluster) -> None
     assert found.leaders["node"].tolist()[0] == leader != found.leaders["node"].tolist()[-1]
     after = found.heights[found.heights["time"] > kill["start"] + 0.2]
     assert set(after.loc[after["node"] == leader, "role"]) == {"unreachable"}
-    # Requests that were due while nobody led waited, and each of them counts.
+    # Requests that were due while nobody led waited, and each counts.
     (gap,) = found.gaps()["gap"]
     due = found.operations["start"]
     waited = found.operations[due.between(kill["start"], kill["start"] + gap / 2)]

@@ -20,7 +20,7 @@ ONE_NODE = (
 
 @pytest.fixture
 def odd(tmp_path: Path) -> Path:
-    """A directory whose name is no UTF-8."""
+    """A directory whose name is not UTF-8."""
     folder = Path(os.fsdecode(os.fsencode(tmp_path) + b"/caf\xe9"))
     folder.mkdir()
     return folder

@@ -61,9 +61,9 @@ TEST(Candidate, GivesUpAlthoughItHearsTheSamePromiseAgainAndAgain) {
 
 // --- reads ------------------------------------------------------------------------------------
 
-// Node 1 leads and stands still while node 3 is elected and a write is done. When it goes on, it
+// Node 1 leads and stands still while node 3 is elected and a write is done. When it resumes, it
 // hears node 2 and not node 3, and is asked for a read before anybody can tell it. It answers
-// nothing that was overwritten; `meanwhile` happens to node 2 before node 1 goes on.
+// nothing that was overwritten; `meanwhile` happens to node 2 before node 1 resumes.
 void expect_no_stale_read(const std::function<void(World&)>& meanwhile) {
   Serving play(nodes(3));
   const RequestKey first = play.put(kOne, 1, "old");

@@ -97,7 +97,7 @@ TEST(FullDisk, StopsTheNodeFromWritingUntilThereIsRoom) {
 
 // --- flipped bits -----------------------------------------------------------------------------
 
-// Nodes that serve blocks to another one find that one of them is not what was written. They serve
+// Nodes that serve blocks to another one find that a block is not what was written. They serve
 // none of it, repair from each other, and the one that asked gets what it asked for.
 TEST(FlippedBit, IsFoundWhenTheBlockIsReadForAPeer) {
   Serving play(nodes(3));

@@ -140,7 +140,7 @@ TEST_P(HalfKnownConflict, KeepsALaggingNodeFromCopyingTheForgedHistory) {
 INSTANTIATE_TEST_SUITE_P(Notices, HalfKnownConflict, testing::Bool());
 
 // While node 1 is away, nobody contradicts node 3: node 2 catches up from it and the two serve.
-// What node 2 copied is no second vote against node 1.
+// What node 2 copied is not a second vote against node 1.
 TEST(OneForgedNode, DoesNotOutvoteANodeThatWasAwayWhileItsHistoryWasCopied) {
   ForgedHistory play(Laggard::keeps_its_blocks);
   play.world().disk(kOne).sync_blocks();

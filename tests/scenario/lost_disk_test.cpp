@@ -149,7 +149,7 @@ TEST(LostDisk, OfTwoNodesAtOnceIsNotHealedByThemAlone) {
   play.expect_no_violations();
 }
 
-// Two of three nodes cannot tell how they voted, and the third one is no majority.
+// Two of three nodes cannot tell how they voted, and the third one is not a majority.
 TEST(LostDisk, DamageOfMostLogsStopsTheClusterAndLosesNothing) {
   Serving play(nodes(3));
   for (std::uint64_t sequence = 1; sequence <= 5; ++sequence) {

@@ -70,7 +70,7 @@ std::vector<paxos::Message> nonsense(NodeId from, paxos::Ballot promised) {
 }
 
 // One message of each kind from a member of the cluster that has gone mad, to every node in every
-// role, after each other. Nobody falls over it, and no single one of them may do harm that lasts.
+// role, after each other. No node crashes, and no single message may do lasting harm.
 TEST(Nonsense, FromAMemberHurtsNobodyForLong) {
   const std::size_t count = nonsense(kThree, {}).size();
   for (std::size_t i = 0; i < count; ++i) {

@@ -59,7 +59,7 @@ class Play {
   // Until the node takes part in votes; until all nodes have the same head.
   [[nodiscard]] bool votes_again(NodeId node, Duration patience = std::chrono::seconds(5));
   [[nodiscard]] bool agree(Duration patience = std::chrono::seconds(5));
-  // Neither timers nor messages reach the node. When it goes on, it reads first what has come.
+  // Neither timers nor messages reach the node. When it resumes, it reads first what has come.
   void pause(NodeId node) { paused_ = node; }
   void resume(NodeId node);
   // From now on a sync takes this long at every node; what is written meanwhile waits for the next.

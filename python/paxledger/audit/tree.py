@@ -42,7 +42,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class KeyRange:
-    """The keys from `start` up to, but not including, `end`. An empty `end` is no end."""
+    """The keys from `start` up to, but not including, `end`. An empty `end` means no limit."""
 
     start: bytes = b""
     end: bytes = b""

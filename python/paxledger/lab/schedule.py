@@ -79,8 +79,8 @@ def every(
 
     Args:
         interval: Seconds between two times.
-        action: As for `at`.
-        duration: As for `at`.
+        action: See `at`.
+        duration: See `at`.
         start: The first time; by default `interval`.
         until: The last possible time.
 

@@ -110,7 +110,7 @@ def phonebook(people: int = 500, **settings: Any) -> Workload:
 
     Args:
         people: How many there are.
-        **settings: As for `Workload`.
+        **settings: See `Workload`.
 
     Example:
         >>> next(phonebook(rate=500).initial(Random(1)))

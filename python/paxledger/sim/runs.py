@@ -43,7 +43,7 @@ def run(
         nodes: 1 to 9.
         duration: Simulated seconds under load and faults.
         schedule: What to do when, e.g. `every(2, "kill leader", duration=1)`.
-        **settings: As for `World`: `faults`, `clients`, `timing`, `network`, ….
+        **settings: See `World`: `faults`, `clients`, `timing`, `network`, ….
 
     Raises:
         TypeError: A `paxledger.lab.Workload` was given; use `clients=Clients(…)`.

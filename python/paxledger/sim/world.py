@@ -530,7 +530,7 @@ class World(BaseCluster):
         return records.leaderships_of(self._simulation.turns(), self._simulation.faults(), self.now)
 
     def result(self) -> Result:
-        """Return data frames and plots, as for an experiment with a live cluster.
+        """Return data frames and plots like those of a live experiment.
 
         `metadata` has the plan, and after `finish` also `verdict`, `failure` and `trace_hash`.
         """

@@ -152,7 +152,7 @@ TEST_F(DispatcherTest, EndsAtOnceWhereOnlyNodesOfAnotherClusterAnswer) {
   const auto read = get("a");
   ASSERT_TRUE(read->end);
   EXPECT_EQ(read->end->message, "a is of another cluster; nothing was read");
-  // Whoever listens there next is asked again.
+  // The next node at that address is asked again.
   dispatcher_->disconnected(0, now_);
   dispatcher_->connected(0, now_);
   const auto again = get("a");

@@ -152,7 +152,7 @@ TEST(BatchWait, IsNotLongForCommandsThatComeByThemselves) {
   }
 }
 
-// Two groups of 20 clients take turns. One wait makes one group of them, for which nothing waits
+// Two groups of 20 clients take turns. One wait merges them into a group, for which nothing waits
 // any longer than it takes to ask again.
 TEST(BatchWait, JoinsGroupsOfClientsThatTakeTurns) {
   BatchWait wait = after_batch(20, at_us(0));

@@ -207,7 +207,7 @@ class LeaderTest : public ReplicaTest {
       agree(step(TimerFired{Timestamp(1)}));
     }
   }
-  // The disk of node 1 and node 2 do what `out` asks of them.
+  // The disk of node 1 and node 2 do what `out` requests.
   void agree(const Output& out) {
     replies_.insert(replies_.end(), out.replies.begin(), out.replies.end());
     if (!out.persist.empty()) agree(step(Persisted{out.persist.ticket, Timestamp(1)}));

@@ -81,7 +81,7 @@ TEST_F(Listening, DropsForAClientThatDoesNotReadItsReplies) {
   EXPECT_EQ(listener_.drops_out().of(DropReason::queue_full), 1U) << "the queue is bounded";
 }
 
-// libzmq counts packets, and 256 of them may have gigabytes.
+// libzmq counts packets, and 256 packets may hold gigabytes.
 TEST_F(Listening, BoundsTheBytesThatAClientLeavesUnread) {
   constexpr std::size_t kPacket = std::size_t{4} << 20;
   Stranger silent(listener_.endpoint(), 1);
@@ -93,7 +93,7 @@ TEST_F(Listening, BoundsTheBytesThatAClientLeavesUnread) {
   ASSERT_TRUE(frame.ok() && frame->has_value() && other.ok() && other->has_value());
   const ConnectionId id = (*frame)->connection;
   EXPECT_TRUE(listener_.wants_more(id) && listener_.accepts(id));
-  // The system's buffers and the client's take some of them too.
+  // The system's buffers and the client's take some too.
   for (int i = 0; i < 200 && listener_.drops_out().total() == 0; ++i) {
     listener_.send(id, std::string(kPacket, 'r'));
     EXPECT_LT(listener_.queued_bytes(), ClientListener::kReplyBytesMax + 2 * kPacket);

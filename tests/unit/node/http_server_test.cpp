@@ -179,7 +179,7 @@ TEST_F(HttpServerTest, ClosesWhoeverIsConnected) {
   EXPECT_TRUE(server_.open(address_).ok()) << "the port is free again";
 }
 
-// Otherwise each of them would wait until the event loop has not answered all before it.
+// Otherwise each request would wait until the event loop has not answered all before it.
 TEST_F(HttpServerTest, AsksAnEventLoopThatDoesNotAnswerOnceForAllWhoWait) {
   std::promise<void> never;
   std::atomic<int> asked = 0;

@@ -1,4 +1,4 @@
-// Random runs of whole clusters. `paxledger sim --seeds` makes many of them.
+// Random runs of whole clusters. `paxledger sim --seeds` runs many.
 #include "sim/run.hpp"
 
 #include <gtest/gtest.h>

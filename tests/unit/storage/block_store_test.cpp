@@ -332,7 +332,7 @@ TEST(BlockStore, KeepsEverythingSyncedWhereverACrashStrikes) {
         disk->power_loss(unsynced, random);
         const Height known = std::min(synced, Height(20));
         const auto reopened = open_blocks(*disk, known);
-        // Files may be quarantined in part; the rest of them follows now.
+        // Files may be quarantined in part; the rest follows now.
         if (reopened.report.damage != "") {
           EXPECT_EQ(reopened.store->height(), Height(20)) << reopened.report.damage;
         }

@@ -31,7 +31,7 @@ paxos::DurableRecord accepted(std::uint64_t slot) {
       {Epoch(1), Round(4), NodeId(1)}, Slot(slot), SharedBytes(std::string(800, 'v'))};
 }
 
-// A node that accepted 40 slots, applied 30 of them and synced 24.
+// A node that accepted 40 slots, applied 30 and synced 24.
 std::unique_ptr<sim::SimulatedDisk> used_directory() {
   auto disk = std::make_unique<sim::SimulatedDisk>();
   auto begun = recover_storage(*disk, options_of(OpenMode::initialise), {}, {});
