@@ -52,8 +52,9 @@ Result<std::uint64_t> append_line(ledger::Chain& chain, Height first, const std:
 
 }  // namespace
 
-void write_export_header(std::ostream& out, std::string_view cluster, Height first) {
-  Json header{{"paxledger_chain", kFormatVersion}, {"cluster", cluster}};
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last) {
+  Json header{
+      {"paxledger_chain", kFormatVersion}, {"cluster", cluster}, {"last_block", last.value()}};
   if (first > Height(1)) header["first_block"] = first.value();
   out << dump(header) << "\n";
 }
@@ -92,6 +93,11 @@ Result<ExportSummary> verify_export(std::istream& in) {
   if (in.bad()) return Error{ErrorCode::io, "cannot read the whole file"};
   summary.height = std::max(chain.height(), Height(summary.first.value() - 1));
   summary.hash = chain.hash();
+  const auto last = get_or(header, "last_block", std::uint64_t{0});
+  if (summary.problem.empty() && summary.height.value() != last) {
+    summary.problem = fmt::format("the file ends with block {}, but its header says {}",
+                                  summary.height.value(), last);
+  }
   return summary;
 }
 

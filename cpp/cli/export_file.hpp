@@ -1,8 +1,8 @@
 // The file that `paxledger export` writes (docs/reference/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 1, "cluster": name [, "first_block": height]}
-//   block  := {as `paxledger log -o json`, "bytes": hex}
+//   header := {"paxledger_chain": 1, "cluster": name, "last_block": height [, "first_block":
+//   height]} block  := {as `paxledger log -o json`, "bytes": hex}
 //
 // Only `bytes` (ledger/block.hpp) is verified; all else follows from it.
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace paxledger::cli {
 
-void write_export_header(std::ostream& out, std::string_view cluster, Height first = Height(1));
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last);
 void write_export_block(std::ostream& out, const ledger::Block& block);
 
 // Appends a block of an export that starts at `first`. The link to a pruned block is not checked.

@@ -101,7 +101,7 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
                  "the node has only a snapshot yet; choose another one with --node"};
 
   std::ofstream out(file, std::ios::binary | std::ios::trunc);
-  write_export_header(out, cluster, *first);
+  write_export_header(out, cluster, *first, *head);
   ledger::Chain chain(ledger::cluster_id(cluster));
   const auto read = read_blocks(*connection->client, call, *first, *head,
                                 [&](const ledger::Block& block) -> Result<void> {

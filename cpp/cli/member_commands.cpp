@@ -119,7 +119,7 @@ Result<void> check_dispensable(const control::Leader& leader, std::uint32_t node
       [&](const auto& each) { return each.id != node && each.heard && voters.contains(each.id); });
   if (!voters.contains(node) || static_cast<std::size_t>(others) > voters.size() / 2) return {};
   return Error{ErrorCode::no_quorum,
-               fmt::format("without node {} only {} of {} voters can be reached, which is no "
+               fmt::format("without node {} only {} of {} voters can be reached, which is not a "
                            "majority; start the others first",
                            node, others, voters.size())};
 }

@@ -14,7 +14,7 @@ namespace {
 // The lines of an export of three blocks.
 std::vector<std::string> lines() {
   std::stringstream file;
-  write_export_header(file, "demo");
+  write_export_header(file, "demo", Height(1), Height(3));
   ledger::Chain chain(ledger::cluster_id("demo"));
   for (int i = 0; i < 3; ++i) {
     write_export_block(file, chain.extend(SharedBytes(), {}, {Timestamp(1'000'000)}, 0, 0));
@@ -36,6 +36,12 @@ TEST(Export, IsVerifiedUpToItsHead) {
   const ExportSummary summary = verify(l[0] + l[1] + l[2] + l[3]);
   EXPECT_EQ(summary.problem, "");
   EXPECT_EQ(summary.height, Height(3));
+}
+
+TEST(Export, ThatWasInterruptedIsRefused) {
+  const auto l = lines();
+  EXPECT_EQ(verify(l[0] + l[1] + l[2]).problem,
+            "the file ends with block 2, but its header says 3");
 }
 
 TEST(Export, AChangeOfAnyByteOfABlockIsFound) {
