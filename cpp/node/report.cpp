@@ -9,6 +9,9 @@
 namespace paxledger::node {
 namespace {
 
+// In blocks. A few lost messages should not take a node out of service.
+constexpr std::uint64_t kReadyLagMax = 64;
+
 using Json = nlohmann::ordered_json;
 
 std::int64_t milliseconds_in(Duration duration) {
@@ -108,6 +111,12 @@ std::string_view stage_name(engine::QueuedItem::Stage stage) {
 std::optional<std::string> not_ready_because(const Report& report) {
   const engine::Status& status = report.status;
   if (status.repairing) return "repairing: " + status.repair_reason;
+  for (const engine::PeerStatus& peer : status.peers) {
+    if (peer.node != status.leader || peer.head.height <= status.head.height) continue;
+    const std::uint64_t lag = peer.head.height.value() - status.head.height.value();
+    if (lag > kReadyLagMax)
+      return "catching up: " + std::to_string(lag) + " blocks behind the leader";
+  }
   if (status.leader != kNobody) return std::nullopt;
   if (status.hears_quorum) return "no leader is known";
   const auto heard = std::count_if(status.peers.begin(), status.peers.end(),

@@ -68,6 +68,17 @@ TEST(Readiness, SaysWhyANodeDoesNotServe) {
   EXPECT_EQ(not_ready_because(report), "repairing: block 7 is damaged");
 }
 
+TEST(Readiness, AFollowerFarBehindItsLeaderDoesNotServe) {
+  Report report = serving_report();
+  report.status.leader = NodeId(1);
+  for (const std::uint64_t height : {90U, 164U}) {
+    report.status.peers[0].head.height = Height(height);
+    EXPECT_EQ(not_ready_because(report), std::nullopt);
+  }
+  report.status.peers[0].head.height = Height(165);
+  EXPECT_EQ(not_ready_because(report), "catching up: 65 blocks behind the leader");
+}
+
 TEST(StatusJson, TellsEverythingThatTheDocumentationNames) {
   const json status = json::parse(status_json(serving_report()));
   EXPECT_EQ(status["node"], 2);
