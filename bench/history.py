@@ -4,7 +4,7 @@
     .venv/bin/python bench/history.py start | snapshot | soak [--minutes N]
 
 start     how long a node takes to start with a million keys and 10 million commands
-snapshot  the latency of writes while a million keys are written to a snapshot, and in between
+snapshot  the latency of writes while a million keys are written to a snapshot, and without one
 soak      disk, memory, latency and start-up time during an hour of writing, with `history: 1GB`
 """
 
@@ -16,7 +16,6 @@ import random
 import statistics
 import tempfile
 import time
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
@@ -46,10 +45,18 @@ def start_seconds(system: Paxledger) -> float:
     return taken
 
 
+def count_in_logs(system: Paxledger, text: str) -> int:
+    """How often the nodes have logged a text."""
+    return sum(file.read_text("utf-8").count(text) for file in system.folder.glob("node-*.log"))
+
+
 def is_writing_snapshot(system: Paxledger) -> bool:
-    """Whether any node has begun a snapshot and not written it yet."""
-    logs = [file.read_text(encoding="utf-8") for file in system.folder.glob("node-*.log")]
-    return any(log.rfind("begins the snapshot") > log.rfind("wrote the snapshot") for log in logs)
+    """Whether any node has begun a snapshot and not ended it yet."""
+    begun, written, failed = (
+        count_in_logs(system, f"{verb} the snapshot")
+        for verb in ("begins", "wrote", "cannot write")
+    )
+    return begun > written + failed
 
 
 def measure_start(system: Paxledger) -> None:
@@ -68,23 +75,38 @@ def measure_start(system: Paxledger) -> None:
         print(f"{commands:,} commands, killed {when}: starts in {taken:.2f} s", flush=True)
 
 
+def load_next_snapshot(system: Paxledger) -> dict[str, float]:
+    """Write until a snapshot is due; return the latency of the 21 s after that."""
+    begun = count_in_logs(system, "begins the snapshot")
+    while count_in_logs(system, "begins the snapshot") == begun:
+        system.run(replace(STEADY, seconds=0.5))
+    found = system.run(replace(STEADY, seconds=2 * CHECKPOINT_SECONDS))
+    wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+    return dict(found["latency_ms"])
+
+
 def measure_snapshot(system: Paxledger, minutes: float) -> None:
-    """Compare the periods in which a snapshot is written with the others."""
+    """Let every second snapshot fail at once, by moving its folder away, and compare."""
     fill(system)
-    p99: dict[bool, list[float]] = {False: [], True: []}
+    load_next_snapshot(system)
+    folders = list(system.folder.glob("data/*/snapshots"))
+    rounds = []
     end = time.monotonic() + 60 * minutes
-    with ThreadPoolExecutor() as threads:
-        while time.monotonic() < end:
-            load = threads.submit(system.run, replace(STEADY, seconds=CHECKPOINT_SECONDS))
-            writing = [is_writing_snapshot(system)]
-            while not load.done():
-                time.sleep(0.1)
-                writing.append(is_writing_snapshot(system))
-            if abs(statistics.mean(writing) - 0.5) > 0.25:  # leave out mixed periods
-                p99[statistics.mode(writing)].append(load.result()["latency_ms"]["p99"])
-    for name, values in zip(("without a snapshot", "during a snapshot"), p99.values(), strict=True):
-        each = ", ".join(f"{value:.1f}" for value in values)
-        print(f"{name}: p99 {statistics.median(values):.2f} ms, the median of {each}")
+    while time.monotonic() < end:
+        during = load_next_snapshot(system)
+        for folder in folders:
+            folder.rename(folder.with_suffix(".moved"))
+        without = load_next_snapshot(system)
+        for folder in folders:
+            folder.with_suffix(".moved").rename(folder)
+        rounds.append((during, without))
+        print(f"p99 {during['p99']:g} ms with a snapshot, {without['p99']:g} without", flush=True)
+    for name in ("p50", "p99"):
+        ratios = sorted(during[name] / without[name] for during, without in rounds)
+        print(
+            f"{name}: {statistics.median(ratios):.2f} times ({ratios[0]:.2f} to {ratios[-1]:.2f})"
+        )
+    print(f"memory of a node: {system.memory_mib():.0f} MiB")
 
 
 def disk_gb(system: Paxledger) -> float:
@@ -122,7 +144,7 @@ def main() -> None:
     """Run the program."""
     parser = argparse.ArgumentParser(description="Measure what a long history costs.")
     parser.add_argument("what", choices=("start", "snapshot", "soak"))
-    parser.add_argument("--minutes", type=int, help="default: 5 for snapshot, 60 for soak")
+    parser.add_argument("--minutes", type=int, help="default: 15 for snapshot, 60 for soak")
     parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
     options = parser.parse_args()
     settings = "history: 1GB" if options.what == "soak" else ""
@@ -133,7 +155,7 @@ def main() -> None:
         if options.what == "start":
             measure_start(system)
         elif options.what == "snapshot":
-            measure_snapshot(system, options.minutes or 5)
+            measure_snapshot(system, options.minutes or 15)
         else:
             measure_soak(system, options.minutes or 60)
 

@@ -65,6 +65,10 @@ class AppliedState {
   [[nodiscard]] const std::optional<StateCopy>& logged_checkpoint() const { return logged_; }
   // Precondition: the block that logs checkpoint `height` is applied before these are used again.
   void drop_trees_below(Height height);
+  // Empties the tree of the logged checkpoint if it has this height. Rules out check_state().
+  void drop_logged_tree(Height height) {
+    if (logged_ && logged_->height() == height) logged_->tree = {};
+  }
   // Of the newer of these; 0 if there is none.
   [[nodiscard]] Height checkpoint_height() const {
     return open_ ? open_->height() : logged_ ? logged_->height() : Height(0);
@@ -74,6 +78,7 @@ class AppliedState {
   // The public key with which a voter signed last; empty if it has not signed yet.
   [[nodiscard]] std::string_view signing_key(NodeId node) const;
 
+  [[nodiscard]] std::uint64_t history_bytes() const { return history_bytes_; }  // of all blocks
   // StateCopy::history_bytes of the snapshot that this state began with.
   [[nodiscard]] std::uint64_t restored_bytes() const { return restored_bytes_; }
   // The block with the checkpoint of that snapshot is still to come, so it could be forged.

@@ -5,6 +5,8 @@
 //  3. The leader logs `checkpoint`, with the digests on which a majority of the voters agrees.
 //  4. Each node compares. If its own are equal, the copy is *verified*: proofs and snapshots are
 //     made from it. If not, the node stops serving and rebuilds its state.
+//  5. The copy holds every value that is overwritten later. So a node under load soon drops its
+//     tree, unless clients ask for proofs. The next proof then needs a new checkpoint.
 #pragma once
 
 #include <map>
@@ -20,6 +22,7 @@ struct Checkpoints {
   std::optional<StateHashed> hashed;  // the newest result
   std::optional<StateCopy> verified;  // the newest
   Height wanted;                      // a checkpoint at this height or above is needed
+  Instant keep_tree_until;            // for more proofs
   bool has_announced_key = false;
 
   std::optional<Height> wrong_at;  // this node's state differs from the logged checkpoint
@@ -34,11 +37,13 @@ struct Checkpoints {
     return hashed ? hashed->checkpoint.height : Height(0);
   }
   [[nodiscard]] Height verified_height() const { return verified ? verified->height() : Height(0); }
+  // The tree of a checkpoint is never empty: it has the entries of the engine.
+  [[nodiscard]] bool has_tree() const { return verified && verified->tree.size() > 0; }
 
   // Nothing that an exploration does makes a state wrong.
   void hash_into(StateHasher& hasher) const {
-    hasher.add(hashing, hashed_height(), verified, wanted, has_announced_key, wrong_at, proposed,
-               pause_until, votes.size());
+    hasher.add(hashing, hashed_height(), verified, has_tree(), keep_tree_until, wanted,
+               has_announced_key, wrong_at, proposed, pause_until, votes.size());
     for (const auto& [node, vote] : votes) hasher.add(node, vote.checkpoint.height);
   }
 };

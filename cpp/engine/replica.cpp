@@ -221,6 +221,12 @@ std::size_t Replica::Impl::full_disks() const {
   return membership().voters().size() - full < membership().quorum_size() ? full : 0;
 }
 
+std::string Replica::Impl::describe_full_disks() const {
+  return "the disks of " + std::to_string(full_disks()) + " of " +
+         std::to_string(membership().voters().size()) +
+         " nodes are full; nothing can be written before there is room";
+}
+
 void Replica::Impl::on(TimerFired& input) {
   wall_ = input.wall;
   // E3.

@@ -36,7 +36,7 @@ void Replica::Impl::answer_read(const ClientRead& read, const Scan& scan) {
 
 void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
   if (prove.at != Height(0)) {
-    const bool is_newest = prove.at == checkpoints_.verified_height();
+    const bool is_newest = checkpoints_.has_tree() && prove.at == checkpoints_.verified_height();
     const StateCopy* const state =
         is_newest ? &*checkpoints_.verified : paged_states_.find(prove.at);
     if (state != nullptr && state->is_signed()) return answer_proof(read, *state);
@@ -44,6 +44,10 @@ void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
   }
   const Height needed = checkpoint_needed(prove);
   if (checkpoints_.verified_height() >= needed) return answer_proof(read, *checkpoints_.verified);
+  if (full_disks() > 0) {
+    return refuse_read({read, {}}, ErrorCode::overloaded,
+                       "a proof needs a new checkpoint, but " + describe_full_disks());
+  }
   if (waiting_proofs_.size() >= settings_.limits.pending_requests_max) {
     return refuse_read({read, {}}, ErrorCode::overloaded, "too many reads wait for a checkpoint");
   }
@@ -53,8 +57,10 @@ void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
 
 // The lowest checkpoint that gives the answer which the newest state gives.
 Height Replica::Impl::checkpoint_needed(const Prove& prove) const {
+  const Height with_tree =
+      checkpoints_.has_tree() ? Height(1) : checkpoints_.verified_height().next();
   const Height lowest = std::max(
-      {Height(1), applied_.epoch_began(), std::min(prove.known, applied_.checkpoint_height())});
+      {with_tree, applied_.epoch_began(), std::min(prove.known, applied_.checkpoint_height())});
   const std::string& key = prove.range.from;
   if (checkpoints_.verified && prove.range == kv::KeyRange::of_key(key)) {
     const auto entry = applied_.store().find(key);
@@ -80,6 +86,7 @@ void Replica::Impl::refuse_waiting_proofs(Instant until, ErrorCode code, std::st
 
 void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state) {
   const auto& prove = std::get<Prove>(read.what);
+  checkpoints_.keep_tree_until = now_ + 25 * settings_.timing.election_timeout;
   // A proof shows the keys closest to its range. They have the prefix if any key has.
   if (!state.tree.seek(prove.prefix).next().value_or(kv::Entry()).key.starts_with(prove.prefix)) {
     return refuse_read({read, {}}, ErrorCode::unauthorized,

@@ -30,6 +30,16 @@ void Replica::Impl::watch_checkpoints() {
   }
   announce_signing_key();
   write_snapshot_if_due();
+  drop_unused_tree();
+}
+
+void Replica::Impl::drop_unused_tree() {
+  if (!checkpoints_.has_tree() || now_ < checkpoints_.keep_tree_until || is_snapshot_due()) return;
+  StateCopy& verified = *checkpoints_.verified;
+  const std::uint64_t later_bytes = applied_.history_bytes() - verified.history_bytes;
+  if (later_bytes < settings_.limits.checkpoint_bytes / 16) return;
+  applied_.drop_logged_tree(verified.height());
+  out_->released.push_back(std::exchange(verified.tree, {}));
 }
 
 // The log learns a new key from the next checkpoint that it signs.

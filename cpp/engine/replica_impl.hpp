@@ -224,6 +224,7 @@ class Replica::Impl {
   void on(NodeId from, const paxos::CheckpointWanted& message);
   void on(NodeId from, const paxos::CheckpointVote& message);
   void watch_checkpoints();
+  void drop_unused_tree();
   void announce_signing_key();
   void compare_checkpoint();
   void verify_checkpoint(const StateCopy& logged);
@@ -239,6 +240,7 @@ class Replica::Impl {
   void on(SnapshotStored& input);
   void on(NodeId from, const paxos::FetchSnapshot& message);
   void on(NodeId from, const paxos::SnapshotPiece& piece);
+  [[nodiscard]] bool is_snapshot_due() const;
   void write_snapshot_if_due();
   // Asks for the next piece if that is due. Returns whether a snapshot is being fetched.
   bool fetch_snapshot();
@@ -253,6 +255,7 @@ class Replica::Impl {
   void notice(Notice::Level level, std::string text);
   // How many nodes have a full disk, if the others are not a majority; else 0.
   [[nodiscard]] std::size_t full_disks() const;
+  [[nodiscard]] std::string describe_full_disks() const;
   // Whether this node may run for leader: its disk is fast enough, and not full. If no majority has
   // room, a node with a full disk may lead, since reads need a leader too.
   [[nodiscard]] bool disk_keeps_up() const {

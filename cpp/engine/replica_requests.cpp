@@ -73,11 +73,8 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
     answer(origin, {ErrorCode::repairing, {}, {}}, repair_reason());
     return;
   }
-  if (const std::size_t full = full_disks(); full > 0) {
-    answer(origin, {ErrorCode::overloaded, {}, {}},
-           "the disks of " + std::to_string(full) + " of " +
-               std::to_string(membership().voters().size()) +
-               " nodes are full; nothing can be written before there is room");
+  if (full_disks() > 0) {
+    answer(origin, {ErrorCode::overloaded, {}, {}}, describe_full_disks());
     return;
   }
   if (requests_.is_full() || (leader_ && requests_.queue_is_full())) {

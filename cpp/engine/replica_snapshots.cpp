@@ -10,12 +10,17 @@ namespace paxledger::engine {
 
 // A shorter interval would shorten a start. With this one, snapshots write at most three times as
 // many bytes as blocks do.
+bool Replica::Impl::is_snapshot_due() const {
+  if (checkpoints_.verified_height() <= snapshots_.newest) return false;
+  const std::uint64_t interval = std::max<std::uint64_t>(
+      settings_.limits.checkpoint_bytes, applied_.store().tree().encoded_bytes() / 3);
+  return checkpoints_.verified->history_bytes >= snapshots_.history_bytes + interval;
+}
+
 void Replica::Impl::write_snapshot_if_due() {
+  if (snapshots_.is_writing || !is_snapshot_due() || is_disputed()) return;
   const auto& verified = checkpoints_.verified;
-  if (snapshots_.is_writing || !verified || verified->height() <= snapshots_.newest) return;
-  const std::uint64_t interval = std::max<std::uint64_t>(settings_.limits.checkpoint_bytes,
-                                                         verified->tree.encoded_bytes() / 3);
-  if (verified->history_bytes < snapshots_.history_bytes + interval || is_disputed()) return;
+  if (!checkpoints_.has_tree()) return want_checkpoint(verified->height().next());
   snapshots_.is_writing = true;
   snapshots_.history_bytes = verified->history_bytes;
   out_->snapshot = verified;

@@ -5,7 +5,7 @@ namespace paxledger::engine {
 
 std::optional<std::string> SnapshotEncoder::next() {
   if (!cursor_) {
-    cursor_.emplace(copy_.tree);
+    cursor_.emplace(std::move(copy_.tree));
     return ledger::encode_checkpoint(copy_.record);
   }
   std::string piece;

@@ -30,17 +30,18 @@ std::uint16_t first_difference(std::string_view a, std::string_view b) {
 
 using Nodes = std::vector<const TreeNode*>;
 
-Nodes take_last(Nodes& nodes) {
+template <class Pointer>
+std::vector<Pointer> take_last(std::vector<Pointer>& nodes) {
   const auto first = nodes.end() - std::min(std::ssize(nodes), kNodesAtOnce);
-  Nodes last(first, nodes.end());
+  std::vector<Pointer> last(std::make_move_iterator(first), std::make_move_iterator(nodes.end()));
   nodes.erase(first, nodes.end());
   return last;
 }
 
 // In a large tree each node is a cache miss. This lets the processor load many at the same time.
-void load_children(const Nodes& nodes) {
+void load_children(const auto& nodes) {
   const auto each_child = [&nodes](auto load) {
-    for (const TreeNode* node : nodes) {
+    for (const auto& node : nodes) {
       if (node->is_leaf()) continue;
       for (const std::size_t side : {0U, 1U}) load(node->child(side).get());
     }
@@ -221,30 +222,30 @@ void Tree::clear(const Pause& pause) {
   }
 }
 
-Tree::CheckingCursor::CheckingCursor(const Tree& tree) {
-  if (tree.root() != nullptr) subtrees_.push_back(tree.root());
+Tree::CheckingCursor::CheckingCursor(Tree tree) {
+  if (tree.root() != nullptr) subtrees_.push_back(std::move(tree.root_));
 }
 
 std::optional<Entry> Tree::CheckingCursor::next() {
   if (subtrees_.empty()) return std::nullopt;
   while (!subtrees_.back()->is_leaf()) descend();
-  const TreeNode* const leaf = subtrees_.back();
+  leaf_ = std::move(subtrees_.back());
   subtrees_.pop_back();
-  if (leaf->stores_digest() && !leaf->has_right_digest()) is_intact_ = false;
-  return leaf->entry();
+  if (leaf_->stores_digest() && !leaf_->has_right_digest()) is_intact_ = false;
+  return leaf_->entry();
 }
 
 // Replaces the next subtrees by their children.
 void Tree::CheckingCursor::descend() {
-  const Nodes nodes = take_last(subtrees_);
+  std::vector<NodePointer> nodes = take_last(subtrees_);
   load_children(nodes);
-  for (const TreeNode* node : nodes) {
+  for (NodePointer& node : nodes) {
     if (node->is_leaf()) {
-      subtrees_.push_back(node);
+      subtrees_.push_back(std::move(node));
       continue;
     }
     if (!node->has_right_digest()) is_intact_ = false;
-    for (const std::size_t side : {1U, 0U}) subtrees_.push_back(node->child(side).get());
+    for (const std::size_t side : {1U, 0U}) subtrees_.push_back(node->child(side));
   }
 }
 

@@ -58,10 +58,12 @@ class Tree {
   void clear(const Pause& pause);
 
   // Gives all entries in the order of their keys, and hashes them again to find corrupt memory.
+  // Gives up each node that it has passed, so that a slow reader holds few overwritten values.
   class CheckingCursor {
    public:
     // Precondition: digest() was called.
-    explicit CheckingCursor(const Tree& tree);
+    explicit CheckingCursor(Tree tree);
+    // The entry is valid until the next call.
     std::optional<Entry> next();
     // Whether the entries so far match the digest of the tree.
     [[nodiscard]] bool is_intact() const { return is_intact_; }
@@ -69,7 +71,8 @@ class Tree {
    private:
     void descend();
 
-    std::vector<const TreeNode*> subtrees_;  // the next one last
+    std::vector<NodePointer> subtrees_;  // the next one last
+    NodePointer leaf_;
     bool is_intact_ = true;
   };
 

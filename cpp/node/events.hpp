@@ -42,7 +42,6 @@ struct ChainVerified {
 struct SnapshotsUpdated {
   enum class Cause : std::uint8_t { written, failed, corrupt_memory, lost };
   Cause cause = Cause::written;
-  kv::Tree tree;  // of the snapshot; freeing it may take long
 };
 
 // A frame of a snapshot was read for the peer `to`.

@@ -83,14 +83,10 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
 void Node::poll_while_reopening(const Ready& ready) {
   const bool done = reopened_.wait_for(seconds(0)) == std::future_status::ready;
   if (ready.log_durable) log_durable_event_.clear();
-  std::vector<kv::Tree> trees;
   // Drop the other events: they are about the old history.
   for (Event& event : events_->take_all()) {
     if (auto* wanted = std::get_if<ReportWanted>(&event)) take(*wanted);
-    if (auto* updated = std::get_if<SnapshotsUpdated>(std::get_if<SnapshotEvent>(&event)))
-      trees.push_back(std::move(updated->tree));
   }
-  signer_->release(std::move(trees));
   engine::Output none;
   if (ready.peers) drain_peers(none);
   if (ready.clients) drain_clients(none);

@@ -64,7 +64,6 @@ void Node::take(SnapshotsUpdated& event, engine::Output& out) {
   }
   ++(event.cause == Cause::written ? counters_.snapshots_written : counters_.snapshot_failures);
   replica_->step(engine::SnapshotsChanged{storage_->snapshots().newest()}, now_, out);
-  out.released.push_back(std::move(event.tree));
   prune_at_ = now_;
 }
 

@@ -22,7 +22,7 @@ Signer::Signer(NodeId self, const Digest& secret)
 
 void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done) {
   ++waiting_;
-  thread_.run([this, copy = std::move(copy), done = std::move(done)](const storage::Pace&) {
+  thread_.run([this, copy = std::move(copy), done = std::move(done)] {
     --waiting_;
     ledger::Checkpoint checkpoint = copy.record.checkpoint;
     checkpoint.state = copy.tree.digest(std::this_thread::yield);
@@ -32,7 +32,7 @@ void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed
 
 void Signer::release(std::vector<kv::Tree> trees) {
   if (trees.empty()) return;
-  thread_.run([this, trees = std::move(trees)](const storage::Pace&) mutable {
+  thread_.run([this, trees = std::move(trees)]() mutable {
     for (kv::Tree& tree : trees) {
       tree.clear([this] {
         if (waiting_ == 0) (void)thread_.sleep(std::chrono::milliseconds(1));

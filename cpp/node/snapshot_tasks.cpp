@@ -39,12 +39,12 @@ void SnapshotTasks::report_loss(Height newest_before) {
 void SnapshotTasks::write(engine::StateCopy copy, bool is_repairing) {
   const auto shared = std::make_shared<engine::StateCopy>(std::move(copy));
   blocks_.sync([this, shared, is_repairing](Height /*synced*/) {
-    thread_.run([this, shared, is_repairing](const storage::Pace& /*pace*/) {
-      SnapshotsUpdated updated{write_now(*shared), std::move(shared->tree)};
+    thread_.run([this, shared, is_repairing] {
+      const SnapshotsUpdated updated{write_now(std::move(*shared))};
       if (updated.cause == SnapshotsUpdated::Cause::written && !is_repairing) {
         (void)storage::clean_quarantine(disk_, paths_.quarantine());  // may hold a large snapshot
       }
-      push(std::move(updated));
+      push(updated);
     });
   });
 }
@@ -55,25 +55,38 @@ void SnapshotTasks::count(const std::vector<ledger::Block>& appended) {
   }
 }
 
-SnapshotsUpdated::Cause SnapshotTasks::write_now(const engine::StateCopy& copy) {
+storage::Pace SnapshotTasks::pace_by(std::function<std::uint64_t()> bytes_done) {
+  return [this, bytes_done = std::move(bytes_done), began = monotonic_now(),
+          appended = appended_bytes_.load()] {
+    if (waiting_clients_ > 0) return thread_.sleep({});
+    const auto elapsed_us =
+        static_cast<std::uint64_t>((monotonic_now() - began) / std::chrono::microseconds(1));
+    return thread_.sleep(
+        snapshot_pause(bytes_done(), appended_bytes_ - appended, elapsed_us, is_signer_busy_));
+  };
+}
+
+// A step costs about as much as a piece of a snapshot. Later steps do not count, so that a large
+// backlog is pruned without pauses: the next snapshot waits for it.
+storage::Pace SnapshotTasks::pruning_pace() {
+  return pace_by([steps = std::uint64_t{0}]() mutable {
+    return std::min<std::uint64_t>(++steps, 1024) * storage::kSnapshotPieceBytes;
+  });
+}
+
+SnapshotsUpdated::Cause SnapshotTasks::write_now(engine::StateCopy copy) {
   const Instant began = monotonic_now();
   const Height height = copy.height();
   spdlog::info("begins the snapshot of height {}", height.value());
-  engine::SnapshotEncoder encoder(copy, storage::kSnapshotPieceBytes);
-  const std::uint64_t appended_before = appended_bytes_;
+  engine::SnapshotEncoder encoder(std::move(copy), storage::kSnapshotPieceBytes);
   std::uint64_t written = 0;
   const auto next = [&] {
     auto piece = encoder.next();
     if (piece) written += piece->size();
     return piece;
   };
-  const auto pace = [&]() -> Result<void> {
-    if (!encoder.is_intact()) return Error{ErrorCode::damaged, "memory is corrupt"};
-    if (waiting_clients_ > 0) return thread_.sleep({});
-    const auto elapsed_us =
-        static_cast<std::uint64_t>((monotonic_now() - began) / std::chrono::microseconds(1));
-    return thread_.sleep(
-        snapshot_pause(written, appended_bytes_ - appended_before, elapsed_us, is_signer_busy_));
+  const auto pace = [&encoder, pause = pace_by([&written] { return written; })] {
+    return encoder.is_intact() ? pause() : Error{ErrorCode::damaged, "memory is corrupt"};
   };
   const auto bytes = store_->write(height, next, pace);
   if (!encoder.is_intact()) return SnapshotsUpdated::Cause::corrupt_memory;
@@ -110,9 +123,9 @@ void SnapshotTasks::receive(const paxos::SnapshotPiece& piece) {
 
 void SnapshotTasks::prune(const engine::Retention& retention, Timestamp now) {
   if (is_pruning_.exchange(true)) return;
-  thread_.run([this, retention, now](const storage::Pace& pace) {
+  thread_.run([this, retention, now] {
     const Height before = newest();
-    const auto unneeded = store_->trim(retention.in_use, pace);
+    const auto unneeded = store_->trim(retention.in_use, pruning_pace());
     report_loss(before);
     if (!unneeded) report_pruning(unneeded.error());
     const Height through = unneeded ? std::min(*unneeded, retention.majority) : Height(0);
@@ -130,8 +143,9 @@ Result<void> SnapshotTasks::prune_blocks(storage::BlockStore& blocks, Height thr
   if (first_block_.exchange(blocks.first()) != blocks.first()) {
     spdlog::info("pruned the blocks below {}", blocks.first().value());
   }
-  thread_.run([this](const storage::Pace& pace) {
-    const auto swept = storage::sweep_blocks(disk_, paths_.blocks(), first_block_, archive_, pace);
+  thread_.run([this] {
+    const auto swept =
+        storage::sweep_blocks(disk_, paths_.blocks(), first_block_, archive_, pruning_pace());
     if (!swept) report_pruning(swept.error());
     is_pruning_ = false;
   });
@@ -147,18 +161,18 @@ void SnapshotTasks::verify(RequestKey request, bool while_repairing) {
   blocks_.verify([this, request, while_repairing](Result<storage::VerifyReport> report) {
     --verifications_;
     ++waiting_clients_;
-    thread_.run([this, event = ChainVerified{request, while_repairing, std::move(report)}](
-                    const storage::Pace& /*pace*/) mutable {
-      --waiting_clients_;
-      const Height before = newest();
-      if (auto problems = store_->verify()) {
-        event.snapshot_problems = std::move(*problems);
-      } else if (event.report && event.report->intact()) {
-        event.report = problems.error();
-      }
-      report_loss(before);
-      push(std::move(event));
-    });
+    thread_.run(
+        [this, event = ChainVerified{request, while_repairing, std::move(report)}]() mutable {
+          --waiting_clients_;
+          const Height before = newest();
+          if (auto problems = store_->verify()) {
+            event.snapshot_problems = std::move(*problems);
+          } else if (event.report && event.report->intact()) {
+            event.report = problems.error();
+          }
+          report_loss(before);
+          push(std::move(event));
+        });
   });
 }
 

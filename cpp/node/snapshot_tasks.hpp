@@ -27,7 +27,7 @@ class SnapshotTasks {
 
   // Syncs the blocks first. Answers by SnapshotsUpdated.
   void write(engine::StateCopy copy, bool is_repairing);
-  // Both set the pace of write().
+  // Both set the pace of write() and prune().
   void set_signer_busy(bool is_busy) { is_signer_busy_ = is_busy; }
   void count(const std::vector<ledger::Block>& appended);
   // Answers by SnapshotRead.
@@ -49,7 +49,10 @@ class SnapshotTasks {
   [[nodiscard]] std::uint64_t history_bytes() const { return history_bytes_; }
 
  private:
-  SnapshotsUpdated::Cause write_now(const engine::StateCopy& copy);
+  // For work that begins now (node/snapshot_pace.hpp).
+  storage::Pace pace_by(std::function<std::uint64_t()> bytes_done);
+  storage::Pace pruning_pace();
+  SnapshotsUpdated::Cause write_now(engine::StateCopy copy);
   Result<void> prune_blocks(storage::BlockStore& blocks, Height through, Timestamp now);
   void report_pruning(const Error& error);
   void report_loss(Height newest_before);

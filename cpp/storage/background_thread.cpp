@@ -7,12 +7,6 @@
 #include <utility>
 
 namespace paxledger::storage {
-namespace {
-
-// Between two steps, so that the log mostly finds disk and processor idle.
-constexpr std::chrono::milliseconds kPause{4};
-
-}  // namespace
 
 BackgroundThread::BackgroundThread(const char* name, int niceness)
     : thread_([this, name, niceness] { work(name, niceness); }) {}
@@ -55,10 +49,9 @@ BackgroundThread::Task BackgroundThread::take() {
 void BackgroundThread::work(const char* name, int niceness) {
   ::pthread_setname_np(::pthread_self(), name);
   [[maybe_unused]] const int result = ::nice(niceness);  // in Linux, of this thread only
-  const Pace pace = [this] { return sleep(kPause); };
   while (const Task task = take()) {
     is_busy_ = true;
-    task(pace);
+    task();
     is_busy_ = false;
   }
 }

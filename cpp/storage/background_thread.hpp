@@ -9,15 +9,14 @@
 #include <mutex>
 #include <thread>
 
-#include "storage/large_files.hpp"
+#include "base/result.hpp"
 
 namespace paxledger::storage {
 
 // Runs tasks in order. run() is thread-safe and does not wait.
 class BackgroundThread {
  public:
-  // `pace` fails with shutting_down once stop() was called.
-  using Task = std::function<void(const Pace& pace)>;
+  using Task = std::function<void()>;
 
   explicit BackgroundThread(const char* name, int niceness = 0);
   ~BackgroundThread();
@@ -26,7 +25,7 @@ class BackgroundThread {
 
   void run(Task task);
   [[nodiscard]] bool is_busy() const { return is_busy_; }
-  // For a task that sets its own pace. Fails as `pace` does.
+  // For the running task. Fails with shutting_down once stop() was called.
   Result<void> sleep(std::chrono::microseconds duration);
   // Abandons the running task. Waiting and later tasks never run. Idempotent.
   void stop();

@@ -43,6 +43,9 @@ class File {
   // and does not delay the syncs of other files. Only a hint.
   virtual void start_writeback(std::uint64_t offset, std::uint64_t bytes) = 0;
 
+  // Frees the memory that caches the synced bytes. Only a hint.
+  virtual void drop_cache() {}
+
   // Whether the file is known to have no name any more, not even a hard link in a backup.
   virtual bool is_unlinked() { return false; }
 

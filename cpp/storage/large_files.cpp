@@ -1,19 +1,27 @@
 #include "storage/large_files.hpp"
 
+#include <utility>
+
 namespace paxledger::storage {
 namespace {
 
-// Bytes between two syncs, and bytes that are freed at a time.
-constexpr std::uint64_t kSteadyBytes = std::uint64_t{8} << 20;
+constexpr std::uint64_t kBytesPerSync = std::uint64_t{8} << 20;
+constexpr std::uint64_t kFreedBytesPerStep = std::uint64_t{1} << 20;
+
+// Wait for a slow disk now and then, whose queue would grow without limit otherwise.
+bool is_sync_due(std::uint64_t old_size, std::uint64_t new_size) {
+  return old_size / kBytesPerSync != new_size / kBytesPerSync;
+}
 
 }  // namespace
 
 Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view data) {
   if (auto written = file.write_at(offset, data); !written) return written;
   file.start_writeback(offset, data.size());
-  // Wait for a slow disk, whose queue would grow without limit otherwise.
-  const bool waits = offset / kSteadyBytes != (offset + data.size()) / kSteadyBytes;
-  return waits ? file.sync() : Result<void>();
+  if (!is_sync_due(offset, offset + data.size())) return {};
+  auto synced = file.sync();
+  file.drop_cache();
+  return synced;
 }
 
 Result<void> write_atomically(Disk& disk, const std::string& temporary, const std::string& path,
@@ -40,9 +48,11 @@ Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pa
   if (auto settled = disk.sync_directory(parent_of(path)); !settled) return settled;
   if (!file || !(*file)->is_unlinked()) return {};
   const auto size = (*file)->size();
-  for (std::uint64_t left = size ? *size : 0; left > kSteadyBytes; left -= kSteadyBytes) {
+  for (std::uint64_t left = size ? *size : 0; left > kFreedBytesPerStep;) {
+    const std::uint64_t before = std::exchange(left, left - kFreedBytesPerStep);
     // After an error, closing the file frees the rest.
-    if (!(*file)->truncate(left - kSteadyBytes) || !(*file)->sync() || (pace && !pace())) break;
+    if (!(*file)->truncate(left) || (is_sync_due(before, left) && !(*file)->sync())) break;
+    if (pace && !pace()) break;
   }
   return {};
 }

@@ -14,7 +14,7 @@ namespace paxledger::storage {
 // Called between the steps of long work, and may sleep. An error abandons the work. May be empty.
 using Pace = std::function<Result<void>()>;
 
-// Writes at the end of a file, and keeps little of it unwritten in the cache.
+// Writes at the end of a file, and keeps little of it in the cache.
 Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view data);
 
 // Creates `temporary`, fills and syncs it, renames it to `path`, and syncs the directory of both.

@@ -117,6 +117,10 @@ class PosixFile final : public File {
                             static_cast<off_t>(bytes), SYNC_FILE_RANGE_WRITE);
   }
 
+  void drop_cache() override {
+    (void)::posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED);
+  }
+
   bool is_unlinked() override {
     struct stat status {};
     return ::fstat(descriptor_.number(), &status) == 0 && status.st_nlink == 0;

@@ -195,6 +195,7 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     cluster.wait_serving()
     wait_until("writes are refused after a restart, too", refused)
     assert client.get(b"k").value == b"v"
+    assert "are full" in cluster.command("backup", cluster.root / "backup", "--timeout=2s").stderr
 
     small_disk.grow()
     wait_until("writes succeed once there is room", lambda: client.put(b"k", b"new").ok)

@@ -200,6 +200,18 @@ def test_a_start_replaces_damaged_snapshots(make_cluster: MakeCluster, all_of_th
     assert (node.metric("snapshots_received_total") > 0) == all_of_them
 
 
+def test_an_idle_node_replaces_lost_snapshots_after_it_has_dropped_their_tree(
+    make_cluster: MakeCluster,
+) -> None:
+    cluster = make_cluster(1, settings=LIMITS).start()
+    node, client = cluster.node(1), cluster.client()
+    assert client.put(b"a", bytes(300_000)).ok
+    (lost,) = wait_until("it has a snapshot", lambda: snapshots(node))
+    assert client.put(b"b", bytes(100_000)).ok
+    lost.unlink()
+    assert wait_until("it has another one", lambda: snapshots(node))[0].stat().st_size > 400_000
+
+
 def test_peers_replace_damaged_snapshots_instead_of_sending_them(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(settings=PRUNING).start()
     node = cluster.node(3)

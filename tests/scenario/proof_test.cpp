@@ -59,6 +59,18 @@ TEST_F(Proofs, OfAnUnchangedKeyNeedNoNewCheckpoint) {
   EXPECT_EQ(reply_to(prove(kTwo, "a", Height(1'000'000))).height, first);
 }
 
+TEST_F(Proofs, NeedANewCheckpointOnceTheUnusedTreeIsDropped) {
+  write("a", "1");
+  const Height first = checkpoint_of(prove(kTwo, "a"));
+  for (int i = 0; i < 3; ++i) write("b", std::string(1'000'000, 'v'));
+  EXPECT_EQ(checkpoint_of(prove(kTwo, "a")), first) << "it is in use";
+  run(seconds(11));
+  EXPECT_EQ(world().replica(kTwo).applied().logged_checkpoint()->tree.size(), 0U);
+  const engine::Reply late = reply_to(world().prove(kTwo, {.at = first}, seconds(5)));
+  EXPECT_EQ(std::get<kv::CommandResult>(late.what).code, ErrorCode::pruned);
+  EXPECT_GT(checkpoint_of(prove(kTwo, "a")), first);
+}
+
 TEST_F(Proofs, ComeFromACheckpointThatTheNextLeaderCompletes) {
   write("a", "1");
   loses = is<paxos::CheckpointVote>;

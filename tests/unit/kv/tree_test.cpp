@@ -93,6 +93,19 @@ TEST(Tree, FreesOnlyItsOwnNodesAndPausesMeanwhile) {
   EXPECT_EQ(tree.size(), 0U);
 }
 
+TEST(Tree, ACheckingCursorGivesUpWhatItHasPassed) {
+  Tree tree;
+  for (const char* key : {"a", "b", "c"}) tree.put({key, "old"});
+  static_cast<void>(tree.digest());
+  const NodePointer first = tree.root()->child(0);
+  Tree::CheckingCursor cursor(tree);
+  for (const char* key : {"a", "b", "c"}) tree.put({key, "new"});
+  EXPECT_EQ(cursor.next(), (Entry{"a", "old"}));
+  EXPECT_TRUE(first->is_shared());
+  EXPECT_EQ(cursor.next(), (Entry{"b", "old"}));
+  EXPECT_FALSE(first->is_shared());
+}
+
 TEST(Tree, CountsTheVersionsOfAKeySinceItWasCreated) {
   Tree tree;
   EXPECT_TRUE(tree.write("k", "a", Revision(3)));

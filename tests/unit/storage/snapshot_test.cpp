@@ -96,7 +96,8 @@ TEST(Snapshots, StoppingTheThreadAbandonsAnEndlessOne) {
   SnapshotNode node(5, {});
   std::promise<void> began;
   BackgroundThread thread("snapshots");
-  thread.run([&](const Pace& pace) {
+  const Pace pace = [&thread] { return thread.sleep(std::chrono::milliseconds(1)); };
+  thread.run([&] {
     began.set_value();
     EXPECT_FALSE(node.snapshots().write(
         Height(5), [] { return std::string("piece"); }, pace));
