@@ -13,6 +13,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import random
+import re
 import statistics
 import tempfile
 import time
@@ -52,11 +53,9 @@ def count_in_logs(system: Paxledger, text: str) -> int:
 
 def is_writing_snapshot(system: Paxledger) -> bool:
     """Whether any node has begun a snapshot and not ended it yet."""
-    begun, written, failed = (
-        count_in_logs(system, f"{verb} the snapshot")
-        for verb in ("begins", "wrote", "cannot write")
-    )
-    return begun > written + failed
+    logs = [file.read_text("utf-8") for file in system.folder.glob("node-*.log")]
+    events = "(begins|wrote|cannot write) the snapshot"
+    return any(re.findall(events, log)[-1:] == ["begins"] for log in logs)
 
 
 def measure_start(system: Paxledger) -> None:

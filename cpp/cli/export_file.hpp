@@ -1,8 +1,8 @@
 // The file that `paxledger export` writes (docs/reference/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 1, "cluster": name, "last_block": height [, "first_block":
-//   height]} block  := {as `paxledger log -o json`, "bytes": hex}
+//   header := {"paxledger_chain": 1, "cluster": name, "last_block": n [, "first_block": n]}
+//   block  := {as `paxledger log -o json`, "bytes": hex}
 //
 // Only `bytes` (ledger/block.hpp) is verified; all else follows from it.
 #pragma once
