@@ -102,6 +102,7 @@ void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {
 }
 
 void Replica::Impl::on(BlocksLoaded& input) {
+  if (checkpoints_.wrong_at) return;  // forged blocks may be the cause
   if (input.pruned) return on(input.to, paxos::FetchSnapshot{snapshots_.newest, 0});
   if (input.blocks.empty() && input.first <= applied_.height()) return;  // not on disk yet
   send(input.to,
@@ -210,11 +211,12 @@ std::string Replica::Impl::repair_reason() const {
          "directory away and start it again";
 }
 
-// A peer may later restore its own history from a node that finished its repair, so the blocks are
-// on disk first.
 void Replica::Impl::watch_repair() {
   if (is_member()) sync_through(applied_.epoch_began());
+  // If a power failure took the disputed blocks, this node could copy forged ones in their place.
+  if (is_disputed()) sync_through(*history_votes_.first_conflict());
   if (!repair_) return;
+  // Wait for the disk: a peer may later restore its history from a node that finished its repair.
   if (repair_->is_done(synced_)) {
     notice(Notice::Level::info, "the history is complete and on disk up to height " +
                                     std::to_string(synced_.value()) +

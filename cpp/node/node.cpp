@@ -397,7 +397,7 @@ void Node::carry_out(engine::Output& out) {
   }
   if (out.hash) sign(std::move(*out.hash));
   signer_->release(std::move(out.released));
-  if (out.sync_blocks) storage_->sync_blocks();
+  if (out.sync_blocks) storage_->sync_blocks(height() >= replica_->status(now_).repair_through);
   for (const engine::LoadBlocks& wanted : out.loads) {
     // If there is no room, drop the request: the peer repeats it.
     if (!block_reads_.begin_for_peer()) break;

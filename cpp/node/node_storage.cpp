@@ -202,11 +202,10 @@ engine::DiskChanged NodeStorage::disk_state() const {
           .full = log_->is_disk_full() || blocks_->is_disk_full()};
 }
 
-void NodeStorage::sync_blocks() {
-  blocks_->sync([this](Height through) {
-    // The repair is complete, so the quarantined files are no longer needed. If cleaning fails, the
-    // next repair tries again.
-    (void)storage::clean_quarantine(disk_, directory_.paths().quarantine());
+void NodeStorage::sync_blocks(bool has_all_blocks) {
+  blocks_->sync([this, has_all_blocks](Height through) {
+    // If cleaning fails, the next repair tries again.
+    if (has_all_blocks) (void)storage::clean_quarantine(disk_, directory_.paths().quarantine());
     const bool taken = events_.push(BlocksDurable{through});
     invariant(taken, "a replica asks for few syncs in its life");
   });

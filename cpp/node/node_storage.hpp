@@ -70,8 +70,8 @@ class NodeStorage {
 
   void append(std::vector<ledger::Block> blocks);
   [[nodiscard]] engine::DiskChanged disk_state() const;
-  // Answers by a BlocksDurable event.
-  void sync_blocks();
+  // Answers by a BlocksDurable event. If no blocks are missing, also cleans the quarantine.
+  void sync_blocks(bool has_all_blocks);
 
   // Each answers by a BlocksRead or ChainVerified event.
   void read_for_peer(const engine::LoadBlocks& wanted);

@@ -88,14 +88,48 @@ INSTANTIATE_TEST_SUITE_P(Laggards, OneForgedNode,
                                                           Laggard::loses_its_disk),
                                           testing::Values(Duration::zero(), Duration(seconds(2)))));
 
-// Node 1 loses power during the dispute, and with it the blocks that it had not synced: those that
-// differ. It must not fetch the forged ones in their place.
-TEST(OneForgedNode, DoesNotReplaceWhatAnHonestNodeLostInACrash) {
+// Nodes do not store a dispute. They find it again, because they have synced the blocks that
+// differ.
+TEST(OneForgedNode, IsDisputedAgainAfterAPowerFailureOfAllNodes) {
   ForgedHistory play(Laggard::keeps_its_blocks);
   play.world().restart(kThree);
   play.run(seconds(2));
+  for (const NodeId node : {kOne, kThree}) play.world().crash(node, nullptr);
+  for (const NodeId node : {kOne, kThree}) play.world().restart(node);
+  play.run(seconds(5));
+  EXPECT_TRUE(play.has_true_blocks(kOne));
+  EXPECT_TRUE(play.world().status(kOne).repairing);
+  play.expect_no_violations();
+}
+
+// The checkpoint in its blocks tells node 3 that its state is wrong. It rebuilds the state again
+// and again, and forgets each dispute. Node 2 hears no other node.
+TEST(OneForgedNode, SendsNoBlocksThatContradictTheirCheckpoint) {
+  Options options = nodes(3);
+  options.limits.checkpoint_bytes = 1;
+  ForgedHistory play(Laggard::keeps_its_blocks, options);
   play.world().crash(kOne, nullptr);
+  // A forgery from an even height keeps the checkpoints.
+  play.world().forge(kThree, Height(play.head.height.value() / 2 * 2 - 6));
+  play.world().restart(kThree);
+  play.world().restart(kTwo);
+  const Height had = play.world().status(kTwo).head.height;
+  play.run(seconds(5));
+  EXPECT_EQ(play.world().status(kTwo).head.height, had);
+  play.expect_no_violations();
+}
+
+// Node 1 loses power during the dispute, before its slow disk has synced the blocks that differ. It
+// must not fetch the forged ones in their place.
+TEST(OneForgedNode, DoesNotReplaceWhatAnHonestNodeLostInACrash) {
+  ForgedHistory play(Laggard::keeps_its_blocks);
+  play.world().set_instant_disk(kOne, false);
+  play.world().restart(kThree);
+  play.run(seconds(2));
+  play.world().crash(kOne, nullptr);
+  play.world().set_instant_disk(kOne, true);
   play.world().restart(kOne);
+  ASSERT_FALSE(play.has_true_blocks(kOne));
   play.run(seconds(5));
   const RequestKey read =
       play.world().read(kOne, "key", engine::ReadConsistency::linearizable, seconds(1));
