@@ -102,11 +102,11 @@ void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {
 }
 
 void Replica::Impl::on(BlocksLoaded& input) {
-  if (checkpoints_.wrong_at) return;  // forged blocks may be the cause
   if (input.pruned) return on(input.to, paxos::FetchSnapshot{snapshots_.newest, 0});
   if (input.blocks.empty() && input.first <= applied_.height()) return;  // not on disk yet
-  send(input.to,
-       paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_disputed()});
+  // Forged blocks may be the cause of a wrong state.
+  const bool is_in_doubt = is_disputed() || checkpoints_.wrong_at.has_value();
+  send(input.to, paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_in_doubt});
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {
@@ -136,7 +136,10 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
                                      std::to_string(from.value()) + ": " + block.error().message);
     all_fit = false;
   }
-  if (run.empty() || !may_apply(from, run, message)) return false;
+  if (run.empty()) return false;
+  // A block that does not link is never applied. It shows a conflict, also during a dispute.
+  const bool links = run.front().header.previous == applied_.head().hash;
+  if (links && !may_apply(from, run, message)) return false;
   for (const auto& block : run) {
     // Do not trust the peer: its blocks must link to this node's own head.
     auto applied = applied_.apply_block(block);
@@ -181,8 +184,7 @@ bool Replica::Impl::may_apply(NodeId from, const std::vector<ledger::Block>& run
   if (!contradicted || confirming >= history_votes_.quorum()) return true;
   if (std::exchange(refused_at_, Height(first)) != Height(first)) {
     notice(Notice::Level::error, "refused blocks from node " + std::to_string(from.value()) +
-                                     ": another node has another history, and no majority "
-                                     "confirms either");
+                                     ": its history is in doubt, and no majority confirms it");
   }
   return false;
 }

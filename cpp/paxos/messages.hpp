@@ -140,7 +140,7 @@ struct Blocks {
   Height first;
   std::vector<SharedBytes> blocks;
   Head head;              // the sender's head
-  bool disputed = false;  // as in Heartbeat
+  bool disputed = false;  // as in Heartbeat; also if the sender's state is wrong
 };
 
 // A leader that is about to stop, or that a membership change removed, asks a voter to run at once

@@ -17,11 +17,12 @@ using std::chrono::seconds;
 
 enum class Laggard { keeps_its_blocks, loses_unsynced_blocks, loses_its_disk };
 
-// Node 2 is down while nodes 1 and 3 apply five writes. Then node 3 goes down, too, and its newest
+// Node 2 is down while nodes 1 and 3 apply writes. Then node 3 goes down, too, and its newest
 // blocks are rewritten.
 class ForgedHistory : public Serving {
  public:
-  explicit ForgedHistory(Laggard laggard, Options options = nodes(3)) : Serving(options) {
+  explicit ForgedHistory(Laggard laggard, Options options = nodes(3), std::uint64_t writes = 5)
+      : Serving(options) {
     on_event = [this](const Event& event) {
       gave_up = gave_up || (event.node == kOne && event.name == "diverged");
     };
@@ -30,7 +31,7 @@ class ForgedHistory : public Serving {
     if (laggard == Laggard::keeps_its_blocks) world().disk(kTwo).sync_blocks();
     world().crash(kTwo, nullptr);
     if (laggard == Laggard::loses_its_disk) world().wipe(kTwo);
-    for (std::uint64_t sequence = 2; sequence <= 6; ++sequence) {
+    for (std::uint64_t sequence = 2; sequence <= 1 + writes; ++sequence) {
       EXPECT_TRUE(done(put(kOne, sequence, "true")));
     }
     run(milliseconds(200));
@@ -88,6 +89,28 @@ INSTANTIATE_TEST_SUITE_P(Laggards, OneForgedNode,
                                                           Laggard::loses_its_disk),
                                           testing::Values(Duration::zero(), Duration(seconds(2)))));
 
+// Node 2 has blocks that the forger changed in node 3, but is too far behind to compare heads. One
+// block of node 3 shows the difference.
+// The parameter is where the forgery begins: from an even height, it keeps the checkpoints.
+class ForgedBelowTheLaggard : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(ForgedBelowTheLaggard, IsOutvotedWithoutAnOperator) {
+  Options options = nodes(3);
+  options.limits.checkpoint_bytes = 400'000;
+  const std::uint64_t writes = engine::AppliedState::kRecentHeads + 10;
+  ForgedHistory play(Laggard::keeps_its_blocks, options, writes);
+  play.world().forge(kThree, Height(GetParam()));
+  play.world().restart(kThree);
+  play.run(seconds(2));
+  play.world().restart(kTwo);
+  ASSERT_LT(play.world().status(kTwo).head.height, play.head.height);
+  EXPECT_TRUE(play.reach([&] { return play.has_true_blocks(kThree); }, seconds(10)));
+  EXPECT_TRUE(play.done(play.put(kTwo, writes + 2, "on the true one")));
+  play.expect_no_violations();
+}
+
+INSTANTIATE_TEST_SUITE_P(From, ForgedBelowTheLaggard, testing::Values(2, 3));
+
 // Nodes do not store a dispute. They find it again, because they have synced the blocks that
 // differ.
 TEST(OneForgedNode, IsDisputedAgainAfterAPowerFailureOfAllNodes) {
@@ -104,7 +127,7 @@ TEST(OneForgedNode, IsDisputedAgainAfterAPowerFailureOfAllNodes) {
 
 // The checkpoint in its blocks tells node 3 that its state is wrong. It rebuilds the state again
 // and again, and forgets each dispute. Node 2 hears no other node.
-TEST(OneForgedNode, SendsNoBlocksThatContradictTheirCheckpoint) {
+TEST(OneForgedNode, IsNotCopiedIfItsBlocksContradictTheirCheckpoint) {
   Options options = nodes(3);
   options.limits.checkpoint_bytes = 1;
   ForgedHistory play(Laggard::keeps_its_blocks, options);
