@@ -42,6 +42,8 @@ def planted_text(bug: Bug) -> str:
         return f"if ({chosen}) {{ {bug['replace']} }} else {{ {bug['find']} }}"
     if bug["form"] == "before":
         return f"if ({chosen}) {{ {bug['replace']} }} {bug['find']}"
+    if bug["form"] == "declaration":
+        return bug["replace"].replace("IS_CHOSEN", chosen)
     raise SystemExit(f"plant: bug {bug['number']}: unknown form {bug['form']!r}")
 
 

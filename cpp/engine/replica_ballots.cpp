@@ -154,6 +154,8 @@ void Replica::Impl::on(NodeId from, const paxos::Prepare& message) {
   election_.on_round(message.ballot.round);
   if (election_.leader() != from) election_.on_leader_gone(now_);
   election_.on_promised(now_);
+  // A candidate that is behind learns from this where to fetch blocks.
+  if (applied_slot() >= message.first) send(from, own_heartbeat());
   persist(paxos::PromiseRecord{message.ballot});
   send_once_durable(from, promise_report(message.ballot, message.first));
 }

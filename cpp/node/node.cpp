@@ -422,14 +422,17 @@ void Node::carry_out(engine::Output& out) {
 void Node::begin_to_stop(engine::Output& out) {
   spdlog::info("stopping; {} requests are unanswered", pending_requests_.size());
   stop_by_ = now_ + kStopTimeout;
-  if (!is_reopening()) replica_->step(engine::HandOver{}, now_, out);
+  if (is_reopening()) return;
+  hands_over_ = replica_->role() == engine::Role::leader && configuration_.nodes.size() > 1;
+  replica_->step(engine::HandOver{}, now_, out);
 }
 
-// Whether requests wait for answers, or for another node to lead.
+// Whether requests wait for answers, or no other node leads yet: it may need blocks of this one.
 bool Node::has_work() const {
   if (pending_requests_.size() > 0) return true;
-  return !is_reopening() && replica_->role() == engine::Role::leader &&
-         configuration_.nodes.size() > 1;
+  if (!hands_over_ || is_reopening()) return false;
+  const NodeId leader = replica_->status(now_).leader;
+  return leader == self_ || leader == kNobody;
 }
 
 void Node::flush_replies() {
@@ -452,8 +455,16 @@ void Node::stop() {
     spdlog::shutdown();
     ::_exit(kExitStopped);  // everything is on disk; waiting for the repair may take long
   }
-  // Sockets close without lingering, so give the last replies time to leave.
-  std::this_thread::sleep_for(milliseconds(20));
+  // Sockets close without lingering, so give the last replies time to leave. Refuse new requests
+  // meanwhile, and close before the slow steps: clients then go to another node at once.
+  for (int waited_ms = 0; waited_ms < 20; ++waited_ms) {
+    std::this_thread::sleep_for(milliseconds(1));
+    engine::Output none;
+    drain_clients(none);
+    flush_replies();
+  }
+  authenticator_.reset();
+  clients_.reset();
   // Stop answering the HTTP server, which would otherwise wait for this thread.
   reports_wanted_ = kReportsWantedMax;
   static_cast<void>(events_->take_all());

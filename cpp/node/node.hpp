@@ -232,6 +232,7 @@ class Node {
   std::uint64_t repairs_in_a_row_ = 0;
   std::optional<Instant> last_repair_;
   std::optional<Instant> stop_by_;
+  bool hands_over_ = false;  // it led when it was told to stop
   std::vector<engine::VotersWanted> voters_wanted_;
 };
 

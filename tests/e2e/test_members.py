@@ -38,6 +38,16 @@ def test_nodes_that_lose_their_disks_are_replaced_under_load(cluster: Cluster) -
     check_kept(cluster, load.promise)
 
 
+def test_a_leader_that_stops_hands_over(cluster: Cluster) -> None:
+    with Load(cluster) as load:
+        load.wait_progress()
+        leader = cluster.leader()
+        assert leader.stop() == 0
+        load.wait_progress()
+        assert any("asks it to take over" in node.log_text() for node in cluster.others(leader))
+    check_kept(cluster, load.promise)
+
+
 def test_a_cluster_grows_and_shrinks_under_load(cluster: Cluster) -> None:
     with Load(cluster, through=cluster.nodes[:2]) as load:
         load.wait_progress()

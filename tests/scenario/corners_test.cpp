@@ -217,17 +217,34 @@ TEST(ExactlyOnce, LateCopiesOfAnOpeningAndAWriteDoNotUndoANewerWrite) {
   play.expect_no_violations();
 }
 
-// The wall clock of the leader jumps by a day, forwards and back.
+// The successor has not heard yet that the last write was chosen.
+TEST(HandOver, DoesNotWaitForTheNextHeartbeat) {
+  Serving play(nodes(3));
+  play.world().crash(kThree, nullptr);
+  play.run(seconds(1));
+  Instant heartbeat_at;
+  play.on_sent = [&](const InFlight& flight) {
+    if (flight.from == kOne && is<paxos::Heartbeat>(flight)) heartbeat_at = play.world().now();
+  };
+  ASSERT_TRUE(play.reach([&] { return heartbeat_at == play.world().now(); }, seconds(1)));
+  ASSERT_TRUE(play.done(play.put(kOne, 1, "v")));
+  ASSERT_LT(play.world().status(kTwo).head.height, play.world().status(kOne).head.height);
+  play.world().hand_over(kOne);
+  EXPECT_TRUE(play.reach([&] { return play.leader() == kTwo; }, milliseconds(10)));
+  play.expect_no_violations();
+}
+
+// The wall clock of the leader jumps by ten years, forwards and back.
 TEST(ClusterTime, OneWrongClockEndsNoSessionAndKeepsNoneOpen) {
   Serving play(nodes(3));
-  const std::int64_t day = std::int64_t{24} * 3600 * 1'000'000;
+  const std::int64_t jump_us = std::int64_t{3650} * 24 * 3600 * 1'000'000;
   const auto sessions = [&] {
     return play.world().replica(kOne).applied().store().session_count();
   };
-  play.world().shift_wall(kOne, day);
+  play.world().shift_wall(kOne, jump_us);
   play.run(milliseconds(200));
   EXPECT_TRUE(play.done(play.put(kOne, 1, "v")));
-  play.world().shift_wall(kOne, -day);
+  play.world().shift_wall(kOne, -jump_us);
 
   kv::Command open;
   open.kind = kv::CommandKind::open_session;

@@ -275,6 +275,22 @@ TEST_F(LeaderTest, ReplacesANodeThatReturnsAsANewIncarnation) {
                                                       {NodeId(3), kFirstIncarnation}}));
 }
 
+TEST_F(LeaderTest, ConfirmsNoReadsOnceItHasProposedAChange) {
+  const auto probes_for_a_read = [this] {
+    const Output out = step(ReadsRequested{{{RequestKey(4), ReadConsistency::linearizable,
+                                             Lookup{SharedBytes("k")}, now_ + milliseconds(300)}}});
+    return std::ranges::any_of(out.send_now, [](const auto& envelope) {
+      return std::holds_alternative<paxos::ReadProbe>(envelope.message);
+    });
+  };
+  lead();
+  hear_peer_for(std::chrono::seconds(1));
+  ASSERT_TRUE(probes_for_a_read());
+  hear_peer_for(std::chrono::seconds(1));
+  ASSERT_EQ(want({1, 2}), "");
+  EXPECT_FALSE(probes_for_a_read());
+}
+
 TEST_F(LeaderTest, AsksANodeThatItHearsToTakeOver) {
   lead();
   const Output out = step(HandOver{});
