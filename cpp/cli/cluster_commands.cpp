@@ -15,6 +15,7 @@
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
+#include "control/start_plan.hpp"
 #include "control/voters.hpp"
 
 namespace paxledger::cli {
@@ -174,6 +175,11 @@ Result<ExitCode> status(const CommonOptions& options) {
   if (!connection) return connection.error();
   const auto nodes = node_status(*connection);
   print(options, {{"nodes", nodes}}, status_table(*connection, nodes));
+  for (const Json& node : nodes) {
+    if (!get_or(node, "reachable", false)) continue;
+    const auto fits = control::check_peer_protocol(NodeId(get_or(node, "node", 0U)), node.dump());
+    if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
+  }
   return std::any_of(nodes.begin(), nodes.end(), is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 
@@ -366,6 +372,7 @@ void add_cluster_commands(CommandLine& line) {
   auto* restart_app = line.add(
       line.app, "restart", "Restart the nodes one after another; the cluster serves meanwhile",
       [=](const CommonOptions& options) { return restart(options, *wait); });
+  restart_app->add_flag("--rolling")->description("One after another, which is the default");
   add_duration(*restart_app, "--wait", *wait, "How long to wait for each node");
   line.add(line.app, "status", "Show the state of every node", status);
   line.add(line.app, "queue", "Show the requests that wait to be decided",

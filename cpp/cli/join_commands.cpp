@@ -139,25 +139,48 @@ Result<void> add_this_machine(node::Configuration& configuration, const Token& t
   return {};
 }
 
-// Writes this machine into the list of nodes, and the list into its cluster.yaml.
-Result<void> enter(node::Configuration configuration, const Machine& machine,
-                   const std::string& server, const Token& token) {
-  const auto address = own_address(machine.address, server.substr(0, server.find(':')));
-  if (!address) return address.error();
-  configuration.cluster = token.cluster;
+Result<std::unique_ptr<client::Client>> connect_with_token(const std::string& server,
+                                                           const Token& token) {
   client::Options to;
   to.endpoints = {"tcp://" + server};
   to.server_keys = {{to.endpoints.front(), token.server_key}};
   to.secret_key = token.secret_key;
   to.cluster = ledger::cluster_id(token.cluster);
   to.cluster_name = token.cluster;
-  const auto client = client::Client::connect(std::move(to));
+  return client::Client::connect(std::move(to));
+}
+
+// The cluster refuses a token that is withdrawn already.
+Result<void> withdraw(const std::string& server, const Token& token) {
+  const auto keys = net::key_pair_of(token.secret_key);
+  const auto client = keys ? connect_with_token(server, token) : keys.error();
+  if (!client) return client.error();
+  const std::string user = std::string(kv::kUserPrefix) + keys->public_key;
+  const auto removed = (*client)->execute({.kind = kv::CommandKind::remove, .key = user}).get();
+  if (removed.ok() || removed.code == ErrorCode::unauthorized) return {};
+  return Error{removed.code,
+               "this machine has joined, but its token may still be valid; run the "
+               "command again: " +
+                   removed.error().message};
+}
+
+// Writes this machine into the list of nodes, and the list into its cluster.yaml.
+Result<void> enter(node::Configuration configuration, const Machine& machine,
+                   const std::string& server, const Token& token) {
+  const auto address = own_address(machine.address, server.substr(0, server.find(':')));
+  if (!address) return address.error();
+  configuration.cluster = token.cluster;
+  const auto client = connect_with_token(server, token);
   if (!client) return client.error();
   const auto status = (*client)->admin("status").get();
   if (status.code == ErrorCode::unauthorized) {
     return Error{status.code,
                  "the token was used, has expired, or is for another node; `paxledger member add` "
                  "prints another one"};
+  }
+  if (status.code == ErrorCode::timeout) {
+    return Error{status.code, "no answer from " + server +
+                                  "; check the address, and that the token is for this cluster"};
   }
   if (!status.ok()) return status.error();
   const Voters voters = parse(status.value.view()).value("voters", Voters());
@@ -166,12 +189,7 @@ Result<void> enter(node::Configuration configuration, const Machine& machine,
     return add_this_machine(changed, token, voters, *address, id);
   });
   if (!joined) return joined.error();
-  if (auto written = write_configuration(*joined); !written) return written;
-  const auto used = net::key_pair_of(token.secret_key);
-  if (!used) return used.error();
-  const std::string user = std::string(kv::kUserPrefix) + used->public_key;
-  (void)(*client)->execute({.kind = kv::CommandKind::remove, .key = user}).get();  // or it expires
-  return {};
+  return write_configuration(*joined);
 }
 
 // Lets this node and all others vote, if their number is odd: a fourth voter would not help to
@@ -204,6 +222,7 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
   if (known->cluster != token->cluster || known->nodes_here().empty()) {
     return exists_already(configuration);
   }
+  if (auto withdrawn = withdraw(server, *token); !withdrawn) return withdrawn.error();
   const std::uint32_t id = known->nodes_here().front().value();
   if (!machine.starts) {
     return print(

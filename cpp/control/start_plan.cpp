@@ -86,8 +86,7 @@ Result<void> check_peer_protocol(NodeId node, std::string_view status) {
       ErrorCode::configuration,
       fmt::format(
           "{} runs version {} with peer protocol {}, and the installed version has {}: they "
-          "do not understand each other. Stop all nodes with `paxledger down`, and start "
-          "them with `paxledger up`",
+          "do not understand each other. Stop all nodes before you start one",
           names({node}), json.value("version", "?"), spoken, wire::kPeerProtocolVersion)};
 }
 

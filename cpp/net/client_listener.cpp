@@ -46,8 +46,9 @@ Result<std::optional<ClientFrame>> ClientListener::receive() {
         const zmq::message_t& payload = reader_.frame(1);
         ++traffic_.packets_received;
         traffic_.bytes_received += payload.size();
-        return std::optional<ClientFrame>(ClientFrame{
-            connection_of(reader_.frame(0)), to_shared_bytes(payload), sender_key(payload)});
+        std::string key = sender_key(payload);
+        const ConnectionId connection = connection_of(reader_.frame(0).to_string(), key);
+        return std::optional(ClientFrame{connection, to_shared_bytes(payload), std::move(key)});
       }
     }
     drops_in_.count(DropReason::too_many_frames);
@@ -92,18 +93,20 @@ bool ClientListener::room_of(ConnectionId connection, std::size_t bytes_max) con
   return bytes < bytes_max;
 }
 
-ConnectionId ClientListener::connection_of(const zmq::message_t& routing_id) {
-  std::string key(static_cast<const char*>(routing_id.data()), routing_id.size());
-  const auto found = by_routing_id_.find(key);
-  if (found != by_routing_id_.end()) {
-    by_use_.splice(by_use_.end(), by_use_, by_id_.at(found->second).use);
-    return found->second;
+ConnectionId ClientListener::connection_of(std::string routing_id, const std::string& key) {
+  if (const auto found = by_routing_id_.find(routing_id); found != by_routing_id_.end()) {
+    const Connection& known = by_id_.at(found->second);
+    if (known.key == key) {
+      by_use_.splice(by_use_.end(), by_use_, known.use);
+      return found->second;
+    }
+    forget(found->second);  // another user took the id of a closed connection
   }
   if (by_id_.size() >= kConnectionsMax) forget(by_use_.front());
   last_ = last_.next();
   by_use_.push_back(last_);
-  by_routing_id_.emplace(key, last_);
-  by_id_.emplace(last_, Connection{std::move(key), std::prev(by_use_.end()),
+  by_routing_id_.emplace(routing_id, last_);
+  by_id_.emplace(last_, Connection{std::move(routing_id), key, std::prev(by_use_.end()),
                                    std::make_shared<QueuedBytes>(queued_)});
   return last_;
 }

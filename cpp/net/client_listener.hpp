@@ -97,6 +97,7 @@ class ClientListener {
  private:
   struct Connection {
     std::string routing_id;
+    std::string key;
     std::list<ConnectionId>::iterator use;  // in by_use_
     std::shared_ptr<QueuedBytes> queued;
   };
@@ -104,7 +105,7 @@ class ClientListener {
   ClientListener(std::jthread limiter, zmq::socket_t router)
       : limiter_(std::move(limiter)), router_(std::move(router)) {}
 
-  ConnectionId connection_of(const zmq::message_t& routing_id);
+  ConnectionId connection_of(std::string routing_id, const std::string& key);
   void forget(ConnectionId connection);
   [[nodiscard]] bool room_of(ConnectionId connection, std::size_t bytes_max) const;
 

@@ -508,9 +508,14 @@ Result<Configuration> read_configuration(const std::filesystem::path& file) {
   const auto text = read_text(file);
   if (!text) return text.error();
   auto configuration = parse_configuration(*text, file);
+  if (!configuration) return configuration;
   // A file with the secret of a user is not on a machine of the cluster.
+  if (!configuration->secret_key.empty()) {
+    const auto is_private = read_secret(file);
+    return is_private ? configuration : is_private.error();
+  }
   std::error_code ignored;
-  if (!configuration || !configuration->has_keys() || !configuration->secret_key.empty() ||
+  if (!configuration->has_keys() ||
       !std::filesystem::exists(configuration->nodes_file(), ignored)) {
     return configuration;
   }

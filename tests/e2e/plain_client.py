@@ -129,7 +129,7 @@ class Keys(NamedTuple):
 class Connection:
     """One socket to one node. Replies may come in any order."""
 
-    def __init__(self, endpoint: str, keys: Keys | None = None) -> None:
+    def __init__(self, endpoint: str, keys: Keys | None = None, routing_id: bytes = b"") -> None:
         self.endpoint = endpoint
         self.socket: zmq.Socket[bytes] = zmq.Context.instance().socket(zmq.DEALER)
         self.socket.setsockopt(zmq.LINGER, 0)
@@ -137,6 +137,8 @@ class Connection:
         self.socket.setsockopt(zmq.RCVHWM, 100_000)
         self.socket.setsockopt(zmq.RECONNECT_IVL, 20)
         self.socket.setsockopt(zmq.RECONNECT_IVL_MAX, 200)
+        if routing_id:
+            self.socket.setsockopt(zmq.ROUTING_ID, routing_id)
         if keys:
             self.socket.setsockopt(zmq.CURVE_SERVERKEY, keys.servers[endpoint])
             self.socket.setsockopt(zmq.CURVE_SECRETKEY, keys.secret)

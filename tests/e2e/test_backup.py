@@ -139,6 +139,7 @@ def test_an_interrupted_restore_serves_nothing(old: Cluster, make_cluster: MakeC
 def test_users_are_restored_but_not_nodes_or_invitations(make_cluster: MakeCluster) -> None:
     old, new = make_cluster(with_keys=True).start(), make_cluster(1, with_keys=True)
     credentials = old.root / "reader.credentials"
+    credentials.touch(0o600)
     credentials.write_text(old.command("user", "add", "reader").stdout)
     users = old.json("user", "list")
     old.json("put", "alice", "555-0100")

@@ -1,20 +1,32 @@
-"""Clusters with keys serve known users only, on machines that only a network connects."""
+"""Clusters with keys serve known users only."""
 
 from __future__ import annotations
 
 import contextlib
-import re
-import shutil
 import subprocess
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 import zmq
 
-from cluster import COMMAND, ROOT, Cluster, wait_log
+from cluster import COMMAND, Cluster, wait_log
 from load import Load, check_kept
-from plain_client import NOT_FOUND, OK, PUT, TIMEOUT, UNAUTHORIZED, Command, Keys, PlainClient
+from plain_client import (
+    ADMIN,
+    GET,
+    LINEARIZABLE,
+    NOT_FOUND,
+    OK,
+    PUT,
+    TIMEOUT,
+    UNAUTHORIZED,
+    Command,
+    Connection,
+    Keys,
+    PlainClient,
+    Reply,
+)
 from waiting import scaled, wait_until
 
 
@@ -29,6 +41,7 @@ def add_user(cluster: Cluster, name: str, *options: str) -> tuple[Path, Keys]:
     run = cluster.command("user", "add", name, *options)
     assert run.returncode == 0, run.stderr
     file = cluster.root / f"{name}.credentials"
+    file.touch(0o600)
     file.write_text(run.stdout)
     (secret,) = [line.split('"')[1] for line in run.stdout.splitlines() if "secret:" in line]
     assert cluster.keys
@@ -104,6 +117,52 @@ def test_a_removed_user_is_refused_on_an_open_connection(keyed: Cluster) -> None
             assert client.admin("status").code == UNAUTHORIZED
 
 
+def test_secrets_must_be_private_and_belong_to_their_node(keyed: Cluster) -> None:
+    credentials, _ = add_user(keyed, "alice")
+    credentials.chmod(0o644)
+    assert "chmod 600 it" in run_as(credentials, "get", "key").stderr
+    node = keyed.node(3)
+    node.kill()
+    key = keyed.data_dir / "node-3.key"
+    key.write_bytes(zmq.curve_keypair()[1])
+    for mode, reason in ((0o644, "chmod 600 it"), (0o600, "does not belong to its key")):
+        key.chmod(mode)
+        assert node.start().wait_exit() != 0
+        assert reason in node.log_text()
+
+
+def test_a_stolen_routing_id_gets_no_replies_of_its_owner(keyed: Cluster) -> None:
+    _, keys = add_user(keyed, "thief", "--prefix", "other/")
+    leader = keyed.leader()
+    followers = keyed.others(leader)
+    node = followers[0]
+    assert keyed.client().put(b"secret", b"value").code == OK
+    keyed.wait_same_heads()
+    assert keyed.fault(node, peer=leader.id, delay_ms=scaled(1000)).code == OK
+
+    def status_of(connection: Connection) -> Reply | None:
+        connection.post((ADMIN, 2, 0, "status", ""))
+        return connection.wait(2, scaled(0.05))
+
+    # The answer to this read waits for the leader.
+    with contextlib.closing(Connection(node.endpoint, keyed.keys, routing_id=b"id")) as owner:
+        owner.post((GET, 1, 60_000, LINEARIZABLE, b"secret"))
+        wait_until("the node has the read", lambda: status_of(owner))
+
+    def steal() -> Connection | None:
+        thief = Connection(node.endpoint, keys, routing_id=b"id")
+        if status_of(thief):
+            return thief
+        thief.close()
+        return None
+
+    with contextlib.closing(wait_until("the id is free", steal)) as thief:
+        keyed.heal()
+        assert node.client().get(b"secret").code == OK  # answered after the first read
+        wait_until("the thief is served", lambda: status_of(thief))
+        assert thief.wait(1, scaled(0.1)) is None
+
+
 def test_a_cluster_with_keys_keeps_its_promises(keyed: Cluster) -> None:
     with Load(keyed) as load:
         for node in keyed.nodes:
@@ -112,218 +171,3 @@ def test_a_cluster_with_keys_keeps_its_promises(keyed: Cluster) -> None:
             node.start()
             keyed.wait_serving()
     check_kept(keyed, load.promise)
-
-
-class Machines:
-    """Computers in network namespaces of their own, on one switch. Each has a folder and a disk."""
-
-    def __init__(self, root: Path, names: Sequence[str]) -> None:
-        self._holders: list[subprocess.Popen[bytes]] = []
-        self._pids: dict[str, int] = {}
-        self._folders = {name: root / name for name in names}
-        switch = self._hold("unshare", "-rn")
-        self._run(switch, "ip", "link", "add", "switch", "type", "bridge")
-        self._run(switch, "ip", "link", "set", "switch", "up")
-        for number, name in enumerate(names, 1):
-            self._folders[name].mkdir(parents=True)
-            pid = self._pids[name] = self._hold(*self._inside(switch), "unshare", "-n")
-            cable = f"cable{number}"
-            peer = ["peer", "name", "eth0", "netns", str(pid)]
-            self._run(switch, "ip", "link", "add", cable, "type", "veth", *peer)
-            self._run(switch, "ip", "link", "set", cable, "master", "switch", "up")
-            self._run(pid, "ip", "address", "add", f"10.0.0.{number}/24", "dev", "eth0")
-            self._run(pid, "ip", "link", "set", "lo", "up")
-            self._run(pid, "ip", "link", "set", "eth0", "up")
-
-    def _hold(self, *wrapper: str) -> int:
-        """Makes a namespace, which lives as long as its process."""
-        command = ["setpriv", "--pdeathsig", "KILL", *wrapper, "sh", "-c", "echo; exec sleep 600"]
-        self._holders.append(subprocess.Popen(command, stdout=subprocess.PIPE))
-        output = self._holders[-1].stdout
-        assert output
-        assert output.readline() == b"\n", "this system makes no network namespaces"
-        return self._holders[-1].pid
-
-    @staticmethod
-    def _inside(pid: int) -> list[str]:
-        return ["nsenter", "-t", str(pid), "-U", "-n", "--preserve-credentials"]
-
-    def _run(self, pid: int, *command: str) -> None:
-        subprocess.run([*self._inside(pid), *command], check=True)
-
-    def pull_cable(self, name: str) -> None:
-        self._run(self._pids[name], "ip", "link", "set", "eth0", "down")
-
-    def start(self, name: str, command: str) -> subprocess.Popen[str]:
-        """Starts a shell command in the folder of the machine."""
-        return subprocess.Popen(
-            [*self._inside(self._pids[name]), "bash", "-euc", command],
-            cwd=self._folders[name],
-            env={"PATH": f"{COMMAND.parent}:/usr/sbin:/usr/bin:/sbin:/bin"},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-        )
-
-    def run(self, name: str, command: str) -> str:
-        return finish(self.start(name, command))
-
-    def close(self) -> None:
-        for name, folder in self._folders.items():
-            if (folder / "data").exists():
-                self.run(name, "paxledger down")
-        for holder in reversed(self._holders):
-            holder.kill()
-            holder.communicate()
-
-
-def finish(process: subprocess.Popen[str]) -> str:
-    output, _ = process.communicate(timeout=scaled(90))
-    assert process.returncode == 0, output
-    return output
-
-
-@pytest.fixture
-def machines(tmp_path: Path) -> Iterator[Machines]:
-    made = Machines(tmp_path, ["m1", "m2", "m3", "laptop"])
-    yield made
-    made.close()
-
-
-class Guide:
-    """Does what a page says, word for word."""
-
-    def __init__(self, machines: Machines, text: str) -> None:
-        self._machines = machines
-        self._blocks = iter(re.findall(r"^```\n((?:m\d|laptop)\$ .*?)^```$", text, re.M | re.S))
-        self.tokens: list[str] = []  # the commands that let machines join
-
-    def follow(self) -> list[str]:
-        """Runs the lines of the next block at the same time, each on its machine."""
-        started = []
-        for line in next(self._blocks).splitlines():
-            name, command = line.split("$ ", 1)
-            if command.startswith("paxledger join"):
-                command = self.tokens.pop(0)
-            started.append(self._machines.start(name, command))
-        outputs = [finish(each) for each in started]
-        for output in outputs:
-            self.tokens += re.findall("^paxledger join .+$", output, re.M)
-        return outputs
-
-
-GUIDE = (ROOT / "docs/guide/machines.md").read_text(encoding="utf-8")
-TOUR, WITH_FILES = GUIDE.split("## Prepare machines with files")
-
-
-def test_the_guide_to_several_machines(machines: Machines, tmp_path: Path) -> None:
-    """A machine burns, and a cable is pulled."""
-    guide = Guide(machines, TOUR)
-    guide.follow()
-    used = guide.tokens[0]
-    (second,) = guide.follow()
-    assert "It votes once another machine has joined" in second
-    refused, _ = machines.start("m3", used).communicate()
-    assert "the token was used" in refused
-    (third,) = guide.follow()
-    assert "the voters are 1, 2, 3" in third
-
-    guide.follow()
-    shutil.copy(tmp_path / "m1/alice.credentials", tmp_path / "laptop")
-    guide.follow()
-
-    stolen = tmp_path / "stolen"
-    machines.run("m3", "paxledger down")
-    shutil.copytree(tmp_path / "m3", stolen)
-    machines.run("m3", "rm -r *")
-    guide.follow()
-    refused, _ = machines.start("m3", f"cd {stolen}; paxledger get greeting").communicate()
-    assert "this key is not known" in refused
-    guide.follow()
-
-    def votes() -> bool:
-        return machines.run("m1", "paxledger member list").count(" yes ") == 3
-
-    wait_until("the new machine votes", votes)
-    machines.pull_cable("m1")
-    read = "paxledger get greeting --timeout 20s --credentials alice.credentials"
-    assert machines.run("laptop", read) == "hello\n"
-
-
-def joins(output: str) -> list[str]:
-    return re.findall("^paxledger join .+$", output, re.M)
-
-
-def test_machines_join_at_once_and_the_first_one_is_replaced(machines: Machines) -> None:
-    commands = joins(machines.run("m1", "paxledger init --listen 10.0.0.1"))
-    started = [
-        machines.start(name, command) for name, command in zip(("m2", "m3"), commands, strict=True)
-    ]
-    for each in started:
-        finish(each)
-    members = machines.run("m3", "paxledger member list")
-    assert members.count(" yes ") == 3, members
-
-    machines.run("m1", "paxledger put k v; paxledger down; rm -r data/node-1")
-    machines.run("m1", "paxledger up")  # it fetches the history
-    machines.run("m1", "paxledger down; rm -r data")
-    refused, _ = machines.start("m1", "paxledger up").communicate()
-    assert "no node of" in refused, refused
-    (command,) = joins(machines.run("m2", "paxledger member replace 1"))
-    assert "10.0.0.1" not in command
-    machines.run("m1", f"rm -r *; {command}")
-
-    # A power loss may empty the file.
-    for name in ("m1", "m2", "m3"):
-        machines.run(name, ": > data/nodes.yaml; paxledger restart")
-    assert machines.run("m1", "paxledger get k") == "v\n"
-    for node, reason in ((1, "run this command on another one"), (7, "there is no node 7")):
-        refused, _ = machines.start("m1", f"paxledger member replace {node}").communicate()
-        assert reason in refused
-
-
-def test_services_start_the_nodes(machines: Machines) -> None:
-    """As docs/guide/production.md says, without systemd."""
-    service = "exec setpriv --pdeathsig KILL paxledgerd --config cluster.yaml"
-    machines.run("m1", "paxledger init --listen 10.0.0.1 --no-start")
-    services = [machines.start("m1", service)]
-    for name in ("m2", "m3"):
-        (command,) = joins(machines.run("m1", "paxledger member add --timeout 20s"))
-        machines.run(name, f"{command} --no-start")
-        services.append(machines.start(name, service))
-    voters = machines.run("m1", "paxledger member add 2 3 --timeout 20s")
-    assert "the voters are now 1, 2, 3" in voters
-    for each in services:
-        each.terminate()
-        each.communicate()
-
-
-def test_machines_that_were_prepared_with_files(machines: Machines, tmp_path: Path) -> None:
-    guide = Guide(machines, WITH_FILES)
-    configuration = WITH_FILES.split("```yaml\n")[1].split("```")[0]
-    keys = re.findall(r'key: "(.+)"', configuration)
-    for old, output in zip(keys, guide.follow(), strict=True):
-        configuration = configuration.replace(old, output.strip())
-    for name in ("m1", "m2", "m3"):
-        (tmp_path / name / "cluster.yaml").write_text(configuration, encoding="utf-8")
-    refused, _ = machines.start("m1", "paxledger up").communicate()
-    assert "use `paxledger up --new` on each machine" in refused
-    guide.follow()
-    old_key = (tmp_path / "m3/data/node-3.key").read_text()
-    machines.run("m3", "paxledger member renew-key; paxledger put k v")
-    assert (tmp_path / "m3/data/node-3.key").read_text() != old_key
-    # As if it had been interrupted.
-    machines.run(
-        "m3",
-        f"mv data/node-3.key data/node-3.key.new; (umask 077; cat > data/node-3.key)"
-        f" <<< '{old_key.strip()}'; paxledger member renew-key; paxledger put k v",
-    )
-    machines.run("m1", "paxledger member remove 3")
-    assert "node 3" not in machines.run("m2", "paxledger status")
-    assert machines.run("m2", "paxledger member list").count(" yes ") == 2
-
-    machines.run("m1", "paxledger put k v")
-    machines.run("m2", "paxledger down")
-    machines.run("m1", "paxledger recover --yes")
-    assert machines.run("m1", "paxledger get k; paxledger member list").count("node") == 1

@@ -67,7 +67,7 @@ def test_restart_replaces_one_process_after_the_other(make_cluster: MakeCluster)
     cluster = make_cluster()
     assert cluster.command("up").returncode == 0
     before = cluster.daemons()
-    done = cluster.command("restart")
+    done = cluster.command("restart", "--rolling")
     assert done.returncode == 0, done.stderr
     after = cluster.daemons()
     assert set(after) == {1, 2, 3} and not set(after.values()) & set(before.values())

@@ -19,7 +19,7 @@ from client_fixtures import finish_script, start_script
 from lab_cluster import _three, lab_cluster
 
 from cluster_fixtures import MakeCluster
-from paxledger import errors
+from paxledger import Client, errors
 from paxledger.cluster import Cluster
 from paxledger.programs import find_program
 from waiting import scaled, wait_until
@@ -97,6 +97,11 @@ def test_voters_are_added_and_removed(lab_cluster: Cluster) -> None:
 
 def test_a_machine_of_a_cluster_with_keys(make_cluster: MakeCluster) -> None:
     machines = make_cluster(with_keys=True).start()
+    credentials = machines.root / "alice.credentials"
+    credentials.touch(0o600)
+    credentials.write_text(machines.command("user", "add", "alice").stdout)
+    with Client(str(credentials)) as db:
+        assert db.get("absent") is None
     for node in machines.nodes[1:]:
         Path(f"{node.directory}.key").unlink()  # as on the machine of node 1
     cluster = Cluster(machines.config)
@@ -234,7 +239,7 @@ def test_the_end_of_the_interpreter_stops_the_nodes(tmp_path: Path) -> None:
 
 KILLED = """
 import sys, threading
-from paxledger import Cluster
+from paxledger import Client, Cluster
 cluster = Cluster(nodes=2)
 starting = threading.Thread(target=cluster.start)
 starting.start()
