@@ -145,6 +145,13 @@ void Simulation::arrive(std::uint64_t id) {
       if (timing_.chance(1, 3)) turn.push_back(other);
     }
   }
+  for (const std::uint64_t each : turn) {
+    const InFlight& message = world_->in_flight().at(each);
+    if (world_->running(message.from) &&
+        message.incarnation != world_->disk(message.from).identity().incarnation) {
+      old_incarnation_heard_at_ = world_->now();
+    }
+  }
   world_->deliver_together(turn);
 }
 

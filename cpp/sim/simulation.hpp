@@ -156,9 +156,11 @@ class Simulation {
   std::map<RequestKey, NodeId> probes_;  // reads that show whether a node serves
   std::set<NodeId> probed_;
   Instant restores_from_ = Instant::never();  // when restore_voters() may begin
-  bool calm_ = false;                         // no faults any more, and a fast network
-  bool clients_stopped_ = false;              // they do not even open or close sessions
-  bool duplicated_ = false;                   // the network duplicated a message
+  // A node that lost its disk gets no vote while its earlier messages still arrive.
+  Instant old_incarnation_heard_at_;
+  bool calm_ = false;             // no faults any more, and a fast network
+  bool clients_stopped_ = false;  // they do not even open or close sessions
+  bool duplicated_ = false;       // the network duplicated a message
   std::vector<TimedFault> done_;
   bool beyond_limits_ = false;
   RunResult result_;

@@ -70,7 +70,7 @@ Duration Simulation::wait_for(const std::string& when, Duration limit,
     world_->set_now(std::max(world_->now(), until));
     why.clear();
     if (goal(&why)) return world_->now() - begin;
-  } while (world_->now() < begin + limit);
+  } while (world_->now() < std::max(begin, old_incarnation_heard_at_) + limit);
   std::string text = "progress: " + when + ", " + why;
   for (const NodeId node : world_->nodes()) {
     text += "\n  " + name(node) + ": " +
@@ -166,14 +166,8 @@ void Simulation::await_recovery() {
     const Height height = world_->replica(node).applied().height();
     missing = std::max(missing, world_->history().height().value() - height.value());
   }
-  // A node that lost its disk gets no vote while its earlier messages still arrive.
-  Duration delayed{0};
-  for (const auto& [id, flight] : world_->in_flight()) {
-    if (flight.incarnation == world_->disk(flight.from).identity().incarnation) continue;
-    delayed = std::max(delayed, flight.due - world_->now());
-  }
   const Duration taken = wait_for("10 election timeouts after everything was healed",
-                                  delayed + recovery_limit(missing), [this](auto* why) {
+                                  recovery_limit(missing), [this](auto* why) {
                                     probe_all();
                                     return serves(why);
                                   });
