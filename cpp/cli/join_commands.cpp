@@ -139,38 +139,19 @@ Result<void> add_this_machine(node::Configuration& configuration, const Token& t
   return {};
 }
 
-Result<std::unique_ptr<client::Client>> connect_with_token(const std::string& server,
-                                                           const Token& token) {
-  client::Options to;
-  to.endpoints = {"tcp://" + server};
-  to.server_keys = {{to.endpoints.front(), token.server_key}};
-  to.secret_key = token.secret_key;
-  to.cluster = ledger::cluster_id(token.cluster);
-  to.cluster_name = token.cluster;
-  return client::Client::connect(std::move(to));
-}
-
-// The cluster refuses a token that is withdrawn already.
-Result<void> withdraw(const std::string& server, const Token& token) {
-  const auto keys = net::key_pair_of(token.secret_key);
-  const auto client = keys ? connect_with_token(server, token) : keys.error();
-  if (!client) return client.error();
-  const std::string user = std::string(kv::kUserPrefix) + keys->public_key;
-  const auto removed = (*client)->execute({.kind = kv::CommandKind::remove, .key = user}).get();
-  if (removed.ok() || removed.code == ErrorCode::unauthorized) return {};
-  return Error{removed.code,
-               "this machine has joined, but its token may still be valid; run the "
-               "command again: " +
-                   removed.error().message};
-}
-
 // Writes this machine into the list of nodes, and the list into its cluster.yaml.
 Result<void> enter(node::Configuration configuration, const Machine& machine,
                    const std::string& server, const Token& token) {
   const auto address = own_address(machine.address, server.substr(0, server.find(':')));
   if (!address) return address.error();
   configuration.cluster = token.cluster;
-  const auto client = connect_with_token(server, token);
+  client::Options to;
+  to.endpoints = {"tcp://" + server};
+  to.server_keys = {{to.endpoints.front(), token.server_key}};
+  to.secret_key = token.secret_key;
+  to.cluster = ledger::cluster_id(token.cluster);
+  to.cluster_name = token.cluster;
+  const auto client = client::Client::connect(std::move(to));
   if (!client) return client.error();
   const auto status = (*client)->admin("status").get();
   if (status.code == ErrorCode::unauthorized) {
@@ -189,6 +170,12 @@ Result<void> enter(node::Configuration configuration, const Machine& machine,
     return add_this_machine(changed, token, voters, *address, id);
   });
   if (!joined) return joined.error();
+  // Withdraw the token first: once cluster.yaml exists, a repeated join does not come here.
+  const auto used = net::key_pair_of(token.secret_key);
+  if (!used) return used.error();
+  const std::string user = std::string(kv::kUserPrefix) + used->public_key;
+  const auto removed = (*client)->execute({.kind = kv::CommandKind::remove, .key = user}).get();
+  if (!removed.ok() && removed.code != ErrorCode::unauthorized) return removed.error();
   return write_configuration(*joined);
 }
 
@@ -222,7 +209,6 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
   if (known->cluster != token->cluster || known->nodes_here().empty()) {
     return exists_already(configuration);
   }
-  if (auto withdrawn = withdraw(server, *token); !withdrawn) return withdrawn.error();
   const std::uint32_t id = known->nodes_here().front().value();
   if (!machine.starts) {
     return print(

@@ -230,6 +230,7 @@ def test_mistakes_while_joining_are_refused(machines: Machines) -> None:
     assert "belongs to a cluster already" in machines.fail("laptop", second)
     machines.run("laptop", "paxledger down; rm -r *")
     machines.run("m2", second)
+    machines.run("m2", third)  # does nothing, and leaves the token for its machine
     machines.run("m3", third)
 
     machines.run("m3", "paxledger down; rm -r *")
