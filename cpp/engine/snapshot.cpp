@@ -3,7 +3,8 @@
 
 namespace paxledger::engine {
 
-std::optional<std::string> SnapshotEncoder::next() {
+std::optional<std::string> SnapshotEncoder::next(const kv::Tree::Pause& pause) {
+  constexpr std::size_t kBytesPerPause = std::size_t{16} << 10;
   if (!cursor_) {
     cursor_.emplace(std::move(copy_.tree));
     return ledger::encode_checkpoint(copy_.record);
@@ -11,8 +12,10 @@ std::optional<std::string> SnapshotEncoder::next() {
   std::string piece;
   piece.reserve(piece_bytes_ + piece_bytes_ / 8);
   while (const auto entry = cursor_->next()) {
+    const std::size_t before = piece.size();
     kv::append_entry(piece, *entry);
     if (piece.size() >= piece_bytes_) break;
+    if (pause && piece.size() / kBytesPerPause != before / kBytesPerPause) pause();
   }
   if (piece.empty()) return std::nullopt;
   return piece;

@@ -18,7 +18,7 @@ class SnapshotEncoder {
       : copy_(std::move(copy)), piece_bytes_(piece_bytes) {}
 
   // Nothing after the last piece.
-  std::optional<std::string> next();
+  std::optional<std::string> next(const kv::Tree::Pause& pause = {});
   // False if memory is corrupt: the pieces so far do not match the checkpoint.
   [[nodiscard]] bool is_intact() const { return !cursor_ || cursor_->is_intact(); }
 

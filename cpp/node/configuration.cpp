@@ -496,7 +496,8 @@ Result<std::string> read_text(const std::filesystem::path& file) {
   if (!std::filesystem::is_regular_file(status) || !stream) {
     const std::string why = !std::filesystem::exists(status)        ? "no such file"
                             : std::filesystem::is_directory(status) ? "it is a directory"
-                            : !stream ? "it is not readable" : "it is not a regular file";
+                            : !stream                               ? "it is not readable"
+                                                                    : "it is not a regular file";
     return Error{ErrorCode::configuration, "cannot read " + file.string() + ": " + why};
   }
   return text.str();

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "base/invariant.hpp"
@@ -58,11 +59,12 @@ void SnapshotTasks::count(const std::vector<ledger::Block>& appended) {
 storage::Pace SnapshotTasks::pace_by(std::function<std::uint64_t()> bytes_done) {
   return [this, bytes_done = std::move(bytes_done), began = monotonic_now(),
           appended = appended_bytes_.load()] {
-    if (waiting_clients_ > 0) return thread_.sleep({});
     const auto elapsed_us =
         static_cast<std::uint64_t>((monotonic_now() - began) / std::chrono::microseconds(1));
-    return thread_.sleep(
-        snapshot_pause(bytes_done(), appended_bytes_ - appended, elapsed_us, is_signer_busy_));
+    const auto pause =
+        snapshot_pause(bytes_done(), appended_bytes_ - appended, elapsed_us, is_signer_busy_);
+    hurries_ = waiting_clients_ > 0 || pause.count() == 0;
+    return thread_.sleep(hurries_ ? std::chrono::microseconds(0) : pause);
   };
 }
 
@@ -81,7 +83,10 @@ SnapshotsUpdated::Cause SnapshotTasks::write_now(engine::StateCopy copy) {
   engine::SnapshotEncoder encoder(std::move(copy), storage::kSnapshotPieceBytes);
   std::uint64_t written = 0;
   const auto next = [&] {
-    auto piece = encoder.next();
+    // Linux lets a running thread keep its processor for milliseconds, whatever its priority.
+    auto piece = encoder.next([this] {
+      if (!hurries_) std::this_thread::yield();
+    });
     if (piece) written += piece->size();
     return piece;
   };

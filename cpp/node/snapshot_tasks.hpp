@@ -72,6 +72,7 @@ class SnapshotTasks {
   std::atomic<bool> is_receiving_ = false;
   std::atomic<int> verifications_ = 0;
   std::atomic<int> waiting_clients_ = 0;  // for the snapshot thread
+  bool hurries_ = false;                  // the snapshot thread, which alone uses this
   // A tenth of a busy processor. With less, the history could grow faster than it is pruned.
   storage::BackgroundThread thread_{"snapshots", 10};
 };
