@@ -90,7 +90,7 @@ class Machines:
 
     def close(self) -> None:
         for name, folder in self._folders.items():
-            if (folder / "data").exists():
+            if (folder / "cluster.yaml").exists():
                 self.run(name, "paxledger down")
         for holder in reversed(self._holders):
             holder.kill()
