@@ -1,7 +1,6 @@
 // Earlier states, kept for the next pages of scans and proofs.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <map>
 #include <vector>
@@ -10,53 +9,37 @@
 
 namespace paxledger::engine {
 
-// A kept state holds the memory of all that was overwritten since. So there are few, and not for
-// long. Trees that are given up go to `released`.
+// A kept state holds the memory of all that was overwritten since. Trees that are given up go to
+// `released`.
+//
+// Invariants:
+//  1. At most kStatesMax states have given one page, and as many have given more. So scans that
+//     end after their first page never displace a long one.
+//  2. The kept states differ from each other by at most twice the size of the newest, plus
+//     kSpareBytes. This gives up the oldest, but never the only slow scan.
 class PagedStates {
  public:
   static constexpr std::size_t kStatesMax = 64;
+  static constexpr std::uint64_t kSpareBytes = std::uint64_t{64} << 20;
   static constexpr Duration kIdleMax = std::chrono::seconds(10);
-  static constexpr Duration kAgeMax = std::chrono::minutes(30);
 
   // Null if the state is not kept.
-  [[nodiscard]] const StateCopy* find(Height height) const {
-    const auto found = states_.find(height);
-    return found == states_.end() ? nullptr : &found->second.copy;
-  }
+  [[nodiscard]] const StateCopy* find(Height height) const;
+  // A page of this state was read, and there are more. Invalidates the results of find().
+  void keep(const StateCopy& copy, bool is_first_page, Instant now,
+            std::vector<kv::Tree>& released);
+  void expire(Instant now, std::vector<kv::Tree>& released);
 
-  // A page of this state was read, and there are more.
-  void keep(const StateCopy& copy, Instant now, std::vector<kv::Tree>& released) {
-    if (states_.size() == kStatesMax && !states_.contains(copy.height())) {
-      const auto oldest = std::min_element(
-          states_.begin(), states_.end(),
-          [](const auto& a, const auto& b) { return a.second.used_at < b.second.used_at; });
-      released.push_back(std::move(states_.extract(oldest).mapped().copy.tree));
-    }
-    Kept& kept = states_.try_emplace(copy.height(), Kept{copy, now, now}).first->second;
-    if (!kept.copy.is_signed()) kept.copy = copy;
-    kept.used_at = now;
-  }
-
-  void expire(Instant now, std::vector<kv::Tree>& released) {
-    std::erase_if(states_, [&](const auto& state) {
-      const auto& [copy, kept_at, used_at] = state.second;
-      if (now - used_at < kIdleMax && now - kept_at < kAgeMax) return false;
-      released.push_back(copy.tree);
-      return true;
-    });
-  }
-
-  void hash_into(StateHasher& hasher) const {
-    hasher.add(states_.size());
-    for (const auto& [height, kept] : states_) hasher.add(kept.copy, kept.kept_at, kept.used_at);
-  }
+  void hash_into(StateHasher& hasher) const;
 
  private:
   struct Kept {
     StateCopy copy;
-    Instant kept_at;
     Instant used_at;
+    bool is_continued = false;
   };
+  [[nodiscard]] bool needs_too_much_memory() const;
+
   std::map<Height, Kept> states_;
 };
 

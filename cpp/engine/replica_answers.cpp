@@ -25,13 +25,15 @@ void Replica::Impl::answer_read(const ClientRead& read, const Lookup& lookup) {
 }
 
 void Replica::Impl::answer_read(const ClientRead& read, const Scan& scan) {
-  const StateCopy newest{{{.height = applied_.height()}, {}}, applied_.store().tree()};
+  const StateCopy newest{
+      {{.height = applied_.height()}, {}}, applied_.store().tree(), applied_.history_bytes()};
   const StateCopy* const state = scan.at == Height(0) ? &newest : paged_states_.find(scan.at);
   if (state == nullptr) return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(scan.at));
   kv::ScanPage page = kv::scan(state->tree, scan.prefix.view(), scan.after.view(), scan.count_max,
                                std::min(scan.bytes_max, kPageBytesMax));
-  if (page.more) paged_states_.keep(*state, now_, out_->released);
+  const bool has_more = page.more;
   out_->replies.push_back({read.request, std::move(page), state->height(), {}});
+  if (has_more) paged_states_.keep(*state, scan.at == Height(0), now_, out_->released);
 }
 
 void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
@@ -99,14 +101,14 @@ void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state)
   }
   const kv::KeyRange page =
       kv::first_page(state.tree, prove.range, std::min(prove.bytes_max, kPageBytesMax));
-  // The client may ask for the next page, or for another range.
-  if (page != kv::KeyRange::of_key(page.from) || page != prove.range) {
-    paged_states_.keep(state, now_, out_->released);
-  }
   SharedBytes proof(kv::encode_proof({ledger::to_note(state.record), page,
                                       kv::prove_range(state.tree, page), std::move(*consistency)}));
   out_->replies.push_back(
       {read.request, kv::CommandResult{ErrorCode::ok, {}, std::move(proof)}, state.height(), {}});
+  // The client may ask for the next page, or for another range.
+  if (page != kv::KeyRange::of_key(page.from) || page != prove.range) {
+    paged_states_.keep(state, prove.at == Height(0), now_, out_->released);
+  }
 }
 
 }  // namespace paxledger::engine
