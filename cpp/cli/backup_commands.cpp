@@ -71,7 +71,7 @@ Result<void> check_unused(const control::LocalCluster& cluster) {
                              "nodes and move the folders {}/node-N away, or use another data_dir",
                              each.node.value(), configuration.data_dir.string())};
   }
-  return check_can_rename(configuration);
+  return check_can_found(configuration);
 }
 
 // Sessions, nodes and invitations to join belong to the old cluster.

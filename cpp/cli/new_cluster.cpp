@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <fstream>
 #include <future>
@@ -105,8 +106,11 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
   WritePipeline writes(*connection->client);
-  auto done = writes.add({.kind = kv::CommandKind::raise_revision,
-                          .argument = data.revision.value() + kRevisionsSkipped});
+  // The clock keeps two restores of one backup apart: no cluster writes once per microsecond.
+  const auto now = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
+                                              std::chrono::microseconds(1));
+  const std::uint64_t revision = std::max(data.revision.value() + kRevisionsSkipped, now);
+  auto done = writes.add({.kind = kv::CommandKind::raise_revision, .argument = revision});
   if (done) done = writes.wait_until_left(0);
   if (!done) return done;
   done = data.copy([&](std::string_view key, std::string_view value) {
@@ -160,9 +164,16 @@ Result<std::string> found_cluster(const node::Configuration& old, const EarlierD
   return name;
 }
 
-Result<void> check_can_rename(const node::Configuration& configuration) {
+Result<void> check_can_found(const node::Configuration& configuration) {
   const auto text = renamed(configuration.file, configuration.cluster);
   if (!text) return text.error();
+  for (const NodeId node : configuration.nodes_here()) {
+    const auto archive = configuration.archive_directory(node);
+    std::error_code missing;
+    if (std::filesystem::is_empty(archive, missing) || missing) continue;
+    return Error{ErrorCode::configuration,
+                 archive.string() + " has blocks of the old cluster; move the folder away"};
+  }
   return {};
 }
 

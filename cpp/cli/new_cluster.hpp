@@ -27,8 +27,9 @@ struct EarlierData {
 [[nodiscard]] Result<std::string> found_cluster(const node::Configuration& old,
                                                 const EarlierData& data);
 
-// Errors: configuration, if found_cluster() cannot change the name in this file.
-[[nodiscard]] Result<void> check_can_rename(const node::Configuration& configuration);
+// Errors: configuration, if found_cluster() cannot change the name in this file, or would mix two
+// histories in an archive.
+[[nodiscard]] Result<void> check_can_found(const node::Configuration& configuration);
 
 // Errors: configuration, with what to do, if found_cluster() has begun and not ended.
 [[nodiscard]] Result<void> check_complete(const node::Configuration& configuration);

@@ -133,7 +133,7 @@ Result<ExitCode> recover(const CommonOptions& options, bool confirmed) {
                              survivor->node.value(), survivor->height)};
   }
   const node::Configuration& old = (*cluster)->configuration();
-  if (auto checked = check_can_rename(old); !checked) return checked.error();
+  if (auto checked = check_can_found(old); !checked) return checked.error();
   const auto scanned = client::scan(*connection->client, {.mode = client::ReadMode::local},
                                     {.endpoint = survivor->endpoint});
   if (!scanned) return scanned.error();

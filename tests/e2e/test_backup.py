@@ -76,6 +76,13 @@ def test_a_restored_cluster_has_the_data_and_higher_revisions(
     again = new.command("restore", file)
     assert again.returncode == REFUSED and "never overwrites" in again.stderr
 
+    second = make_cluster(1, settings="archive_dir: old\n")
+    (second.root / "old/node-1/1.blocks").mkdir(parents=True)
+    assert "move the folder away" in second.command("restore", file).stderr
+    (second.root / "old").rename(second.root / "older")
+    second.json("restore", file)
+    assert second.json("get", "alice")["revision"] > revision + len(data)
+
 
 def test_a_changed_backup_is_refused_before_anything_is_written(
     old: Cluster, make_cluster: MakeCluster

@@ -114,7 +114,7 @@ def test_after_the_loss_of_a_majority_a_new_cluster_has_what_is_left(
     assert "add --yes" in unsure.stderr
     recovered = cluster.json("recover", "--yes")
     assert recovered["keys"] == 1
-    assert cluster.json("get", "k", "--verify")["revision"] == 10**12 + 2
+    assert cluster.json("get", "k", "--verify")["revision"] > 10**12
     assert cluster.json("get", "k")["value"] == "v"
     assert set(cluster.daemons()) == {1, 2, 3}
     assert cluster.command("verify", "--data-dir", recovered["old"]).returncode == 0
