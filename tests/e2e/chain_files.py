@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
+import io
 import os
 import struct
 from collections.abc import Callable
@@ -17,6 +18,7 @@ FILE_HEADER = 60
 FRAME_HEADER = 24
 BLOCK_HEADER = 116
 COMMAND_HEADER = 40
+SNAPSHOT_FRAME_HEADER = 36
 
 
 @dataclasses.dataclass(frozen=True)
@@ -195,3 +197,35 @@ def _renew_file_headers(directory: Path) -> None:
             head[24:56] = hashes[first - 1]
         with file.open("r+b") as stream:
             stream.write(bytes(head) + struct.pack("<I", crc32c(bytes(head))))
+
+
+def _tree_digest(leaves: list[tuple[str, bytes]]) -> bytes:
+    """The digest of sorted leaves, each with the bits of its key (proof-format.md)."""
+    if len(leaves) == 1:
+        return leaves[0][1]
+    position = len(os.path.commonprefix([leaves[0][0], leaves[-1][0]]))
+    left, right = ([leaf for leaf in leaves if leaf[0][position] == bit] for bit in "01")
+    head = struct.pack("<BH", 3, position)
+    return hashlib.sha256(head + _tree_digest(left) + _tree_digest(right)).digest()
+
+
+def forge_snapshot(file: Path, old: bytes, new: bytes) -> None:
+    """Replaces bytes by as many others, and makes the state digest and checksums right again."""
+    data = bytearray(file.read_bytes().replace(old, new))
+    pieces, offset = [], 0
+    while offset < len(data):
+        start = offset + SNAPSHOT_FRAME_HEADER
+        offset = start + struct.unpack_from("<I", data, offset + 24)[0]
+        pieces.append((start, offset))
+    entries, leaves = io.BytesIO(b"".join(data[start:end] for start, end in pieces[1:])), []
+    while length := entries.read(4):
+        key, numbers = entries.read(*struct.unpack("<I", length)), entries.read(24)
+        value = hashlib.sha256(entries.read(*struct.unpack("<I", entries.read(4)))).digest()
+        bits = "".join(f"1{byte:08b}" for byte in key) + "0"
+        leaves.append((bits, hashlib.sha256(b"\2" + length + key + numbers + value).digest()))
+    struct.pack_into("32s", data, SNAPSHOT_FRAME_HEADER + 48, _tree_digest(leaves))
+    for start, end in pieces:
+        struct.pack_into("<I", data, start - 8, crc32c(bytes(data[start:end])))
+        head = bytes(data[start - SNAPSHOT_FRAME_HEADER : start - 4])
+        struct.pack_into("<I", data, start - 4, crc32c(head))
+    file.write_bytes(data)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chain_files import flip, forge
+from chain_files import flip, forge, forge_snapshot
 from cluster import Cluster, Node, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, Promise, check_kept
@@ -276,3 +276,19 @@ def test_a_wrong_state_is_rebuilt_without_losing_blocks(make_cluster: MakeCluste
     wait_log(node, r"(?s)rebuilding the state.*restored height")
     assert not node.status()["ready"], "the blocks still contradict their checkpoints"
     assert not node.files("quarantine/*")
+
+
+def test_a_forged_snapshot_is_replaced_by_the_true_state(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(settings=LIMITS).start()
+    assert cluster.client().put(b"alice", b"555-0100").ok
+    promise = fill(cluster)
+    promise.values[b"alice"] = b"555-0100"
+    promise.changes += 1
+    node = cluster.node(2)
+    assert node.stop() == 0
+    forged = snapshots(node)[-1]
+    forge_snapshot(forged, b"555-0100", b"555-0666")
+    node.start()
+    wait_log(node, rf"(?s)loaded the snapshot of height {int(forged.stem)}.*rebuilding the state")
+    node.wait_status("serves again", lambda status: status["ready"])
+    check_kept(cluster, promise)
