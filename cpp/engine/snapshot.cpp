@@ -31,13 +31,15 @@ Result<void> SnapshotDecoder::add(std::string_view piece) {
     copy_.record = std::move(*record);
     return {};
   }
+  std::vector<kv::Entry> entries;
   for (ByteReader in(piece); !in.empty();) {
     const kv::Entry entry = kv::read_entry(in);
     if (in.failed() || entry.key.size() > kv::kKeyBytesMax) {
       return Error{ErrorCode::damaged, "the snapshot has a malformed entry"};
     }
-    copy_.tree.put(entry);
+    entries.push_back(entry);
   }
+  copy_.tree.put_all(entries);
   return {};
 }
 

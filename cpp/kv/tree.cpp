@@ -95,9 +95,9 @@ NodePointer& Tree::edit_path(std::string_view key, unsigned position) {
   return *at;
 }
 
-void Tree::put_at(NodePointer& closest, const Entry& entry) {
+void Tree::put_at(NodePointer& closest, NodePointer leaf) {
+  const Entry entry = leaf->entry();
   invariant(entry.key.size() <= kKeyBytesMax, "the positions of a key fit into 16 bits");
-  NodePointer leaf = TreeNode::make_leaf(entry);
   encoded_bytes_ += entry.encoded_size();
   if (closest.get() == nullptr) {
     size_ = 1;
@@ -120,7 +120,17 @@ void Tree::put_at(NodePointer& closest, const Entry& entry) {
 }
 
 void Tree::put(const Entry& entry) {
-  put_at(edit_path(entry.key, TreeNode::kLeaf), entry);
+  put_at(edit_path(entry.key, TreeNode::kLeaf), TreeNode::make_leaf(entry));
+}
+
+// Allocates the leaves first. Then the inner nodes lie side by side, and a path touches few pages.
+void Tree::put_all(std::span<const Entry> entries) {
+  std::vector<NodePointer> leaves;
+  for (const Entry& entry : entries) leaves.push_back(TreeNode::make_leaf(entry));
+  for (NodePointer& leaf : leaves) {
+    NodePointer& closest = edit_path(leaf->entry().key, TreeNode::kLeaf);
+    put_at(closest, std::move(leaf));
+  }
 }
 
 bool Tree::write(std::string_view key, std::string_view value, Revision revision) {
@@ -131,7 +141,7 @@ bool Tree::write(std::string_view key, std::string_view value, Revision revision
     entry.created = closest->entry().created;
     entry.version += closest->entry().version;
   }
-  put_at(closest, entry);
+  put_at(closest, TreeNode::make_leaf(entry));
   return is_new;
 }
 

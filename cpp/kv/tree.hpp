@@ -32,8 +32,9 @@ class Tree {
   // Loads the paths to these keys into the cache, all at the same time.
   void prefetch(std::span<const std::string_view> keys) const;
 
-  // Precondition of both: the key has at most kKeyBytesMax bytes.
+  // Precondition of all three: a key has at most kKeyBytesMax bytes.
   void put(const Entry& entry);
+  void put_all(std::span<const Entry> entries);
   // Puts the next version of a key. Returns whether the key is new.
   bool write(std::string_view key, std::string_view value, Revision revision);
   void remove(std::string_view key);
@@ -82,7 +83,7 @@ class Tree {
   // Follows `key` to the first node with `position` or a higher one, in order to replace that.
   NodePointer& edit_path(std::string_view key, unsigned position);
   // `closest`: edit_path() to a leaf.
-  void put_at(NodePointer& closest, const Entry& entry);
+  void put_at(NodePointer& closest, NodePointer leaf);
 
   NodePointer root_;
   std::size_t size_ = 0;
