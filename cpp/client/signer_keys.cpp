@@ -1,9 +1,9 @@
 #include "client/signer_keys.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
@@ -16,7 +16,7 @@
 namespace paxledger::client {
 namespace {
 
-constexpr auto kStatusTimeout = std::chrono::seconds(3);
+constexpr auto kNodeTimeout = std::chrono::seconds(3);
 
 // Nobody knows the secret of a public key that is a hash.
 std::string placeholder(NodeId node) {
@@ -24,47 +24,65 @@ std::string placeholder(NodeId node) {
       ledger::tagged_sha256("paxledger/unknown-key/1", {std::to_string(node.value())}).view());
 }
 
-// What a node says in its status.
+// What one endpoint says.
 struct Claim {
-  ledger::ClusterKeys own;  // one key
+  NodeId node;
   std::set<std::uint32_t> voters;
+  std::map<NodeId, std::string> keys;  // those in its state, and its own from its status
 };
 
-std::optional<Claim> claim_of(const Outcome& answer, ClusterId cluster) {
+std::optional<Claim> claim_of(const Result<wire::ScanReply>& signers, const Outcome& answer) {
   const auto status = nlohmann::json::parse(answer.value.view(), nullptr, false);
   try {
-    const auto own = ledger::parse_cluster_keys(ledger::to_text(ledger::ClusterKeys{cluster, {}}) +
+    const auto own = ledger::parse_cluster_keys(ledger::to_text(ledger::ClusterKeys{}) +
                                                 status.at("signing_key").get<std::string>() + "\n");
     if (!own || own->keys.size() != 1) return std::nullopt;
-    return Claim{*own, status.at("voters")};
+    Claim claim{own->keys.begin()->first, status.at("voters"), own->keys};
+    // Nodes that do not vote serve no reads. A voter that serves none may be out of date.
+    if (!signers)
+      return claim.voters.contains(claim.node.value()) ? std::nullopt : std::optional(claim);
+    for (const wire::ScanItem& item : signers->items) {
+      const NodeId node(static_cast<std::uint32_t>(kv::number_of(item.key.view())));
+      if (item.value.size() == ledger::kPublicKeyBytes) claim.keys.emplace(node, item.value.view());
+    }
+    return claim;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;
   }
 }
 
-// The voters are those that most nodes name, so that one node cannot declare itself the only one.
-Result<ledger::ClusterKeys> keys_of(const std::vector<Outcome>& statuses, ClusterId cluster) {
-  ledger::ClusterKeys named{cluster, {}};
-  std::map<std::set<std::uint32_t>, std::size_t> support;
-  for (const Outcome& status : statuses) {
-    const auto claim = claim_of(status, cluster);
-    if (!claim) continue;
-    const auto& [node, key] = *claim->own.keys.begin();
-    if (named.keys.emplace(node, key).first->second != key) {
-      return Error{ErrorCode::unverified, "two nodes with different keys claim to be node " +
-                                              std::to_string(node.value())};
-    }
-    if (!claim->voters.empty()) ++support[claim->voters];
+// Applies the rules in the header. `claims` lacks the endpoints that did not answer.
+Result<ledger::ClusterKeys> keys_of(std::vector<Claim> claims, std::size_t endpoints,
+                                    ClusterId cluster) {
+  const auto is_agreed = [&](const auto& says) {
+    return static_cast<std::size_t>(std::ranges::count_if(claims, says)) > endpoints / 2;
+  };
+  std::set<std::uint32_t> voters, answering;
+  for (const Claim& claim : claims) {
+    if (is_agreed([&](auto& each) { return each.voters == claim.voters; })) voters = claim.voters;
   }
-  const auto best = std::max_element(support.begin(), support.end(), [](auto& a, auto& b) {
-    return std::pair(a.second, a.first.size()) < std::pair(b.second, b.first.size());
-  });
-  if (best == support.end()) return Error{ErrorCode::timeout, "no node named its key in time"};
   ledger::ClusterKeys keys{cluster, {}};
-  for (const std::uint32_t voter : best->first)
-    keys.keys[NodeId(voter)] = placeholder(NodeId(voter));
+  for (const std::uint32_t voter : voters) keys.keys[NodeId(voter)] = placeholder(NodeId(voter));
+  if (!voters.empty())
+    endpoints -= std::erase_if(claims, [&](auto& each) { return !keys.keys.contains(each.node); });
+
+  for (const Claim& claim : claims) answering.insert(claim.node.value());
+  const bool is_one_endpoint_per_voter = answering == voters && voters.size() == endpoints;
+  ledger::ClusterKeys named;
+  for (const Claim& claim : claims) {
+    for (const auto& entry : claim.keys) {
+      const auto names_it = [&](auto& each) { return std::ranges::count(each.keys, entry) > 0; };
+      if (is_one_endpoint_per_voter ? entry.first == claim.node : is_agreed(names_it))
+        named.keys.insert(entry);
+    }
+  }
   fill_missing_keys(keys, named);
-  return keys;
+  if (2 * missing_keys(keys).size() < voters.size()) return keys;
+  return Error{claims.size() > endpoints / 2 ? ErrorCode::unverified : ErrorCode::timeout,
+               "cannot learn the keys of the voters: more than half of the " +
+                   std::to_string(endpoints) + " endpoints must name the same ones, and " +
+                   std::to_string(claims.size()) +
+                   " answered. Try again when all nodes run, or pass a cluster.pub as the keys"};
 }
 
 struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
@@ -84,42 +102,38 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
     const auto checkpoint = proof ? ledger::parse_note(proof->note) : proof.error();
     if (!checkpoint) return done(Error{ErrorCode::unverified, checkpoint.error().message});
     cluster = client.options().cluster.value_or(checkpoint->cluster);
-    statuses.resize(client.options().endpoints.size());
-    const Duration timeout = std::min<Duration>(kStatusTimeout, *budget.left().deadline / 2);
-    for (std::size_t i = 0; i < statuses.size(); ++i) {
-      client.admin("status", {}, {timeout, i}, [self = shared_from_this(), i](Outcome status) {
-        self->statuses[i] = std::move(status);
-        if (++self->answers == self->statuses.size()) self->ask_state();
-      });
-    }
+    const Duration timeout = std::min<Duration>(kNodeTimeout, *budget.left().deadline / 2);
+    for (std::size_t i = 0; i < endpoints; ++i) ask_node(Budget(client.options(), {timeout, i}));
   }
 
-  void ask_state() {
-    auto keys = keys_of(statuses, cluster);
-    if (!keys || missing_keys(*keys).empty()) return done(std::move(keys));
-    client.scan({.prefix = SharedBytes::copy_of(kv::kSignerPrefix)}, budget.left(),
-                [self = shared_from_this(), keys = *keys](Result<wire::ScanReply> page,
-                                                          std::size_t) mutable {
-                  if (!page) return self->done(page.error());
-                  ledger::ClusterKeys stored;
-                  for (const auto& [node, key] : keys.keys) {
-                    for (const wire::ScanItem& item : page->items) {
-                      if (item.key.view() != kv::numbered_key(kv::kSignerPrefix, node.value()))
-                        continue;
-                      if (item.value.size() == key.size()) stored.keys[node] = item.value.view();
-                    }
-                  }
-                  fill_missing_keys(keys, stored);
-                  self->done(std::move(keys));
+  // The scan is linearizable and comes first, so that a follower that lags has caught up.
+  void ask_node(const Budget& node) {
+    client.scan({.prefix = SharedBytes::copy_of(kv::kSignerPrefix)}, node.left(),
+                [self = shared_from_this(), node](Result<wire::ScanReply> signers, std::size_t) {
+                  if (!signers && !is_refusal(signers.error().code)) return self->add(std::nullopt);
+                  self->client.admin("status", {}, node.left(), [self, signers](Outcome status) {
+                    self->add(claim_of(signers, status));
+                  });
                 });
+  }
+
+  void add(std::optional<Claim> claim) {
+    {
+      const std::lock_guard lock(mutex);
+      if (claim) claims.push_back(std::move(*claim));
+      if (++answers < endpoints) return;
+    }
+    done(keys_of(claims, endpoints, cluster));
   }
 
   Client& client;
   const Budget budget;
   const Done<ledger::ClusterKeys> done;
+  const std::size_t endpoints = client.options().endpoints.size();
   ClusterId cluster;
-  std::vector<Outcome> statuses;  // by endpoint
-  std::atomic<std::size_t> answers = 0;
+  std::mutex mutex;  // guards what follows
+  std::vector<Claim> claims;
+  std::size_t answers = 0;
 };
 
 }  // namespace

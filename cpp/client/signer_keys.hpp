@@ -8,10 +8,14 @@
 
 namespace paxledger::client {
 
-// Takes each key from the voter itself, or from the replicated state if the voter does not answer.
-// A voter whose key is in neither gets a placeholder with which nobody can sign, so that it still
-// counts for the size of a majority. Errors: unverified (contradicting answers), those of the
-// calls.
+// Asks every endpoint, so that a minority of them cannot get a majority of the keys:
+//  1. The voters are those that more than half of the endpoints name. Endpoints that answer as
+//     another node than these do not count below.
+//  2. If all endpoints answer, one as each voter, each names its own key and no other.
+//  3. Otherwise a key counts if more than half of the endpoints name it.
+// A voter without a key gets a placeholder with which nobody can sign, so that it still counts for
+// the size of a majority. Errors: unverified (no majority of the voters has a key), timeout (too
+// few endpoints answer), those of the calls.
 void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKeys> done);
 [[nodiscard]] Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call = {});
 

@@ -60,6 +60,13 @@ def test_a_limited_user_gets_proofs_with_a_node_down(
     assert (tmp_path / f"state/paxledger/{cluster.name}.trust").exists()
 
 
+def test_nodes_that_do_not_vote_confirm_the_keys(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster().start()
+    for node in (3, 2):
+        cluster.json("member", "remove", node)
+    assert save_keys(cluster).read_text().split()[1:] == [cluster.node(1).status()["signing_key"]]
+
+
 def test_a_history_that_all_nodes_rewrote_is_refused(make_cluster: MakeCluster) -> None:
     cluster = make_cluster().start()
     cluster.stop()

@@ -258,32 +258,92 @@ TEST(Receipts, DoNotConfirmALaterWriteOfTheSameValue) {
   std::filesystem::remove(file);
 }
 
-// A node that signs alone, names `voters`, and gives its own key as that of node 3.
-FakeNode::Behaviour claiming(std::uint32_t node, const std::vector<int>& voters) {
-  History alone("a");
-  alone.signers = {node};
-  const std::string key = ledger::public_key_of(secret_of(node));
-  const nlohmann::json status{{"voters", voters},
-                              {"signing_key", ledger::verifier_key(NodeId(node), key)}};
-  return [=, prove = in_turn({alone})](const wire::ClientRequest& request) -> wire::ClientReply {
+// What a node says about keys. Node N has secret N, and all above 3 are a liar's.
+struct Story {
+  std::uint32_t node = 0;
+  std::uint32_t secret = node;
+  std::map<std::uint32_t, std::uint32_t> logged{{1, 1}, {2, 2}};  // secrets by node
+  std::vector<int> voters{1, 2, 3};
+};
+
+// Tells the stories in turn, and repeats the last one. Its log is empty unless a scan is
+// linearizable. It signs checkpoints as node 1, and with secret 4 as node 3.
+FakeNode::Behaviour telling(std::vector<Story> stories) {
+  kv::Proof proof = History("a").prove(kv::KeyRange::of_key("a"));
+  const ledger::Checkpoint checkpoint = *ledger::parse_note(proof.note);
+  proof.note = ledger::to_note({checkpoint,
+                                {ledger::sign(checkpoint, NodeId(1), secret_of(1)),
+                                 ledger::sign(checkpoint, NodeId(3), secret_of(4))}});
+  return [stories = std::move(stories), prove = in_turn({proof})](
+             const wire::ClientRequest& request) mutable -> wire::ClientReply {
     const std::uint64_t id = wire::id_of(request);
+    const Story story = stories.front();
     if (std::holds_alternative<wire::ProveRequest>(request)) return *prove(request);
-    if (std::holds_alternative<wire::AdminRequest>(request))
-      return wire::ValueReply{.id = id, .value = SharedBytes(status.dump())};
-    return wire::ScanReply{
-        .id = id,
-        .items = {{SharedBytes(kv::numbered_key(kv::kSignerPrefix, 3)), SharedBytes(key), {}}}};
+    if (const auto* scan = std::get_if<wire::ScanRequest>(&request)) {
+      wire::ScanReply reply{.id = id};
+      if (scan->consistency != wire::Consistency::linearizable) return reply;
+      for (const auto& [node, secret] : story.logged) {
+        reply.items.push_back({SharedBytes(kv::numbered_key(kv::kSignerPrefix, node)),
+                               SharedBytes(ledger::public_key_of(secret_of(secret))),
+                               {}});
+      }
+      return reply;
+    }
+    if (stories.size() > 1) stories.erase(stories.begin());
+    const std::string key = ledger::public_key_of(secret_of(story.secret));
+    const nlohmann::json status{{"voters", story.voters},
+                                {"signing_key", ledger::verifier_key(NodeId(story.node), key)}};
+    return wire::ValueReply{.id = id, .value = SharedBytes(status.dump())};
   };
 }
 
-TEST(SignerKeys, NeitherALieNorAMissingKeyLowersTheMajority) {
-  const FakeNode liar(claiming(1, {1})), other(claiming(2, {1, 2, 3}));
-  const auto db = *Client::connect({.endpoints = {liar.endpoint(), other.endpoint()}});
-  const auto verifier = std::make_shared<Verifier>(*db);
-  EXPECT_EQ(code_of(verifier->get("a")), ErrorCode::unverified);
-  const auto keys = verifier->trust().keys.value();
-  EXPECT_EQ(missing_keys(keys), std::vector{NodeId(3)});
-  EXPECT_EQ(*ledger::parse_cluster_keys(ledger::to_text(keys)), keys);
+// Three endpoints; the last is down unless it has a story.
+struct ThreeNodes {
+  explicit ThreeNodes(std::vector<Story> first, Story second = {2}, std::optional<Story> third = {})
+      : one(telling(std::move(first))), two(telling({std::move(second)})) {
+    if (third) three.emplace(telling({*third}));
+    db = *Client::connect({.endpoints = {one.endpoint(), two.endpoint(),
+                                         three ? three->endpoint() : "tcp://127.0.0.1:1"},
+                           .deadline = std::chrono::minutes(1)});
+  }
+
+  FakeNode one, two;
+  std::optional<FakeNode> three;
+  std::unique_ptr<Client> db;
+};
+
+TEST(SignerKeys, OneNodeNeverGetsAMajorityOfTheKeys) {
+  const Story second_key{.node = 1, .logged = {{1, 1}, {2, 2}, {3, 4}}};
+  const Story impostor{.node = 3, .secret = 4};
+  const Story only_voter{.node = 1, .voters = {1}};
+  for (const Story& lie : {second_key, impostor, only_voter}) {
+    for (const Story& at_first_use : {lie, Story{1}}) {
+      for (const auto& third : {std::optional<Story>(), std::optional(Story{3})}) {
+        const ThreeNodes nodes({at_first_use, lie}, {2}, third);
+        const auto verifier = std::make_shared<Verifier>(*nodes.db);
+        for (int call = 0; call < 2; ++call)
+          EXPECT_EQ(code_of(verifier->get("a")), ErrorCode::unverified);
+      }
+    }
+  }
+}
+
+TEST(SignerKeys, AVoterThatIsDownGetsItsLoggedKeyOrAPlaceholder) {
+  const auto fresh = *fetch_keys(*ThreeNodes({Story{1}}).db);
+  EXPECT_EQ(missing_keys(fresh), std::vector{NodeId(3)});
+  EXPECT_EQ(*ledger::parse_cluster_keys(ledger::to_text(fresh)), fresh);
+  const std::map<std::uint32_t, std::uint32_t> all{{1, 1}, {2, 2}, {3, 3}};
+  EXPECT_EQ(*fetch_keys(*ThreeNodes({{1, 1, all}}, {2, 2, all}).db), three_keys());
+}
+
+TEST(SignerKeys, FailWithoutAMajorityOfTheKeys) {
+  EXPECT_EQ(code_of(fetch_keys(*ThreeNodes({Story{1, 1, {}}}).db)), ErrorCode::unverified);
+}
+
+TEST(SignerKeys, DoNotDependOnTheLogIfAllVotersAnswer) {
+  const std::map<std::uint32_t, std::uint32_t> outdated{{1, 1}, {3, 4}};
+  const ThreeNodes nodes({{1, 1, outdated}}, {2, 2, outdated}, Story{3, 3, outdated});
+  EXPECT_EQ(*fetch_keys(*nodes.db), three_keys());
 }
 
 }  // namespace
