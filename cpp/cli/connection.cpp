@@ -35,10 +35,12 @@ Result<node::Configuration> read_configuration(const CommonOptions& options) {
   return configuration;
 }
 
+}  // namespace
+
 // The name does not depend on what a node says, or a node could make the client forget.
-Result<std::filesystem::path> trust_file(const Connection& connection) {
-  if (::access(connection.data_dir.c_str(), W_OK) == 0) return connection.data_dir / "client.trust";
-  const client::Options& options = connection.client->options();
+Result<std::filesystem::path> Connection::trust_file() const {
+  if (::access(data_dir.c_str(), W_OK) == 0) return data_dir / "client.trust";
+  const client::Options& options = client->options();
   std::string name = options.cluster_name;
   if (name.empty()) {
     const std::set sorted(options.endpoints.begin(), options.endpoints.end());
@@ -54,14 +56,19 @@ Result<std::filesystem::path> trust_file(const Connection& connection) {
                "no folder to remember checkpoints in; set XDG_STATE_HOME"};
 }
 
-}  // namespace
-
 Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string& keys_file) const {
-  const auto file = trust_file(*this);
+  const auto file = trust_file();
   if (!file) return file.error();
   if (keys_file.empty()) return std::make_shared<client::Verifier>(*client, std::nullopt, *file);
   auto keys = client::read_keys(keys_file);
   if (!keys) return keys.error();
+  if (const auto stored = client::read_trust(*file);
+      stored && stored->keys.value_or(*keys) != *keys) {
+    std::cerr << fmt::format(
+        "warning: commands without --keys use other keys, from {0}. If {1} is newer, run "
+        "`paxledger member trust {1}`\n",
+        file->string(), keys_file);
+  }
   return std::make_shared<client::Verifier>(*client, std::move(*keys), *file);
 }
 

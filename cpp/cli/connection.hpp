@@ -39,6 +39,8 @@ struct Connection {
   // Options for a call to this node, or to any.
   [[nodiscard]] Result<client::CallOptions> call_to(const std::optional<std::uint32_t>& node);
 
+  // Where verifier() remembers. Errors: configuration.
+  [[nodiscard]] Result<std::filesystem::path> trust_file() const;
   // Remembers keys and checkpoint between runs. `keys_file` is a cluster.pub, or empty for the
   // remembered keys. Errors: configuration, io.
   [[nodiscard]] Result<std::shared_ptr<client::Verifier>> verifier(

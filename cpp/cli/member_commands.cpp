@@ -70,6 +70,24 @@ Result<ExitCode> print_keys(const CommonOptions& options) {
   return print(options, json, text);
 }
 
+struct TrustArguments {
+  std::string keys;  // a cluster.pub
+  std::string file;  // empty: that of the command line
+};
+
+Result<ExitCode> trust_keys(const CommonOptions& options, TrustArguments arguments) {
+  const auto keys = client::read_keys(arguments.keys);
+  if (!keys) return keys.error();
+  if (arguments.file.empty()) {
+    const auto connection = connect(options);
+    const auto file = connection ? connection->trust_file() : connection.error();
+    if (!file) return file.error();
+    arguments.file = *file;
+  }
+  if (auto done = client::replace_trusted_keys(arguments.file, *keys); !done) return done.error();
+  return print(options, {{"trust_file", arguments.file}}, "replaced the keys in " + arguments.file);
+}
+
 Result<ExitCode> change(const CommonOptions& options, const control::EditVoters& edit) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
@@ -231,6 +249,12 @@ void add_member_commands(CommandLine& line) {
   line.add(member, "list", "Show which nodes vote", list);
   line.add(member, "keys", "Print the keys that sign checkpoints, to keep as cluster.pub",
            print_keys);
+  const auto trust = std::make_shared<TrustArguments>();
+  CLI::App* const trusting =
+      line.add(member, "trust", "Replace the keys that verified reads remember",
+               [=](const CommonOptions& options) { return trust_keys(options, *trust); });
+  trusting->add_option("keys", trust->keys, "File of `paxledger member keys`")->required();
+  trusting->add_option("--trust-file", trust->file, "That of a Python client [the command's own]");
   const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
   line.add(member, "add", "Print the command with which a new machine joins; or let nodes vote",
            [=](const CommonOptions& options) {

@@ -25,6 +25,21 @@ Result<void> write_trust(const std::filesystem::path& file, const Trust& trust) 
   return write_atomically(file, ledger::to_text(*trust.keys) + "\n" + trust.note);
 }
 
+Result<void> replace_trusted_keys(const std::filesystem::path& file,
+                                  const ledger::ClusterKeys& keys) {
+  const auto held = lock_beside(file);
+  if (!held) return held.error();
+  const auto trust = read_trust(file);
+  if (!trust) return trust.error();
+  if (!trust->keys || trust->keys->cluster != keys.cluster) {
+    return Error{ErrorCode::configuration,
+                 file.string() +
+                     " has no keys of this cluster to replace; the first verified read "
+                     "with --keys stores them"};
+  }
+  return write_trust(file, {keys, trust->checkpoint, trust->note});
+}
+
 Result<ledger::ClusterKeys> read_keys(const std::filesystem::path& file) {
   const auto text = read_file(file);
   if (!text) return text.error();

@@ -187,7 +187,8 @@ Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven
                            valid.error().message +
                                ". If nodes or their keys were changed on purpose, run `paxledger "
                                "member keys > cluster.pub` "
-                               "and pass that file as the keys. If the cluster was created anew, " +
+                               "and pass that file as the keys, or to `paxledger member trust`. If "
+                               "the cluster was created anew, " +
                                how_to_forget());
     }
     signed_note_ = proven.note;
@@ -205,6 +206,9 @@ Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& pro
   if (!held) return held.error();
   if (auto loaded = reload(); !loaded) return loaded.error();
   if (signed_note_.empty()) return Verdict::ask_again;  // the file has other keys now
+  // Nothing shows whether given keys are newer than the stored ones: a thief can sign with old
+  // keys.
+  const auto keys = keys_given_ && stored_keys_ ? stored_keys_ : trust_.keys;
   if (proven.checkpoint != trust_.checkpoint) {
     if (proven.checkpoint == call.known.checkpoint) return Verdict::accepted;
     // Another call has brought a checkpoint meanwhile, and nothing links the two. The oldest call
@@ -214,14 +218,16 @@ Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& pro
       repeating_.insert(call.number);
       return Verdict::ask_again;
     }
-  } else if (is_saved_) {
+  } else if (file_.empty() || keys == stored_keys_) {
     return Verdict::accepted;
   }
-  Trust next{trust_.keys, proven.checkpoint, proven.note};
   if (!file_.empty()) {
-    if (auto written = write_trust(file_, next); !written) return written.error();
+    const auto written = write_trust(file_, {keys, proven.checkpoint, proven.note});
+    if (!written) return written.error();
+    stored_keys_ = keys;
   }
-  trust_ = std::move(next);
+  trust_.checkpoint = proven.checkpoint;
+  trust_.note = proven.note;
   return Verdict::accepted;
 }
 
@@ -238,16 +244,17 @@ Result<void> Verifier::reload() {
   if (file_.empty()) return {};
   auto stored = read_trust(file_);
   if (!stored) return stored.error();
-  is_saved_ = false;
-  if (!stored->keys) return {};
-  if (!trust_.keys) trust_.keys = stored->keys;
-  if (!keys_given_ && trust_.keys != stored->keys &&
-      trust_.keys->cluster == stored->keys->cluster) {
-    const ledger::ClusterKeys before = std::exchange(*trust_.keys, *stored->keys);
-    fill_missing_keys(*trust_.keys, before);
-    if (*trust_.keys != before) signed_note_.clear();
+  if (trust_.keys && stored->keys && trust_.keys->cluster != stored->keys->cluster) {
+    return Error{ErrorCode::unverified,
+                 "the remembered checkpoint is from another cluster than the keys. If the cluster "
+                 "was created anew or restored, " +
+                     how_to_forget()};
   }
-  is_saved_ = trust_.keys == stored->keys;
+  if (!keys_given_ && stored->keys && stored->keys != stored_keys_) {
+    trust_.keys = stored->keys;
+    signed_note_.clear();
+  }
+  stored_keys_ = stored->keys;
   if (stored->checkpoint.height > trust_.checkpoint.height) {
     trust_.checkpoint = stored->checkpoint;
     trust_.note = std::move(stored->note);

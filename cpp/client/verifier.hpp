@@ -41,6 +41,7 @@ struct Proven {
 //  2. Each one is proven to extend the one that was accepted before, also by another process with
 //     the same file.
 //  3. A key that it knows is never replaced by one that a node names.
+//  4. Given keys never replace those in the file; only replace_trusted_keys() does.
 class Verifier : public std::enable_shared_from_this<Verifier> {
  public:
   // Without `keys` it takes those of `file`, or else asks the nodes on first use. With a `file` it
@@ -89,10 +90,10 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
 
   mutable std::mutex mutex_;  // guards what follows
   Trust trust_;
-  std::string signed_note_;            // the last one whose signatures were found valid
-  bool is_saved_ = true;               // the file has the keys of trust_
-  std::set<std::uint64_t> repeating_;  // the numbers of calls that had to ask again
-  std::vector<CallPointer> learning_;  // calls that wait for the keys
+  std::string signed_note_;  // the last one whose signatures were found valid
+  std::optional<ledger::ClusterKeys> stored_keys_;  // those last seen in the file
+  std::set<std::uint64_t> repeating_;               // the numbers of calls that had to ask again
+  std::vector<CallPointer> learning_;               // calls that wait for the keys
 };
 
 }  // namespace paxledger::client

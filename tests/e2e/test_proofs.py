@@ -108,5 +108,13 @@ def test_new_keys_count_only_once_they_are_given(make_cluster: MakeCluster) -> N
     run = cluster.command("scan", "--verify")
     assert run.returncode == UNVERIFIED
     assert "paxledger member keys" in run.stderr
-    cluster.json("scan", "--verify", "--keys", save_keys(cluster))
+    keys = save_keys(cluster)
+    run = cluster.command("scan", "--verify", "--keys", keys)
+    assert run.returncode == 0, run.stderr
+    assert "paxledger member trust" in run.stderr
+    assert cluster.command("scan", "--verify").returncode == UNVERIFIED
+    trust = cluster.data_dir / "client.trust"
+    note = trust.read_text().partition("\n\n")[2]
+    cluster.json("member", "trust", keys)
+    assert trust.read_text() == f"{keys.read_text()}\n{note}"
     cluster.json("scan", "--verify")

@@ -178,6 +178,22 @@ TEST(Verifier, DropsAKeyThatAnotherProcessRemovedFromTheFile) {
   for (const char* suffix : {"", ".lock"}) std::filesystem::remove(file + suffix);
 }
 
+TEST(Verifier, AnOldKeyFileDoesNotUndoARevocation) {
+  const std::string file = testing::TempDir() + "paxledger-revoked-" + std::to_string(::getpid());
+  History honest("a");
+  honest.signers = {2, 3};
+  const Reader reader({honest, "ab"});  // then a thief signs as node 1
+  auto renewed = three_keys();
+  renewed.keys[NodeId(1)] = ledger::public_key_of(secret_of(4));
+  EXPECT_TRUE(std::make_shared<Verifier>(*reader.db, renewed, file)->get("a"));
+  EXPECT_TRUE(std::make_shared<Verifier>(*reader.db, three_keys(), file)->get("a"));
+  EXPECT_EQ(read_trust(file)->keys, renewed);
+  EXPECT_EQ(read_trust(file)->checkpoint.height, Height(2));
+  EXPECT_EQ(code_of(std::make_shared<Verifier>(*reader.db, std::nullopt, file)->get("a")),
+            ErrorCode::unverified);
+  for (const char* suffix : {"", ".lock"}) std::filesystem::remove(file + suffix);
+}
+
 TEST(VerifiedScan, RefusesPagesThatDoNotFit) {
   const History truth("abc");
   EXPECT_EQ(code_of(Reader({truth, "abcd"}).scan_all()), ErrorCode::unverified);
