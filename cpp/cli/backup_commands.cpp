@@ -1,11 +1,13 @@
 // backup and restore.
 #include <fmt/format.h>
 
+#include <iostream>
 #include <memory>
 
 #include "cli/backup_file.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/escape.hpp"
 #include "cli/new_cluster.hpp"
 #include "client/scan.hpp"
 #include "client/trust.hpp"
@@ -46,11 +48,26 @@ std::string backup_text(const BackupSummary& summary, bool signatures_checked) {
 Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
   auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto verifier = connection->verifier(arguments.keys);
+  auto verifier = connection->verifier(arguments.keys);
   if (!verifier) return verifier.error();
+  // Not the scan itself, which also ends with `pruned` if nodes drop the state that it reads.
+  const auto linked = (*verifier)->get(kv::kCountersKey);
+  const client::Trust trust = (*verifier)->trust();
+  if (!linked) {
+    if (linked.error().code != ErrorCode::pruned || trust.note.empty()) return linked.error();
+    std::cerr << "warning: checking only the signatures of this backup: "
+              << escape_message(linked.error().message) << "\n";
+    *verifier = std::make_shared<client::Verifier>(*connection->client, trust.keys);
+  }
   const auto scanned = client::scan(
       *connection->client, {.verifier = *verifier, .range = kv::KeyRange{}, .keep_proofs = true});
   if (!scanned) return scanned.error();
+  if (!linked && scanned->height <= trust.checkpoint.height) {
+    return Error{ErrorCode::unverified,
+                 fmt::format("the node says that checkpoint {} is too old, but offers checkpoint "
+                             "{}: the history was rolled back, or the node lies",
+                             trust.checkpoint.height.value(), scanned->height.value())};
+  }
   const auto summary = write_backup(arguments.file, *scanned->pages);
   if (!summary) return summary.error();
   return print(options, backup_json(*summary, true), "saved " + backup_text(*summary, true));

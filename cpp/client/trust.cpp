@@ -17,8 +17,9 @@ Result<Trust> read_trust(const std::filesystem::path& file) {
     const auto checkpoint = ledger::parse_note(note);
     if (keys && checkpoint) return Trust{std::move(*keys), *checkpoint, std::move(note)};
   }
-  return Error{ErrorCode::configuration,
-               file.string() + " does not hold keys and a checkpoint; restore it, or delete it"};
+  return Error{
+      ErrorCode::configuration,
+      file.string() + " does not hold keys and a checkpoint; restore it, or move it aside"};
 }
 
 Result<void> write_trust(const std::filesystem::path& file, const Trust& trust) {

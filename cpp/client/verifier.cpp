@@ -154,13 +154,16 @@ void Verifier::learn_keys(const CallPointer& call) {
 
 void Verifier::answered(const CallPointer& call, const Outcome& answer) {
   if (answer.code == ErrorCode::pruned && !call->known.note.empty()) {
-    return finish(
-        call, Error{ErrorCode::pruned, client_.options().endpoints[answer.endpoint] +
-                                           " says that the remembered checkpoint, at height " +
-                                           std::to_string(call->known.checkpoint.height.value()) +
-                                           ", is too old to prove that the history continues it. "
-                                           "If the other nodes say so too, and you trust them, " +
-                                           how_to_forget()});
+    return finish(call, Error{ErrorCode::pruned,
+                              client_.options().endpoints[answer.endpoint] +
+                                  " says that the remembered checkpoint, at height " +
+                                  std::to_string(call->known.checkpoint.height.value()) +
+                                  ", is too old to prove that the history continues it. "
+                                  "If the other nodes say so too, and you trust them, " +
+                                  how_to_forget() +
+                                  ". Keep that checkpoint, since a forger could say the same: "
+                                  "`python3 -m paxledger.audit DATA_DIR --checkpoint FILE` checks "
+                                  "that the blocks of a node continue it"});
   }
   auto proven = read_proof(client_, call->range, answer);
   const auto verdict = proven ? judge(*call, *proven) : proven.error();
@@ -278,7 +281,7 @@ Error Verifier::conflict(const Trust& known, const Proven& proven) const {
 }
 
 std::string Verifier::how_to_forget() const {
-  return file_.empty() ? "use a new client" : "delete " + file_.string() + " and start again";
+  return file_.empty() ? "use a new client" : "move " + file_.string() + " aside and start again";
 }
 
 }  // namespace paxledger::client

@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import struct
 import subprocess
 import sys
+import threading
+from collections.abc import Iterator
 from pathlib import Path
 
+import msgpack
 import pytest
+import zmq
 
 from cluster import COMMAND, ROOT, Cluster
 from cluster_fixtures import MakeCluster
 from load import Load
+from plain_client import VALUE_REPLY
 from waiting import wait_until
 
 USAGE, REFUSED, CORRUPT = 2, 6, 7
+PROVE, PRUNED = 6, 12
 MAGIC = b"paxledger/backup/1\n"
 # More than one page, and keys on both sides of the system keys.
 DATA = {b"\0": b"", b"alice": b"555-0100", b"\xff\xff": b"last"}
@@ -49,6 +56,59 @@ def audit(content: bytes, keys: Path) -> bytes:
     return subprocess.run(
         command, input=content, cwd=folder, capture_output=True, check=False
     ).stdout
+
+
+@contextlib.contextmanager
+def without_old_checkpoints(endpoint: str) -> Iterator[str]:
+    """Yields a proxy of a node that answers `pruned` to each request for a consistency proof."""
+    stop = threading.Event()
+    context: zmq.Context[zmq.Socket[bytes]] = zmq.Context.instance()
+
+    def serve() -> None:
+        while not stop.is_set():
+            if not front.poll(10):
+                continue
+            sender, packet = front.recv_multipart()
+            version, cluster, requests = msgpack.unpackb(packet)
+            kind, request, *fields = requests[0]
+            if kind == PROVE and fields[3]:
+                refusal = [VALUE_REPLY, request, PRUNED, 0, 0, b"", "", 0]
+                front.send_multipart([sender, msgpack.packb([version, cluster, 1, [refusal]])])
+            else:
+                back.send(packet)
+                front.send_multipart([sender, back.recv()])
+
+    with context.socket(zmq.ROUTER) as front, context.socket(zmq.DEALER) as back:
+        port = front.bind_to_random_port("tcp://127.0.0.1")
+        back.rcvtimeo = 60_000
+        back.connect(endpoint)
+        thread = threading.Thread(target=serve)
+        thread.start()
+        try:
+            yield f"127.0.0.1:{port}"
+        finally:
+            stop.set()
+            thread.join()
+
+
+def test_a_backup_is_written_although_the_remembered_checkpoint_is_pruned(
+    make_cluster: MakeCluster,
+) -> None:
+    cluster = make_cluster(1).start()
+    file, trust = back_up(cluster), cluster.data_dir / "client.trust"
+    remembered = trust.read_text()
+    cluster.json("put", "later", "saved")
+    with without_old_checkpoints(cluster.node(1).endpoint) as proxy:
+        run = cluster.command("backup", file, "--endpoint", proxy)
+        assert run.returncode == 0, run.stderr
+        assert "warning" in run.stderr and f"move {trust} aside" in run.stderr
+        assert cluster.json("verify", file, "--keys", file.with_suffix(".pub"))["keys"] == 1
+        assert trust.read_text() == remembered
+
+        lines = remembered.split("\n")
+        lines[4] = "1000000"  # the height: `pruned` must not hide a rollback
+        trust.write_text("\n".join(lines))
+        assert cluster.command("backup", file, "--endpoint", proxy).returncode == CORRUPT
 
 
 def test_a_restored_cluster_has_the_data_and_higher_revisions(

@@ -151,7 +151,9 @@ TEST(Verifier, RefusesAnotherHistoryWithBothNotes) {
     ASSERT_EQ(code_of(refused), ErrorCode::unverified);
     EXPECT_THAT(refused.error().message, HasSubstr(History("abc").note()));
     EXPECT_THAT(refused.error().message, HasSubstr(other.note()));
-    EXPECT_THAT(reader.verifier->get("a").error().message, HasSubstr("at height 3, is too old"));
+    const std::string pruned = reader.verifier->get("a").error().message;
+    EXPECT_THAT(pruned, HasSubstr("at height 3, is too old"));
+    EXPECT_THAT(pruned, HasSubstr("--checkpoint"));
     EXPECT_TRUE(reader.verifier->get("a"));
   }
 }
