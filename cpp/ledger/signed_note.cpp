@@ -84,6 +84,15 @@ std::string signature_line(const Signature& signature) {
          to_base64(key_id(signature.node, signature.public_key) + signature.bytes);
 }
 
+// Whether a line has the form of signature_line().
+bool is_signature_line(std::string_view line) {
+  std::string_view fields = line;
+  take_until(fields, '-');
+  const auto node = parse_id<NodeId>(take_until(fields, ' '));
+  return line == "— " + key_name(node) + " " +
+                     to_base64(from_base64(fields, kKeyIdBytes + kSignatureBytes));
+}
+
 // Ed25519 draws no random numbers, so it works without sodium_init().
 struct KeyPair {
   explicit KeyPair(const Digest& seed) {
@@ -168,8 +177,13 @@ Result<Checkpoint> parse_note(std::string_view note) {
   Checkpoint checkpoint{take_origin(rest), parse_id<Height>(take_until(rest, '\n')), take_digest()};
   take_until(rest, ' ');
   checkpoint.state = take_digest();
-  if (note.starts_with(signed_text(checkpoint) + "\n") && note.ends_with('\n')) return checkpoint;
-  return unverified("malformed checkpoint");
+  if (!note.starts_with(signed_text(checkpoint) + "\n") || !note.ends_with('\n')) {
+    return unverified("malformed checkpoint");
+  }
+  for (rest.remove_prefix(1); !rest.empty();) {
+    if (!is_signature_line(take_until(rest, '\n'))) return unverified("malformed signature line");
+  }
+  return checkpoint;
 }
 
 Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {

@@ -210,6 +210,19 @@ def note_cases() -> Iterator[Case]:
         "an unsigned line": note(body).replace("\n\n", "\nmore\n\n"),
         "another cluster": note(checkpoint(8, cluster=7).body()),
     }
+    line = signature_line(3, *sign(3))
+    for name, extra in {
+        "text": "Received:\n",
+        "an empty line": "\n",
+        "a hyphen for the dash": line.replace("—", "-"),
+        "a name that is not a node": line.replace("node-3", "witness"),
+        "a node with a leading zero": line.replace("node-3", "node-03"),
+        "a node above 32 bits": line.replace("node-3", f"node-{2**32}"),
+        "a short signature": signature_line(3, key, signature[:-3]),
+        "base64 without padding": line.replace("=", ""),
+        "a carriage return": line.replace("\n", "\r\n"),
+    }.items():
+        forged[f"{name} after a majority"] = note(body) + extra
     for name, text in (valid | forged).items():
         yield {"name": name, "valid": name in valid, "note": text}
     for name, keys in {
@@ -236,7 +249,9 @@ def receipt_cases() -> Iterator[Case]:
     true = receipt(only(key), prove(tree, [key]))
     write = {"key": b"alice", "value": b"555-0100", "revision": 7, "height": 5}
     yield {"name": "a write", "valid": True, "receipt": true, **write}
+    signed = note(body).encode()
     for name, data in {
+        "a note that is not UTF-8": true.replace(sized(signed), sized(signed + b"\xff\n")),
         "another value": true.replace(b"555-0100", b"555-0666"),
         "another key": true.replace(b"alice", b"carol"),
         "signed by a minority": receipt(only(key), prove(tree, [key]), [1]),

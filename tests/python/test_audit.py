@@ -315,6 +315,9 @@ def test_text_after_a_kept_note_does_not_replace_it(
     kept, trust = replace(checkpoint_at(5), chain=bytes(32)), tmp_path / "client.trust"
     trust.write_text("\n".join([keys_text(), note(kept.body()), note(checkpoint_at(1).body(), [])]))
     assert audit.main([str(write_node(tmp_path)), "--checkpoint", str(trust)]) == 1
+    assert "malformed signature line" in capsys.readouterr().out
+    trust.write_text("\n".join([keys_text(), note(kept.body())]))
+    assert audit.main([str(tmp_path), "--checkpoint", str(trust)]) == 1
     assert "another history than checkpoint 5" in capsys.readouterr().out
 
 

@@ -15,7 +15,7 @@ NOTE_BYTES_MAX = 16_384  # limits the signatures to verify
 
 _ORIGIN = r"paxledger/([0-9a-f]{16})"
 _BODY = re.compile(_ORIGIN + r"\n(0|[1-9][0-9]{0,19})\n(\S+)\nstate (\S+)")
-_SIGNATURE = re.compile(r"— (\S+) (\S+)")
+_SIGNATURE = re.compile(r"— (node-(0|[1-9][0-9]{0,9})) (\S+)")
 _KEY = re.compile(r"(node-[1-9][0-9]*)\+([0-9a-f]{8})\+(\S+)")
 
 
@@ -85,8 +85,9 @@ class Checkpoint:
         signatures = []
         for line in lines.split("\n")[:-1]:
             signed = _SIGNATURE.fullmatch(line)
-            if signed and (data := _from_base64(signed[2], 68)):
-                signatures.append((signed[1], data[:4], data[4:]))
+            if not signed or int(signed[2]) >= 2**32 or not (data := _from_base64(signed[3], 68)):
+                raise Damage("invalid checkpoint: malformed signature line")
+            signatures.append((signed[1], data[:4], data[4:]))
         return cls(int(found[1], 16), int(found[2]), chain, state, tuple(signatures))
 
     @classmethod

@@ -104,7 +104,7 @@ def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterato
 def _read_note(path: Path) -> Checkpoint:
     """Read a signed note, which may follow the keys, as in the trust file of a client."""
     text = path.read_text(encoding="utf-8", errors="replace")
-    first, _, rest = text.partition("\n\n")  # from the front: a node can append text to a note
+    first, _, rest = text.partition("\n\n")
     return Checkpoint.parse(rest if "\nnode-" in first else text)
 
 
