@@ -35,6 +35,18 @@ Result<node::Configuration> read_configuration(const CommonOptions& options) {
   return configuration;
 }
 
+// Keys do not grow with the cluster, but the signatures of its checkpoints do.
+void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys) {
+  std::size_t signers = 0;
+  for (auto at = note.find("— "); at != note.npos; at = note.find("— ", at + 1)) ++signers;
+  if (signers <= keys.keys.size()) return;
+  std::cerr << fmt::format(
+      "warning: {} nodes signed the remembered checkpoint, but only {} of them can count. If you "
+      "added voters, run `paxledger member keys > cluster.pub` and `paxledger member trust "
+      "cluster.pub`\n",
+      signers, keys.keys.size());
+}
+
 }  // namespace
 
 // The name does not depend on what a node says, or a node could make the client forget.
@@ -59,11 +71,15 @@ Result<std::filesystem::path> Connection::trust_file() const {
 Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string& keys_file) const {
   const auto file = trust_file();
   if (!file) return file.error();
-  if (keys_file.empty()) return std::make_shared<client::Verifier>(*client, std::nullopt, *file);
+  const auto stored = client::read_trust(*file);  // the verifier reports an unreadable file
+  if (keys_file.empty()) {
+    if (stored && stored->keys) warn_of_more_signers(stored->note, *stored->keys);
+    return std::make_shared<client::Verifier>(*client, std::nullopt, *file);
+  }
   auto keys = client::read_keys(keys_file);
   if (!keys) return keys.error();
-  if (const auto stored = client::read_trust(*file);
-      stored && stored->keys.value_or(*keys) != *keys) {
+  if (stored) warn_of_more_signers(stored->note, *keys);
+  if (stored && stored->keys.value_or(*keys) != *keys) {
     std::cerr << fmt::format(
         "warning: commands without --keys use other keys, from {0}. If {1} is newer, run "
         "`paxledger member trust {1}`\n",

@@ -118,3 +118,13 @@ def test_new_keys_count_only_once_they_are_given(make_cluster: MakeCluster) -> N
     cluster.json("member", "trust", keys)
     assert trust.read_text() == f"{keys.read_text()}\n{note}"
     cluster.json("scan", "--verify")
+
+
+def test_a_warning_says_that_the_cluster_has_outgrown_the_keys(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster().start()
+    cluster.json("scan", "--verify")
+    assert "warning" not in cluster.command("scan", "--verify").stderr
+    trust = cluster.data_dir / "client.trust"
+    keys, _, note = trust.read_text().partition("\n\n")
+    trust.write_text("\n".join([*keys.split()[:2], "", note]))  # as if it had seen only node 1
+    assert "but only 1 of them can count" in cluster.command("scan", "--verify").stderr
