@@ -13,10 +13,10 @@ namespace paxledger::engine {
 // `released`.
 //
 // Invariants:
-//  1. At most kStatesMax states have given one page, and as many have given more. So scans that
-//     end after their first page never displace a long one.
-//  2. The kept states differ from each other by at most twice the size of the newest, plus
-//     kSpareBytes. This gives up the oldest, but never the only slow scan.
+//  1. At most kStatesMax states are *under way*: their last request was for a middle page. As many
+//     others are kept. So scans that have ended, or read one page, never displace one under way.
+//  2. The kept states differ from each other by at most twice the memory of the newest, plus
+//     kSpareBytes. Those under way go last, the oldest first. A single one always fits.
 class PagedStates {
  public:
   static constexpr std::size_t kStatesMax = 64;
@@ -25,9 +25,9 @@ class PagedStates {
 
   // Null if the state is not kept.
   [[nodiscard]] const StateCopy* find(Height height) const;
-  // A page of this state was read, and there are more. Invalidates the results of find().
-  void keep(const StateCopy& copy, bool is_first_page, Instant now,
-            std::vector<kv::Tree>& released);
+  enum class Page : std::uint8_t { first, middle, last };
+  // A page of this state was read. Invalidates the results of find().
+  void keep(const StateCopy& copy, Page page, Instant now, std::vector<kv::Tree>& released);
   void expire(Instant now, std::vector<kv::Tree>& released);
 
   void hash_into(StateHasher& hasher) const;
@@ -36,7 +36,7 @@ class PagedStates {
   struct Kept {
     StateCopy copy;
     Instant used_at;
-    bool is_continued = false;
+    bool is_under_way = false;
   };
   [[nodiscard]] bool needs_too_much_memory() const;
 

@@ -14,6 +14,11 @@ std::string no_longer_kept(Height height) {
          "; start the scan again";
 }
 
+PagedStates::Page page_of(Height at, bool has_more) {
+  if (at == Height(0)) return PagedStates::Page::first;
+  return has_more ? PagedStates::Page::middle : PagedStates::Page::last;
+}
+
 }  // namespace
 
 void Replica::Impl::answer_read(const ClientRead& read) {
@@ -25,15 +30,16 @@ void Replica::Impl::answer_read(const ClientRead& read, const Lookup& lookup) {
 }
 
 void Replica::Impl::answer_read(const ClientRead& read, const Scan& scan) {
-  const StateCopy newest{
-      {{.height = applied_.height()}, {}}, applied_.store().tree(), applied_.history_bytes()};
+  const StateCopy newest{{{.height = applied_.height()}, {}}, applied_.store().tree()};
   const StateCopy* const state = scan.at == Height(0) ? &newest : paged_states_.find(scan.at);
   if (state == nullptr) return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(scan.at));
   kv::ScanPage page = kv::scan(state->tree, scan.prefix.view(), scan.after.view(), scan.count_max,
                                std::min(scan.bytes_max, kPageBytesMax));
   const bool has_more = page.more;
   out_->replies.push_back({read.request, std::move(page), state->height(), {}});
-  if (has_more) paged_states_.keep(*state, scan.at == Height(0), now_, out_->released);
+  if (has_more || scan.at != Height(0)) {
+    paged_states_.keep(*state, page_of(scan.at, has_more), now_, out_->released);
+  }
 }
 
 void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
@@ -107,7 +113,7 @@ void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state)
       {read.request, kv::CommandResult{ErrorCode::ok, {}, std::move(proof)}, state.height(), {}});
   // The client may ask for the next page, or for another range.
   if (page != kv::KeyRange::of_key(page.from) || page != prove.range) {
-    paged_states_.keep(state, prove.at == Height(0), now_, out_->released);
+    paged_states_.keep(state, page_of(prove.at, page != prove.range), now_, out_->released);
   }
 }
 

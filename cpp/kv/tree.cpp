@@ -91,6 +91,7 @@ NodePointer& Tree::edit_path(std::string_view key, unsigned position) {
   while (at->get() != nullptr && (*at)->position() < position) {
     const std::size_t side = bit_of(key, (*at)->position());
     at = &TreeNode::edit(*at)[side];
+    changed_bytes_ += kNodeBytes;
   }
   return *at;
 }
@@ -99,6 +100,7 @@ void Tree::put_at(NodePointer& closest, NodePointer leaf) {
   const Entry entry = leaf->entry();
   invariant(entry.key.size() <= kKeyBytesMax, "the positions of a key fit into 16 bits");
   encoded_bytes_ += entry.encoded_size();
+  changed_bytes_ += entry.encoded_size();
   if (closest.get() == nullptr) {
     size_ = 1;
     closest = std::move(leaf);
@@ -161,6 +163,7 @@ void Tree::remove(std::string_view key) {
       return;
     }
     at = &TreeNode::edit(*at)[side];
+    changed_bytes_ += kNodeBytes;
   }
 }
 

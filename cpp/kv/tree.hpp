@@ -25,6 +25,10 @@ class Tree {
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::uint64_t encoded_bytes() const { return encoded_bytes_; }  // of all entries
   [[nodiscard]] const TreeNode* root() const { return root_.get(); }            // null if empty
+  // An estimate, for a tree that shares nothing.
+  [[nodiscard]] std::uint64_t memory_bytes() const { return encoded_bytes_ + size_ * kNodeBytes; }
+  // Only grows: by the memory that each change would take if a copy shared all nodes.
+  [[nodiscard]] std::uint64_t changed_bytes() const { return changed_bytes_; }
 
   [[nodiscard]] std::optional<Entry> find(std::string_view key) const;
   // The value of an entry of this tree, to keep. A large one is not copied.
@@ -78,6 +82,8 @@ class Tree {
   };
 
  private:
+  static constexpr std::size_t kNodeBytes = 64;  // of an inner node, in malloc
+
   // The leaf that has `key`, if any has. Precondition: the tree is not empty.
   [[nodiscard]] const NodePointer& closest_leaf(std::string_view key) const;
   // Follows `key` to the first node with `position` or a higher one, in order to replace that.
@@ -88,6 +94,7 @@ class Tree {
   NodePointer root_;
   std::size_t size_ = 0;
   std::uint64_t encoded_bytes_ = 0;
+  std::uint64_t changed_bytes_ = 0;
 };
 
 }  // namespace paxledger::kv

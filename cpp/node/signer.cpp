@@ -31,12 +31,17 @@ void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed
 }
 
 void Signer::release(std::vector<kv::Tree> trees) {
+  // With pauses, scans could leave trees behind faster than they are freed.
+  constexpr std::size_t kBacklogMax = 4;
   if (trees.empty()) return;
+  unreleased_ += trees.size();
   thread_.run([this, trees = std::move(trees)]() mutable {
     for (kv::Tree& tree : trees) {
       tree.clear([this] {
-        if (waiting_ == 0) (void)thread_.sleep(std::chrono::milliseconds(1));
+        if (waiting_ > 0 || unreleased_ > kBacklogMax) return;
+        (void)thread_.sleep(std::chrono::milliseconds(1));
       });
+      --unreleased_;
     }
   });
 }

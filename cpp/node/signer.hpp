@@ -33,6 +33,7 @@ class Signer {
   const Digest secret_;
   const std::string verifier_key_;
   std::atomic<int> waiting_ = 0;                // calls of sign(), for which release() hurries
+  std::atomic<std::size_t> unreleased_ = 0;     // trees
   storage::BackgroundThread thread_{"signer"};  // at normal priority: proofs wait for it
 };
 

@@ -7,21 +7,23 @@
 namespace paxledger::engine {
 namespace {
 
+using Page = PagedStates::Page;
+
 class KeptStates : public testing::Test {
  protected:
-  // Reads a page of the state after `height` blocks, and lets a millisecond pass.
-  void read(std::uint64_t height, bool is_first_page) {
-    const StateCopy copy{{{.height = Height(height)}, {}}, tree_, height * block_bytes_};
+  // Reads a page of the state at a height, which is `tree_` if it is new. A millisecond passes.
+  void read(std::uint64_t height, Page page) {
     now_ = now_ + std::chrono::milliseconds(1);
     states_.expire(now_, released_);
-    states_.keep(copy, is_first_page, now_, released_);
+    const StateCopy* const kept = states_.find(Height(height));
+    const StateCopy copy{{{.height = Height(height)}, {}}, tree_};
+    states_.keep(kept != nullptr ? *kept : copy, page, now_, released_);
   }
   [[nodiscard]] bool has(std::uint64_t height) const {
     return states_.find(Height(height)) != nullptr;
   }
 
   kv::Tree tree_;
-  std::uint64_t block_bytes_ = 100;
   Instant now_;
   PagedStates states_;
   std::vector<kv::Tree> released_;
@@ -29,29 +31,50 @@ class KeptStates : public testing::Test {
 
 TEST_F(KeptStates, OutlastHoursOfPaging) {
   for (int page = 0; page < 2000; ++page) {
-    read(1, page == 0);
+    read(1, Page::middle);
     now_ = now_ + std::chrono::seconds(9);
   }
   EXPECT_TRUE(released_.empty());
 }
 
 TEST_F(KeptStates, OfALongScanOutlastAFloodOfShortOnes) {
-  read(1, false);
-  for (std::uint64_t height = 2; height < 1000; ++height) read(height, true);
+  read(1, Page::middle);
+  read(1, Page::first);
+  for (std::uint64_t height = 2; height < 1000; ++height) {
+    for (const Page page : {Page::first, Page::middle, Page::last}) read(height, page);
+  }
   EXPECT_TRUE(has(1));
   EXPECT_EQ(released_.size(), 998 - PagedStates::kStatesMax);
-  for (std::uint64_t i = 0; i < PagedStates::kStatesMax; ++i) read(1000 + i, false);
+  for (std::uint64_t i = 0; i < PagedStates::kStatesMax; ++i) read(1000 + i, Page::middle);
   EXPECT_FALSE(has(1));
 }
 
-TEST_F(KeptStates, NeedBoundedMemory) {
-  tree_.write("key", std::string(PagedStates::kSpareBytes / 4, 'v'), Revision(1));
-  block_bytes_ = PagedStates::kSpareBytes;  // so every state differs from the others in everything
-  for (std::uint64_t height = 1; height <= 6; ++height) read(height, false);
+TEST_F(KeptStates, GiveUpTheLongScanLastToBoundTheirMemory) {
+  const std::string value(PagedStates::kSpareBytes / 4, 'v');
+  const auto overwrite_and_read = [&](std::uint64_t height, Page page) {
+    tree_.write("key", value, Revision(height));
+    read(height, page);
+  };
+  overwrite_and_read(1, Page::middle);
+  for (std::uint64_t height = 2; height <= 8; ++height) overwrite_and_read(height, Page::first);
   EXPECT_TRUE(has(1));
-  read(7, false);
+  EXPECT_FALSE(has(2));
+  for (std::uint64_t height = 9; height <= 15; ++height) overwrite_and_read(height, Page::middle);
   EXPECT_FALSE(has(1));
-  EXPECT_TRUE(has(2));
+  EXPECT_TRUE(has(15));
+}
+
+TEST_F(KeptStates, CountTheCopiedPathsOfSmallWrites) {
+  constexpr std::size_t kDepth = 1000;
+  const auto key = [](std::size_t group, std::size_t depth) {
+    return std::to_string(group) + std::string(depth, 'k');
+  };
+  for (std::size_t i = 0; i < 10 * kDepth; ++i) tree_.write(key(i % 10, i / 10), "", Revision(1));
+  for (std::uint64_t height = 1; height <= PagedStates::kStatesMax; ++height) {
+    for (std::size_t i = 0; i < 40; ++i) tree_.write(key(i % 10, kDepth), "", Revision(height));
+    read(height, Page::first);
+  }
+  EXPECT_FALSE(has(1));
 }
 
 }  // namespace
