@@ -79,9 +79,9 @@ CommandResult StateMachine::apply(std::string_view bytes) {
 }
 
 void StateMachine::prefetch(std::span<const std::string_view> commands, std::size_t next) const {
-  constexpr std::size_t kCachedKeysMax = 30'000;
-  constexpr std::size_t kKeysAtOnce = 32;  // the paths of more would not stay in the cache
-  if (tree_.size() <= kCachedKeysMax || next % kKeysAtOnce != 0) return;
+  constexpr std::size_t kCachedKeysMax = 2000;  // other work pushes larger trees out of the cache
+  constexpr std::size_t kKeysAtOnce = 32;       // the paths of more would not stay in the cache
+  if (tree_.size() <= kCachedKeysMax || commands.size() == 1 || next % kKeysAtOnce != 0) return;
   std::vector<std::string_view> keys;
   keys.reserve(kKeysAtOnce);
   for (const auto bytes : commands.subspan(next, std::min(kKeysAtOnce, commands.size() - next))) {
