@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Measure what a long history and a large state cost, on three nodes.
 
-    .venv/bin/python bench/history.py start | snapshot | soak [--minutes N]
+    .venv/bin/python bench/history.py start | snapshot | transfer | soak [--minutes N]
 
 start     how long a node takes to start with a million keys and 10 million commands
 snapshot  the latency of writes while a million keys are written to a snapshot, and without one
+transfer  the latency of writes while a node fetches a snapshot, and before
 soak      disk, memory, latency and start-up time during an hour of writing, with `history: 1GB`
 """
 
@@ -12,8 +13,10 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import os
 import random
 import re
+import shutil
 import statistics
 import tempfile
 import time
@@ -21,6 +24,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import matplotlib.pyplot as plt
+import psutil  # type: ignore[import-untyped]
 
 from clusters import ROOT, Load, Paxledger, http_answer, wait_for
 
@@ -79,9 +83,11 @@ def load_next_snapshot(system: Paxledger) -> dict[str, float]:
     begun = count_in_logs(system, "begins the snapshot")
     while count_in_logs(system, "begins the snapshot") == begun:
         system.run(replace(STEADY, seconds=0.5))
+    stolen = psutil.cpu_times().steal
     found = system.run(replace(STEADY, seconds=2 * CHECKPOINT_SECONDS))
+    stolen = (psutil.cpu_times().steal - stolen) / psutil.cpu_count() / (2 * CHECKPOINT_SECONDS)
     wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
-    return dict(found["latency_ms"])
+    return dict(found["latency_ms"], stolen=stolen)
 
 
 def measure_snapshot(system: Paxledger, minutes: float) -> None:
@@ -99,13 +105,41 @@ def measure_snapshot(system: Paxledger, minutes: float) -> None:
         for folder in folders:
             folder.with_suffix(".moved").rename(folder)
         rounds.append((during, without))
-        print(f"p99 {during['p99']:g} ms with a snapshot, {without['p99']:g} without", flush=True)
+        print(
+            f"p99 {during['p99']:g} ms with a snapshot, {without['p99']:g} without; a hypervisor "
+            f"took {during['stolen']:.1%} and {without['stolen']:.1%} of the processors",
+            flush=True,
+        )
     for name in ("p50", "p99"):
         ratios = sorted(during[name] / without[name] for during, without in rounds)
         print(
             f"{name}: {statistics.median(ratios):.2f} times ({ratios[0]:.2f} to {ratios[-1]:.2f})"
         )
     print(f"memory of a node: {system.memory_mib():.0f} MiB")
+
+
+def measure_transfer(system: Paxledger) -> None:
+    """Empty a follower's disk under a light load, so that it must fetch a million keys."""
+    fill(system)
+    while count_in_logs(system, "pruned the blocks") < 3:
+        system.run(MILLION_KEYS)
+    for _ in range(7):
+        wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+        load, node = replace(STEADY, rate=1000, seconds=3), system.follower()
+        before = system.run(load)["latency_ms"]
+        system.kill(node)
+        shutil.rmtree(system.folder / f"data/node-{node}")
+        os.sync()  # a real node has its own disk
+        system.start(node)
+        during = system.run(load)["latency_ms"]
+        system.wait_until_ready()
+        log = (system.folder / f"node-{node}.log").read_text("utf-8")
+        sender = int(re.findall(r"fetches the snapshot .* from node (\d+)", log)[-1])
+        print(
+            "from the leader:" if sender == system.leader() else "from a follower:",
+            *(f"{name} {before[name]:g} to {during[name]:g} ms;" for name in ("p50", "p99", "max")),
+            flush=True,
+        )
 
 
 def disk_gb(system: Paxledger) -> float:
@@ -142,11 +176,11 @@ def measure_soak(system: Paxledger, minutes: int) -> None:
 def main() -> None:
     """Run the program."""
     parser = argparse.ArgumentParser(description="Measure what a long history costs.")
-    parser.add_argument("what", choices=("start", "snapshot", "soak"))
+    parser.add_argument("what", choices=("start", "snapshot", "transfer", "soak"))
     parser.add_argument("--minutes", type=int, help="default: 15 for snapshot, 60 for soak")
     parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
     options = parser.parse_args()
-    settings = "history: 1GB" if options.what == "soak" else ""
+    settings = {"soak": "history: 1GB", "transfer": "history: 1MB"}.get(options.what, "")
     with (
         tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder,
         Paxledger(Path(folder) / "nodes", 3, options.programs, settings) as system,
@@ -155,6 +189,8 @@ def main() -> None:
             measure_start(system)
         elif options.what == "snapshot":
             measure_snapshot(system, options.minutes or 15)
+        elif options.what == "transfer":
+            measure_transfer(system)
         else:
             measure_soak(system, options.minutes or 60)
 
