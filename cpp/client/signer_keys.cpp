@@ -108,13 +108,14 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
 
   // The scan is linearizable and comes first, so that a follower that lags has caught up.
   void ask_node(const Budget& node) {
-    client.scan({.prefix = SharedBytes::copy_of(kv::kSignerPrefix)}, node.left(),
-                [self = shared_from_this(), node](Result<wire::ScanReply> signers, std::size_t) {
-                  if (!signers && !is_refusal(signers.error().code)) return self->add(std::nullopt);
-                  self->client.admin("status", {}, node.left(), [self, signers](Outcome status) {
-                    self->add(claim_of(signers, status));
-                  });
-                });
+    client.scan(
+        {.prefix = SharedBytes::copy_of(kv::kSignerPrefix)}, node.left(),
+        [self = shared_from_this(), node](const Result<wire::ScanReply>& signers, std::size_t) {
+          if (!signers && !is_refusal(signers.error().code)) return self->add(std::nullopt);
+          self->client.admin("status", {}, node.left(), [self, signers](const Outcome& status) {
+            self->add(claim_of(signers, status));
+          });
+        });
   }
 
   void add(std::optional<Claim> claim) {
