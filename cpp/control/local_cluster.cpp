@@ -232,8 +232,9 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
       return each.runs || each.has_data || each.uninitialized;
     });
     serves = is_empty && has_majority();
+    const std::string not_new = is_empty && !serves ? why_not_new() : "";
+    if (!not_new.empty()) serves = has_majority();  // the others may have just founded the cluster
     if (is_empty && !serves) {
-      const std::string not_new = why_not_new();
       const bool has_run = configuration_.nodes_version > 0;
       if (!is_new || has_run || !not_new.empty()) {
         return Error{
