@@ -41,7 +41,7 @@ void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys
   for (auto at = note.find("— "); at != note.npos; at = note.find("— ", at + 1)) ++signers;
   if (signers <= keys.keys.size()) return;
   std::cerr << fmt::format(
-      "warning: {} nodes signed the remembered checkpoint, but only {} of them can count. If you "
+      "warning: {} nodes signed the remembered checkpoint, but you trust only {}. If you "
       "added voters, run `paxledger member keys > cluster.pub` and `paxledger member trust "
       "cluster.pub`\n",
       signers, keys.keys.size());

@@ -8,7 +8,7 @@
 
 namespace paxledger::client {
 
-// Asks every endpoint, so that a minority of them cannot get a majority of the keys:
+// Asks every endpoint, so that a lying minority cannot supply a majority of the keys:
 //  1. The voters are those that more than half of the endpoints name. Endpoints that answer as
 //     another node than these do not count below.
 //  2. If all endpoints answer, one as each voter, each names its own key and no other.

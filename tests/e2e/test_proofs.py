@@ -127,4 +127,4 @@ def test_a_warning_says_that_the_cluster_has_outgrown_the_keys(make_cluster: Mak
     trust = cluster.data_dir / "client.trust"
     keys, _, note = trust.read_text().partition("\n\n")
     trust.write_text("\n".join([*keys.split()[:2], "", note]))  # as if it had seen only node 1
-    assert "but only 1 of them can count" in cluster.command("scan", "--verify").stderr
+    assert "but you trust only 1." in cluster.command("scan", "--verify").stderr
