@@ -23,7 +23,7 @@ struct Checkpoints {
   std::optional<StateCopy> verified;  // the newest
   Height wanted;                      // a checkpoint at this height or above is needed
   Instant keep_tree_until;            // for more proofs
-  bool has_announced_key = false;
+  Instant announce_key_after;
 
   std::optional<Height> wrong_at;  // this node's state differs from the logged checkpoint
   Instant rebuild_after;
@@ -43,7 +43,7 @@ struct Checkpoints {
   // Nothing that an exploration does makes a state wrong.
   void hash_into(StateHasher& hasher) const {
     hasher.add(hashing, hashed_height(), verified, has_tree(), keep_tree_until, wanted,
-               has_announced_key, wrong_at, proposed, pause_until, votes.size());
+               announce_key_after, wrong_at, proposed, pause_until, votes.size());
     for (const auto& [node, vote] : votes) hasher.add(node, vote.checkpoint.height);
   }
 };

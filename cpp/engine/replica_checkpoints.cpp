@@ -42,13 +42,14 @@ void Replica::Impl::drop_unused_tree() {
   out_->released.push_back(std::exchange(verified.tree, {}));
 }
 
-// The log learns a new key from the next checkpoint that it signs.
+// The log learns a new key from the next checkpoint that it signs. One may be logged without this
+// node's vote, so it asks again.
 void Replica::Impl::announce_signing_key() {
-  if (checkpoints_.has_announced_key || !checkpoints_.verified || is_non_voting()) return;
-  checkpoints_.has_announced_key = true;
-  if (applied_.signing_key(settings_.self) != checkpoints_.hashed->signature.public_key) {
-    want_checkpoint(applied_.height());
-  }
+  if (now_ < checkpoints_.announce_key_after || !checkpoints_.verified || is_non_voting()) return;
+  checkpoints_.announce_key_after = Instant::never();
+  if (applied_.signing_key(settings_.self) == checkpoints_.hashed->signature.public_key) return;
+  checkpoints_.announce_key_after = now_ + 10 * settings_.timing.election_timeout;
+  want_checkpoint(applied_.height());
 }
 
 void Replica::Impl::on(StateHashed& input) {

@@ -78,6 +78,24 @@ TEST_P(WrongState, InMemoryIsRebuiltAtTheNextCheckpoint) {
 
 INSTANTIATE_TEST_SUITE_P(LeaderAndFollower, WrongState, testing::Values(1, 3));
 
+TEST(NewSigningKey, ReachesTheLogAlthoughACheckpointMissedIt) {
+  Serving play(nodes(3));
+  const auto logged_key = [&] {
+    return std::string(play.world().replica(kOne).applied().signing_key(kThree));
+  };
+  ASSERT_TRUE(play.done(play.world().prove(kOne, {.bytes_max = 1 << 20}, seconds(5))));
+  const std::string old_key = logged_key();
+  play.loses = [](const InFlight& flight) {
+    return flight.from == kThree && is<paxos::CheckpointVote>(flight);
+  };
+  play.lose_disk(kThree);
+  ASSERT_TRUE(play.votes_again(kThree));
+  play.run(seconds(1));
+  ASSERT_EQ(logged_key(), old_key);
+  play.loses = {};
+  EXPECT_TRUE(play.reach([&] { return logged_key() != old_key; }, seconds(10)));
+}
+
 TEST(ForgedSnapshot, IsNeverServedAlthoughAllItsDigestsMatch) {
   Pruning play;
   play.world().kill(kThree, nullptr);
