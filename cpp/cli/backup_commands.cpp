@@ -45,13 +45,29 @@ std::string backup_text(const BackupSummary& summary, bool signatures_checked) {
                                         : "whose signatures were NOT checked (--keys does that)");
 }
 
+// Checks that the history continues the remembered checkpoint. Errors: pruned, only if more than
+// half of the endpoints say so; those of a verified read.
+Result<client::Proven> check_history(client::Verifier& verifier) {
+  auto first = verifier.get(kv::kCountersKey);
+  if (first || first.error().code != ErrorCode::pruned) return first;
+  const std::size_t endpoints = verifier.client().options().endpoints.size();
+  std::size_t pruned = 0;
+  for (std::size_t endpoint = 0; endpoint < endpoints; ++endpoint) {
+    auto proven = verifier.get(kv::kCountersKey, {.endpoint = endpoint});
+    if (proven || proven.error().code == ErrorCode::unverified) return proven;
+    if (proven.error().code == ErrorCode::pruned) ++pruned;
+  }
+  if (pruned > endpoints / 2) return first;
+  return Error{ErrorCode::no_quorum, "too few nodes confirm this: " + first.error().message};
+}
+
 Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
   auto connection = connect(options);
   if (!connection) return connection.error();
   auto verifier = connection->verifier(arguments.keys);
   if (!verifier) return verifier.error();
   // Not the scan itself, which also ends with `pruned` if nodes drop the state that it reads.
-  const auto linked = (*verifier)->get(kv::kCountersKey);
+  const auto linked = check_history(**verifier);
   const client::Trust trust = (*verifier)->trust();
   if (!linked) {
     if (linked.error().code != ErrorCode::pruned || trust.note.empty()) return linked.error();
@@ -70,7 +86,9 @@ Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arg
   }
   const auto summary = write_backup(arguments.file, *scanned->pages);
   if (!summary) return summary.error();
-  return print(options, backup_json(*summary, true), "saved " + backup_text(*summary, true));
+  Json json = backup_json(*summary, true);
+  json["history_checked"] = linked.ok();
+  return print(options, json, "saved " + backup_text(*summary, true));
 }
 
 // Errors: configuration, bad_request (a node of this machine runs or has data).

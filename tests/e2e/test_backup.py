@@ -104,11 +104,27 @@ def test_a_backup_is_written_although_the_remembered_checkpoint_is_pruned(
         assert "warning" in run.stderr and f"move {trust} aside" in run.stderr
         assert cluster.json("verify", file, "--keys", file.with_suffix(".pub"))["keys"] == 1
         assert trust.read_text() == remembered
+        assert not cluster.json("backup", file, "--endpoint", proxy)["history_checked"]
 
         lines = remembered.split("\n")
         lines[4] = "1000000"  # the height: `pruned` must not hide a rollback
         trust.write_text("\n".join(lines))
         assert cluster.command("backup", file, "--endpoint", proxy).returncode == CORRUPT
+
+
+def test_one_node_cannot_hide_a_rewritten_history_from_a_backup(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster().start()
+    file, trust = back_up(cluster), cluster.data_dir / "client.trust"
+    saved = file.read_bytes()
+    lines = trust.read_text().split("\n")
+    lines[7] = "A" * 43 + "="  # the digest of another chain
+    trust.write_text("\n".join(lines))
+    cluster.json("put", "owner", "mallory")
+    with without_old_checkpoints(cluster.node(1).endpoint) as liar:
+        endpoints = [liar, cluster.node(2).endpoint, cluster.node(3).endpoint]
+        run = cluster.command("backup", file, *(f"--endpoint={each}" for each in endpoints))
+    assert "rewritten or forked" in run.stderr
+    assert (run.returncode, file.read_bytes()) == (CORRUPT, saved)
 
 
 def test_a_restored_cluster_has_the_data_and_higher_revisions(
