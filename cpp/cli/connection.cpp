@@ -41,9 +41,9 @@ void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys
   for (auto at = note.find("— "); at != note.npos; at = note.find("— ", at + 1)) ++signers;
   if (signers <= keys.keys.size()) return;
   std::cerr << fmt::format(
-      "warning: {} nodes signed the remembered checkpoint, but you trust only {}. If you "
-      "added voters, run `paxledger member keys > cluster.pub` and `paxledger member trust "
-      "cluster.pub`\n",
+      "warning: the remembered checkpoint names {} signers, but you trust only {}. If you added "
+      "voters, run `paxledger member keys > new.pub` on a machine of the cluster, and `paxledger "
+      "member trust new.pub` here. If not, a node lies\n",
       signers, keys.keys.size());
 }
 
@@ -72,6 +72,11 @@ Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string
   const auto file = trust_file();
   if (!file) return file.error();
   const auto stored = client::read_trust(*file);  // the verifier reports an unreadable file
+  if (stored && !stored->keys && client->options().cluster_name.empty()) {
+    std::cerr << "warning: no checkpoint is remembered for this set of endpoints, so this read "
+                 "cannot find a rewritten history. Use the same endpoints each time, and --node "
+                 "to ask one node\n";
+  }
   if (keys_file.empty()) {
     if (stored && stored->keys) warn_of_more_signers(stored->note, *stored->keys);
     return std::make_shared<client::Verifier>(*client, std::nullopt, *file);

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "cli/commands.hpp"
@@ -51,20 +52,24 @@ Result<ExitCode> list(const CommonOptions& options) {
 }
 
 Result<ExitCode> print_keys(const CommonOptions& options) {
-  const auto connection = connect(options);
+  auto connection = connect(options);
   if (!connection) return connection.error();
   const auto keys = client::fetch_keys(*connection->client);
   if (!keys) return keys.error();
   const std::string text = ledger::to_text(*keys);
-  Json json{{"keys", Json::array()}, {"missing", Json::array()}, {"text", text}};
-  for (const auto& [node, key] : keys->keys) {
-    json["keys"].push_back({{"node", node.value()}, {"key", ledger::verifier_key(node, key)}});
+  std::set<std::string> in_use;
+  for (const auto& status : connection->ask("status", *connection->select(std::nullopt))) {
+    in_use.insert(get_or(parse(status.value.view()), "signing_key", std::string()));
   }
-  for (const NodeId node : client::missing_keys(*keys)) {
-    json["missing"].push_back(node.value());
+  Json json{{"keys", Json::array()}, {"unconfirmed", Json::array()}, {"text", text}};
+  for (const auto& [node, key] : keys->keys) {
+    const std::string line = ledger::verifier_key(node, key);
+    json["keys"].push_back({{"node", node.value()}, {"key", line}});
+    if (in_use.contains(line)) continue;
+    json["unconfirmed"].push_back(node.value());
     std::cerr << fmt::format(
-        "the key of node {} is unknown, so its signatures will not count; run this again when the "
-        "node can be reached\n",
+        "warning: node {} did not confirm its key, which may be revoked or a placeholder; run this "
+        "again when the node can be reached\n",
         node.value());
   }
   return print(options, json, text);

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <fstream>
 #include <sstream>
+#include <thread>
 
 #include "client/session.hpp"
 
@@ -54,7 +55,7 @@ Result<void> write_atomically(const std::filesystem::path& file, std::string_vie
   return result;
 }
 
-Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file) {
+Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file, Duration timeout) {
   std::error_code ignored;  // open() reports it
   std::filesystem::create_directories(file.parent_path(), ignored);
   const std::string name = file.string() + ".lock";
@@ -64,8 +65,13 @@ Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file) {
     ::flock(descriptor, LOCK_UN);  // a fork may have the descriptor too
     ::close(descriptor);
   });
-  while (::flock(descriptor, LOCK_EX) != 0) {
-    if (errno != EINTR) return io_error("lock " + name);
+  const auto end = std::chrono::steady_clock::now() + timeout;
+  while (::flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK) return io_error("lock " + name);
+    if (std::chrono::steady_clock::now() >= end) {
+      return Error{ErrorCode::timeout, "another process holds the lock " + name};
+    }
+    std::this_thread::sleep_for(std::chrono::microseconds(200));
   }
   return held;
 }

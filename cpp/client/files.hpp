@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/result.hpp"
+#include "base/time.hpp"
 
 namespace paxledger::client {
 
@@ -22,7 +23,8 @@ namespace paxledger::client {
                                             std::string_view bytes);
 
 // Waits for the lock FILE.lock, and holds it while the result lives. Creates the folder. Errors:
-// io.
-[[nodiscard]] Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file);
+// io, timeout.
+[[nodiscard]] Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file,
+                                                        Duration timeout);
 
 }  // namespace paxledger::client

@@ -77,14 +77,14 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
 void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
                       const std::filesystem::path& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done) {
-  if (const auto writable = check_writable(file); !writable) {
-    return done(
-        {{.code = ErrorCode::io, .message = writable.error().message + "; nothing was written"},
-         {}});
+  const auto writable = check_writable(file);
+  const auto known = writable ? verifier->remembered_height() : writable.error();
+  if (!known) {
+    const Error& error = known.error();
+    return done({{.code = error.code, .message = error.message + "; nothing was written"}, {}});
   }
   const auto wanted = std::make_shared<WantedReceipt>(
-      WantedReceipt{verifier, std::string(command.key), std::string(command.value), file,
-                    verifier->remembered_height()});
+      WantedReceipt{verifier, std::string(command.key), std::string(command.value), file, *known});
   command.receipt = true;
   verifier->client().execute(
       command, call, [wanted, call, done = std::move(done)](const Outcome& put) {

@@ -11,6 +11,7 @@
 #include "client/request.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
+#include "ledger/block.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::client {
@@ -27,6 +28,7 @@ std::string placeholder(NodeId node) {
 // What one endpoint says.
 struct Claim {
   NodeId node;
+  ClusterId cluster;
   std::set<std::uint32_t> voters;
   std::map<NodeId, std::string> keys;  // those in its state, and its own from its status
 };
@@ -37,7 +39,8 @@ std::optional<Claim> claim_of(const Result<wire::ScanReply>& signers, const Outc
     const auto own = ledger::parse_cluster_keys(ledger::to_text(ledger::ClusterKeys{}) +
                                                 status.at("signing_key").get<std::string>() + "\n");
     if (!own || own->keys.size() != 1) return std::nullopt;
-    Claim claim{own->keys.begin()->first, status.at("voters"), own->keys};
+    const ClusterId cluster = ledger::cluster_id(status.at("cluster").get<std::string>());
+    Claim claim{own->keys.begin()->first, cluster, status.at("voters"), own->keys};
     // Nodes that do not vote serve no reads. A voter that serves none may be out of date.
     if (!signers)
       return claim.voters.contains(claim.node.value()) ? std::nullopt : std::optional(claim);
@@ -52,16 +55,20 @@ std::optional<Claim> claim_of(const Result<wire::ScanReply>& signers, const Outc
 }
 
 // Applies the rules in the header. `claims` lacks the endpoints that did not answer.
-Result<ledger::ClusterKeys> keys_of(std::vector<Claim> claims, std::size_t endpoints,
-                                    ClusterId cluster) {
+Result<ledger::ClusterKeys> keys_of(std::vector<Claim> claims, std::size_t endpoints) {
   const auto is_agreed = [&](const auto& says) {
     return static_cast<std::size_t>(std::ranges::count_if(claims, says)) > endpoints / 2;
   };
   std::set<std::uint32_t> voters, answering;
+  ledger::ClusterKeys keys;
   for (const Claim& claim : claims) {
-    if (is_agreed([&](auto& each) { return each.voters == claim.voters; })) voters = claim.voters;
+    const auto is_same = [&](auto& each) {
+      return each.cluster == claim.cluster && each.voters == claim.voters;
+    };
+    if (!is_agreed(is_same)) continue;
+    keys.cluster = claim.cluster;
+    voters = claim.voters;
   }
-  ledger::ClusterKeys keys{cluster, {}};
   for (const std::uint32_t voter : voters) keys.keys[NodeId(voter)] = placeholder(NodeId(voter));
   if (!voters.empty())
     endpoints -= std::erase_if(claims, [&](auto& each) { return !keys.keys.contains(each.node); });
@@ -98,10 +105,6 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
 
   void ask_nodes(const Outcome& answer) {
     if (!answer.ok()) return done(answer.error());
-    const auto proof = kv::decode_proof(answer.value.view());
-    const auto checkpoint = proof ? ledger::parse_note(proof->note) : proof.error();
-    if (!checkpoint) return done(Error{ErrorCode::unverified, checkpoint.error().message});
-    cluster = client.options().cluster.value_or(checkpoint->cluster);
     const Duration timeout = std::min<Duration>(kNodeTimeout, *budget.left().deadline / 2);
     for (std::size_t i = 0; i < endpoints; ++i) ask_node(Budget(client.options(), {timeout, i}));
   }
@@ -124,14 +127,13 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
       if (claim) claims.push_back(std::move(*claim));
       if (++answers < endpoints) return;
     }
-    done(keys_of(claims, endpoints, cluster));
+    done(keys_of(claims, endpoints));
   }
 
   Client& client;
   const Budget budget;
   const Done<ledger::ClusterKeys> done;
   const std::size_t endpoints = client.options().endpoints.size();
-  ClusterId cluster;
   std::mutex mutex;  // guards what follows
   std::vector<Claim> claims;
   std::size_t answers = 0;
@@ -162,7 +164,9 @@ void fill_missing_keys(ledger::ClusterKeys& keys, const ledger::ClusterKeys& sou
     const auto found = source.keys.find(node);
     if (found == source.keys.end()) continue;
     const auto is_same = [&](const auto& each) { return each.second == found->second; };
-    if (std::none_of(keys.keys.begin(), keys.keys.end(), is_same)) keys.keys[node] = found->second;
+    if (std::ranges::none_of(keys.keys, is_same) &&
+        std::ranges::count_if(source.keys, is_same) == 1)
+      keys.keys[node] = found->second;
   }
 }
 

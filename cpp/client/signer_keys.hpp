@@ -9,8 +9,8 @@
 namespace paxledger::client {
 
 // Asks every endpoint, so that a lying minority cannot supply a majority of the keys:
-//  1. The voters are those that more than half of the endpoints name. Endpoints that answer as
-//     another node than these do not count below.
+//  1. The cluster and its voters are those that more than half of the endpoints name. Endpoints
+//     that answer as another node than these do not count below.
 //  2. If all endpoints answer, one as each voter, each names its own key and no other.
 //  3. Otherwise a key counts if more than half of the endpoints name it.
 // A voter without a key gets a placeholder with which nobody can sign, so that it still counts for
@@ -21,7 +21,7 @@ void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKey
 
 // The voters that have a placeholder.
 [[nodiscard]] std::vector<NodeId> missing_keys(const ledger::ClusterKeys& keys);
-// Replaces placeholders by the keys of `source`, but never lists a key twice.
+// Replaces placeholders by the keys of `source`, except for keys that two nodes would share.
 void fill_missing_keys(ledger::ClusterKeys& keys, const ledger::ClusterKeys& source);
 
 }  // namespace paxledger::client

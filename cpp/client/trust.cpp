@@ -28,7 +28,7 @@ Result<void> write_trust(const std::filesystem::path& file, const Trust& trust) 
 
 Result<void> replace_trusted_keys(const std::filesystem::path& file,
                                   const ledger::ClusterKeys& keys) {
-  const auto held = lock_beside(file);
+  const auto held = lock_beside(file, std::chrono::seconds(10));
   if (!held) return held.error();
   const auto trust = read_trust(file);
   if (!trust) return trust.error();

@@ -22,7 +22,7 @@ struct Trust {
 [[nodiscard]] Result<Trust> read_trust(const std::filesystem::path& file);
 // Precondition: it has keys and a checkpoint. Errors: io.
 [[nodiscard]] Result<void> write_trust(const std::filesystem::path& file, const Trust& trust);
-// Keeps the checkpoint. Errors: io, configuration (the file is missing, or of another cluster).
+// Keeps the checkpoint. Errors: io, timeout, configuration (no file, or one of another cluster).
 [[nodiscard]] Result<void> replace_trusted_keys(const std::filesystem::path& file,
                                                 const ledger::ClusterKeys& keys);
 

@@ -77,9 +77,9 @@ Trust Verifier::trust() const {
   return trust_;
 }
 
-Height Verifier::remembered_height() {
+Result<Height> Verifier::remembered_height() {
   const std::lock_guard lock(mutex_);
-  (void)reload();  // the next proof reports an unreadable file
+  if (auto loaded = reload(); !loaded) return loaded.error();
   return trust_.checkpoint.height;
 }
 
@@ -189,9 +189,9 @@ Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven
       return refused_proof(client_, proven.endpoint,
                            valid.error().message +
                                ". If nodes or their keys were changed on purpose, run `paxledger "
-                               "member keys > cluster.pub` "
-                               "and pass that file as the keys, or to `paxledger member trust`. If "
-                               "the cluster was created anew, " +
+                               "member keys > new.pub` on a machine of the cluster, and pass that "
+                               "file as the keys, or to `paxledger member trust`. If the cluster "
+                               "was created anew, " +
                                how_to_forget());
     }
     signed_note_ = proven.note;
@@ -205,7 +205,8 @@ Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven
 }
 
 Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& proven) {
-  const auto held = file_.empty() ? std::shared_ptr<void>() : lock_beside(file_);
+  const auto held =
+      file_.empty() ? std::shared_ptr<void>() : lock_beside(file_, *call.budget.left().deadline);
   if (!held) return held.error();
   if (auto loaded = reload(); !loaded) return loaded.error();
   if (signed_note_.empty()) return Verdict::ask_again;  // the file has other keys now
@@ -275,8 +276,7 @@ Error Verifier::conflict(const Trust& known, const Proven& proven) const {
           " does not continue the remembered one at height " + std::to_string(before.value()) +
           ". The history was " + (now < before ? "rolled back" : "rewritten or forked") +
           ", or this node lies. Keep the two signed checkpoints below as evidence. If the cluster "
-          "was "
-          "created anew on purpose, " +
+          "was created anew on purpose, " +
           how_to_forget() + ".\n\nRemembered:\n" + known.note + "\nReceived:\n" + proven.note);
 }
 

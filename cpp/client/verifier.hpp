@@ -63,7 +63,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   // The keys and the newest checkpoint, as of the last call.
   [[nodiscard]] Trust trust() const;
   // The height of the newest checkpoint, including that of the file; 0 before the first.
-  [[nodiscard]] Height remembered_height();
+  [[nodiscard]] Result<Height> remembered_height();
   [[nodiscard]] Client& client() const { return client_; }
 
  private:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import shutil
+import subprocess
 from pathlib import Path
 
 import pytest
 
-from cluster import Cluster
+from cluster import COMMAND, Cluster
 from cluster_fixtures import MakeCluster
 from test_keys import add_user, run_as
 
@@ -56,8 +57,31 @@ def test_a_limited_user_gets_proofs_with_a_node_down(
     assert run_as(user, "get", "app/b", "--verify").returncode == NOT_FOUND
     assert "app/a" in run_as(user, "scan", "app/", "--verify").stdout
     assert run_as(user, "scan", "app", "--verify").returncode == REFUSED
-    assert len(run_as(user, "member", "keys").stdout.split()) == 1 + 3
+    keys = run_as(user, "member", "keys")
+    assert len(keys.stdout.split()) == 1 + 3
+    assert keys.stderr.count("warning") == keys.stderr.count("node 1 did not confirm") == 1
     assert (tmp_path / f"state/paxledger/{cluster.name}.trust").exists()
+
+
+def test_a_warning_says_that_other_endpoints_have_another_trust_file(
+    make_cluster: MakeCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    cluster = make_cluster().start()
+    for node, warns in ((1, True), (1, False), (2, True)):
+        command = [str(COMMAND), "scan", "--verify", "--endpoint", cluster.node(node).endpoint]
+        run = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert (run.returncode, "no checkpoint is remembered" in run.stderr) == (0, warns)
+
+
+def test_nothing_is_written_for_a_receipt_if_the_trust_file_is_damaged(
+    make_cluster: MakeCluster,
+) -> None:
+    cluster = make_cluster(1).start()
+    (cluster.data_dir / "client.trust").write_text("damaged")
+    run = cluster.command("put", "k", "v", "--receipt", cluster.root / "receipt")
+    assert "nothing was written" in run.stderr
+    assert cluster.command("get", "k").returncode == NOT_FOUND
 
 
 def test_nodes_that_do_not_vote_confirm_the_keys(make_cluster: MakeCluster) -> None:

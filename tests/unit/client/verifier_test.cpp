@@ -7,12 +7,14 @@
 #include <nlohmann/json.hpp>
 
 #include "base/byte_reader.hpp"
+#include "client/files.hpp"
 #include "client/receipt.hpp"
 #include "client/request.hpp"
 #include "client/scan.hpp"
 #include "client/signer_keys.hpp"
 #include "fake_node.hpp"
 #include "kv/state_keys.hpp"
+#include "ledger/block.hpp"
 #include "ledger/merkle.hpp"
 #include "ledger/sha256.hpp"
 
@@ -26,7 +28,7 @@ Digest secret_of(std::uint32_t node) {
 }
 
 ledger::ClusterKeys three_keys() {
-  ledger::ClusterKeys keys{ClusterId(1), {}};
+  ledger::ClusterKeys keys{ledger::cluster_id("test"), {}};
   for (const std::uint32_t node : {1u, 2u, 3u})
     keys.keys[NodeId(node)] = ledger::public_key_of(secret_of(node));
   return keys;
@@ -58,7 +60,7 @@ struct History {
     return proof;
   }
 
-  ClusterId cluster{1};
+  ClusterId cluster = three_keys().cluster;
   std::vector<std::uint32_t> signers{1, 2};
   std::vector<Digest> blocks;
   kv::Tree tree;
@@ -196,6 +198,15 @@ TEST(Verifier, AnOldKeyFileDoesNotUndoARevocation) {
   for (const char* suffix : {"", ".lock"}) std::filesystem::remove(file + suffix);
 }
 
+TEST(Verifier, GivesUpIfTheFileStaysLocked) {
+  const std::string file = testing::TempDir() + "paxledger-locked-" + std::to_string(::getpid());
+  const Reader reader({"a"});
+  const auto held = lock_beside(file, {});
+  const auto verifier = std::make_shared<Verifier>(*reader.db, three_keys(), file);
+  EXPECT_EQ(code_of(verifier->get("a", {std::chrono::milliseconds(200)})), ErrorCode::timeout);
+  std::filesystem::remove(file + ".lock");
+}
+
 TEST(VerifiedScan, RefusesPagesThatDoNotFit) {
   const History truth("abc");
   EXPECT_EQ(code_of(Reader({truth, "abcd"}).scan_all()), ErrorCode::unverified);
@@ -282,12 +293,15 @@ struct Story {
   std::uint32_t secret = node;
   std::map<std::uint32_t, std::uint32_t> logged{{1, 1}, {2, 2}};  // secrets by node
   std::vector<int> voters{1, 2, 3};
+  std::string cluster = "test";
 };
 
 // Tells the stories in turn, and repeats the last one. Its log is empty unless a scan is
 // linearizable. It signs checkpoints as node 1, and with secret 4 as node 3.
 FakeNode::Behaviour telling(std::vector<Story> stories) {
-  kv::Proof proof = History("a").prove(kv::KeyRange::of_key("a"));
+  History history("a");
+  history.cluster = ledger::cluster_id(stories.front().cluster);
+  kv::Proof proof = history.prove(kv::KeyRange::of_key("a"));
   const ledger::Checkpoint checkpoint = *ledger::parse_note(proof.note);
   proof.note = ledger::to_note({checkpoint,
                                 {ledger::sign(checkpoint, NodeId(1), secret_of(1)),
@@ -309,7 +323,8 @@ FakeNode::Behaviour telling(std::vector<Story> stories) {
     }
     if (stories.size() > 1) stories.erase(stories.begin());
     const std::string key = ledger::public_key_of(secret_of(story.secret));
-    const nlohmann::json status{{"voters", story.voters},
+    const nlohmann::json status{{"cluster", story.cluster},
+                                {"voters", story.voters},
                                 {"signing_key", ledger::verifier_key(NodeId(story.node), key)}};
     return wire::ValueReply{.id = id, .value = SharedBytes(status.dump())};
   };
@@ -344,6 +359,16 @@ TEST(SignerKeys, OneNodeNeverGetsAMajorityOfTheKeys) {
       }
     }
   }
+}
+
+TEST(SignerKeys, OneNodeDoesNotChooseTheCluster) {
+  const ThreeNodes nodes({Story{.node = 1, .cluster = "old"}}, {2}, Story{3});
+  EXPECT_EQ(*fetch_keys(*nodes.db), three_keys());
+}
+
+TEST(SignerKeys, OneNodeCannotTakeTheKeyOfAnother) {
+  const ThreeNodes nodes({Story{.node = 1, .secret = 2}}, {2}, Story{3});
+  EXPECT_EQ(code_of(fetch_keys(*nodes.db)), ErrorCode::unverified);
 }
 
 TEST(SignerKeys, AVoterThatIsDownGetsItsLoggedKeyOrAPlaceholder) {
