@@ -138,7 +138,7 @@ class System(ABC):
         trace: TracebackType | None,
     ) -> None:
         """Kill the nodes."""
-        for node in self.processes:
+        for node in list(self.processes):
             self.kill(node)
 
     def start(self, node: int, *options: str) -> None:
@@ -153,8 +153,9 @@ class System(ABC):
 
     def kill(self, node: int) -> None:
         """Kill a node with SIGKILL."""
-        self.processes[node].kill()
-        self.processes[node].wait()
+        process = self.processes.pop(node)
+        process.kill()
+        process.wait()
 
     def wait_until_ready(self) -> None:
         """Wait until all nodes serve requests."""

@@ -13,14 +13,17 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import math
 import os
 import random
 import re
-import shutil
 import statistics
+import subprocess
 import tempfile
 import time
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from itertools import accumulate
 from pathlib import Path
 
 import matplotlib.pyplot as plt
@@ -39,13 +42,21 @@ def fill(system: Paxledger) -> None:
 
 
 def start_seconds(system: Paxledger) -> float:
-    """Kill a follower and start it; return the time until it has read its disk and answers."""
+    """Kill a follower and start it; return the time until it has read its disk and answers.
+
+    The other nodes are paused meanwhile, because real ones do not share its processors.
+    """
     node = random.choice(sorted(set(system.ports) - {system.leader()}))
     system.kill(node)
+    others = list(system.processes.values())
+    for process in others:
+        process.suspend()
     begin = time.perf_counter()
     system.start(node)
     wait_for(lambda: http_answer(system.http[node], "/status"), f"node {node}")
     taken = time.perf_counter() - begin
+    for process in others:
+        process.resume()
     system.wait_until_ready()
     return taken
 
@@ -56,10 +67,23 @@ def count_in_logs(system: Paxledger, text: str) -> int:
 
 
 def is_writing_snapshot(system: Paxledger) -> bool:
-    """Whether any node has begun a snapshot and not ended it yet."""
-    logs = [file.read_text("utf-8") for file in system.folder.glob("node-*.log")]
-    events = "(begins|wrote|cannot write) the snapshot"
+    """Whether a running node has begun a snapshot and not ended it yet."""
+    logs = [(system.folder / f"node-{node}.log").read_text("utf-8") for node in system.processes]
+    events = "(begins|wrote|cannot write|loaded) the snapshot"
     return any(re.findall(events, log)[-1:] == ["begins"] for log in logs)
+
+
+def summary(values: Iterable[float]) -> str:
+    """The median with its 95 % confidence interval (sign test), and the range."""
+    ordered = sorted(values)
+    count = len(ordered)
+    tails = accumulate(math.comb(count, below) / 2**count for below in range(count))
+    rank = sum(tail <= 0.025 for tail in tails)
+    interval = f"{ordered[rank - 1]:.2f} to {ordered[-rank]:.2f}" if rank else "too few rounds"
+    return (
+        f"median {statistics.median(ordered):.2f} (95 %: {interval}); "
+        f"{count} rounds from {ordered[0]:.2f} to {ordered[-1]:.2f}"
+    )
 
 
 def measure_start(system: Paxledger) -> None:
@@ -68,7 +92,8 @@ def measure_start(system: Paxledger) -> None:
     commands = MILLION_KEYS.keys
     while commands < 10_000_000:
         commands += system.run(MILLION_KEYS)["completed"]
-    for is_idle in [False, True] * 3:
+    times: dict[str, list[float]] = {}
+    for is_idle in [False, False, True] * 6:
         commands += system.run(MILLION_KEYS)["completed"]
         for _ in range(2 * is_idle):  # the next snapshot may be due at once
             time.sleep(1)
@@ -76,6 +101,23 @@ def measure_start(system: Paxledger) -> None:
         when = "when idle" if is_idle else "right after full load"
         taken = start_seconds(system)
         print(f"{commands:,} commands, killed {when}: starts in {taken:.2f} s", flush=True)
+        times.setdefault(when, []).append(taken)
+    for when, seconds in times.items():
+        print(f"seconds, killed {when}:", summary(seconds))
+
+
+@contextlib.contextmanager
+def busy_processors() -> Iterator[None]:
+    """Run a loop of the lowest priority on each processor.
+
+    A hypervisor can take milliseconds to wake an idle processor. That would favour more work.
+    """
+    loop = ["setpriv", "--pdeathsig", "KILL", "chrt", "-i", "0", "sh", "-c", "while :; do :; done"]
+    with contextlib.ExitStack() as stack:
+        for cpu in os.sched_getaffinity(0):
+            process = stack.enter_context(subprocess.Popen(["taskset", "-c", str(cpu), *loop]))
+            stack.callback(process.kill)
+        yield
 
 
 def load_next_snapshot(system: Paxledger) -> dict[str, float]:
@@ -111,35 +153,43 @@ def measure_snapshot(system: Paxledger, minutes: float) -> None:
             flush=True,
         )
     for name in ("p50", "p99"):
-        ratios = sorted(during[name] / without[name] for during, without in rounds)
-        print(
-            f"{name}: {statistics.median(ratios):.2f} times ({ratios[0]:.2f} to {ratios[-1]:.2f})"
-        )
+        print(f"{name}:", summary(during[name] / without[name] for during, without in rounds))
     print(f"memory of a node: {system.memory_mib():.0f} MiB")
 
 
-def measure_transfer(system: Paxledger) -> None:
-    """Empty a follower's disk under a light load, so that it must fetch a million keys."""
+def measure_transfer(system: Paxledger, minutes: float) -> None:
+    """Compare a light load while a follower is down, and while it fetches a million keys.
+
+    A real follower has its own machine. This one writes to memory, and has the lowest priority.
+    """
     fill(system)
     while count_in_logs(system, "pruned the blocks") < 3:
         system.run(MILLION_KEYS)
-    for _ in range(7):
-        wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
-        load, node = replace(STEADY, rate=1000, seconds=3), system.follower()
-        before = system.run(load)["latency_ms"]
+    load, node = replace(STEADY, rate=1000, seconds=2, warm_up=0.1), system.follower()
+    folder = system.folder / f"data/node-{node}"
+    rounds = []
+    end = time.monotonic() + 60 * minutes
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:
         system.kill(node)
-        shutil.rmtree(system.folder / f"data/node-{node}")
-        os.sync()  # a real node has its own disk
-        system.start(node)
-        during = system.run(load)["latency_ms"]
-        system.wait_until_ready()
-        log = (system.folder / f"node-{node}.log").read_text("utf-8")
-        sender = int(re.findall(r"fetches the snapshot .* from node (\d+)", log)[-1])
-        print(
-            "from the leader:" if sender == system.leader() else "from a follower:",
-            *(f"{name} {before[name]:g} to {during[name]:g} ms;" for name in ("p50", "p99", "max")),
-            flush=True,
-        )
+        folder.rename(folder.with_suffix(".moved"))
+        folder.symlink_to(memory)
+        while time.monotonic() < end:
+            wait_for(lambda: not is_writing_snapshot(system), "the snapshots")
+            before = system.run(load)["latency_ms"]
+            system.start(node)
+            os.sched_setscheduler(system.processes[node].pid, os.SCHED_IDLE, os.sched_param(0))
+            during = system.run(load)["latency_ms"]
+            system.wait_until_ready()
+            system.kill(node)
+            subprocess.run(["find", memory, "-mindepth", "1", "-delete"], check=True)
+            log = (system.folder / f"node-{node}.log").read_text("utf-8")
+            sender = int(re.findall(r"fetches the snapshot .* from node (\d+)", log)[-1])
+            if sender == system.leader():
+                rounds.append((before, during))
+            print(f"from node {sender}: p99 {before['p99']:g} to {during['p99']:g} ms", flush=True)
+    for name in ("p50", "p99", "max"):
+        added = summary(during[name] - before[name] for before, during in rounds)
+        print(f"ms added to {name} if the leader sends:", added)
 
 
 def disk_gb(system: Paxledger) -> float:
@@ -177,7 +227,7 @@ def main() -> None:
     """Run the program."""
     parser = argparse.ArgumentParser(description="Measure what a long history costs.")
     parser.add_argument("what", choices=("start", "snapshot", "transfer", "soak"))
-    parser.add_argument("--minutes", type=int, help="default: 15 for snapshot, 60 for soak")
+    parser.add_argument("--minutes", type=int, help="default: snapshot 24, transfer 3, soak 60")
     parser.add_argument("--programs", type=Path, default=ROOT / "build/bin")
     options = parser.parse_args()
     settings = {"soak": "history: 1GB", "transfer": "history: 1MB"}.get(options.what, "")
@@ -188,9 +238,10 @@ def main() -> None:
         if options.what == "start":
             measure_start(system)
         elif options.what == "snapshot":
-            measure_snapshot(system, options.minutes or 15)
+            with busy_processors():
+                measure_snapshot(system, options.minutes or 24)
         elif options.what == "transfer":
-            measure_transfer(system)
+            measure_transfer(system, options.minutes or 3)
         else:
             measure_soak(system, options.minutes or 60)
 
