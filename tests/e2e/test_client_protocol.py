@@ -191,9 +191,9 @@ def test_a_client_that_floods_is_told_overloaded_and_nothing_is_lost(
 def test_blocks_of_any_height_can_be_read_and_none_above_the_head(cluster: Cluster) -> None:
     client = cluster.client()
     assert client.put(b"k", b"v").ok
+    assert client.get(b"k").value == b"v"  # waits until this node has applied the block
     head = client.chain(1)
-    # The node may apply a block while it reads the others.
-    assert head.ok and head.first == 1 and 1 <= len(head.blocks) <= head.height
+    assert head.ok and head.first == 1 and len(head.blocks) == head.height
     beyond = client.chain(head.height + 1_000_000)
     assert beyond.ok and not beyond.blocks and beyond.height >= head.height
     assert client.chain(0).blocks[0] == client.chain(1).blocks[0]
