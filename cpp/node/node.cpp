@@ -8,10 +8,8 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "node/access.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
-#include "node/replace_file.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -21,47 +19,6 @@ using std::chrono::milliseconds;
 constexpr std::size_t kEventsMax = 4096;
 constexpr Duration kReopeningPoll = milliseconds(20);
 constexpr Duration kStopTimeout = milliseconds(500);
-
-StartFailure port_failure(const Error& error) {
-  return {error.code == ErrorCode::configuration ? kExitConfiguration : kExitUnavailable,
-          error.message};
-}
-
-// Nothing in a cluster without keys. Errors: configuration.
-Result<std::optional<net::KeyPair>> read_keys(const Configuration& configuration, NodeId self) {
-  if (!configuration.has_keys()) return std::optional<net::KeyPair>();
-  const auto secret_key = configuration.read_secret_key(self);
-  if (!secret_key) return secret_key.error();
-  auto keys = net::key_pair_of(*secret_key);
-  if (!keys) return keys.error();
-  if (keys->public_key != configuration.find(self)->key) {
-    return Error{ErrorCode::configuration,
-                 "the secret key of node " + std::to_string(self.value()) +
-                     " does not belong to its key in " + configuration.file.string() +
-                     "; there, write key: \"" + keys->public_key + "\""};
-  }
-  return std::optional(std::move(*keys));
-}
-
-std::vector<net::PeerAddress> peers_of(const Configuration& configuration, NodeId self) {
-  std::vector<net::PeerAddress> peers;
-  for (const NodeEntry& entry : configuration.nodes) {
-    if (entry.id != self) peers.push_back({entry.id, entry.peer.tcp(), entry.key});
-  }
-  return peers;
-}
-
-net::PeerTransportSettings peer_settings(const Configuration& configuration, NodeId self,
-                                         const std::optional<net::KeyPair>& keys) {
-  net::PeerTransportSettings settings;
-  settings.keys = keys;
-  settings.cluster = configuration.cluster_id;
-  settings.self = self;
-  settings.fault_seed = Seed{random_number()};
-  settings.listen_endpoint = configuration.listening(self).peer.tcp();
-  settings.peers = peers_of(configuration, self);
-  return settings;
-}
 
 spdlog::level::level_enum level_of(engine::Notice::Level level) {
   switch (level) {
@@ -155,37 +112,6 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   return std::nullopt;
 }
 
-std::optional<StartFailure> Node::open_ports() {
-  const auto keys = read_keys(configuration_, self_);
-  if (!keys) return port_failure(keys.error());
-  if (keys->has_value()) {
-    auto authenticator = net::Authenticator::open(context_);
-    if (!authenticator) return port_failure(authenticator.error());
-    authenticator_.emplace(std::move(*authenticator));
-  }
-  auto peers = net::PeerTransport::open(context_, peer_settings(configuration_, self_, *keys));
-  if (!peers.ok()) return port_failure(peers.error());
-  peers_.emplace(std::move(*peers));
-  auto clients = ClientServer::open(context_, configuration_, self_, *keys, counters_);
-  if (!clients.ok()) return port_failure(clients.error());
-  clients_.emplace(std::move(*clients));
-  // In the order of wait().
-  poller_.add(peers_->pollable());
-  poller_.add(clients_->listener().pollable());
-  for (const int descriptor : {log_durable_event_.fd(), events_->fd(), stop_descriptor_}) {
-    poller_.add(descriptor);
-  }
-  if (authenticator_) poller_.add(authenticator_->descriptor());
-  http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); });
-  const Address http = configuration_.listening(self_).http;
-  const auto token = configuration_.read_http_token(http);
-  if (!token) return port_failure(token.error());
-  if (auto listening = http_->open(http, *token); !listening.ok()) {
-    return port_failure(listening.error());
-  }
-  return std::nullopt;
-}
-
 void Node::start_replica(NodeStorage::Opened opened) {
   for (const storage::Notice& notice : opened.notices) {
     spdlog::log(level_of(notice.level), "{}", notice.text);
@@ -269,79 +195,9 @@ void Node::poll_once() {
   if (repair_wanted_) repair(*std::exchange(repair_wanted_, std::nullopt));
 }
 
-void Node::admit_connections() {
-  if (!authenticator_) return;
-  authenticator_->answer(
-      [this](std::string_view domain, std::string_view key, std::string_view from) {
-        const auto& state = replica_->applied().store();
-        const bool is_known =
-            configuration_.find_key(key) != nullptr ||
-            (domain == net::kClientDomain && find_user(key, configuration_, state, cluster_time()));
-        if (const auto held_back = is_known ? std::nullopt : refused_keys_.allow(now_)) {
-          spdlog::warn(
-              "refused {} at the port for {}: its key {} is not known here ({} more since the last "
-              "line)",
-              from, domain, key, *held_back);
-        }
-        return is_known;
-      });
-}
-
 ClusterTime Node::cluster_time() const {
   const auto since = std::chrono::duration_cast<std::chrono::microseconds>(now_ - applied_at_);
   return replica_->applied().store().time().plus(static_cast<std::uint64_t>(since.count()));
-}
-
-void Node::update_nodes() {
-  if (!configuration_.has_keys()) return;
-  const auto entry = replica_->applied().store().find(kv::kNodesKey);
-  if (!entry || entry->revision == nodes_revision_) return;
-  nodes_revision_ = entry->revision;
-  auto newest = parse_configuration(entry->value, configuration_.nodes_file());
-  if (!newest) return spdlog::error("ignored the new nodes: {}", newest.error().message);
-  // A node that fetches the history finds older ones first.
-  if (newest->nodes_version <= configuration_.nodes_version) return;
-  if (newest->find(self_) == nullptr) {
-    return spdlog::warn("this node was removed from the cluster; stop it");
-  }
-  configuration_.nodes = std::move(newest->nodes);
-  configuration_.nodes_version = newest->nodes_version;
-  if (auto connected = peers_->set_peers(peers_of(configuration_, self_)); !connected) {
-    spdlog::error("{}", connected.error().message);
-  }
-  nodes_changed_ = true;
-  if (auto written = replace_file(configuration_.nodes_file(), entry->value); !written)
-    spdlog::error("{}", written.error().message);
-  std::string names;
-  for (const NodeId node : configuration_.node_ids()) names += " " + std::to_string(node.value());
-  spdlog::info("the nodes of the cluster are now{}", names);
-}
-
-void Node::drain_peers(engine::Output& out) {
-  const std::uint64_t bytes_end = peers_->traffic().bytes_received + kBytesPerPoll;
-  for (std::size_t packets = 0; packets < kPacketsPerPoll; ++packets) {
-    if (peers_->traffic().bytes_received >= bytes_end) return;
-    auto packet = peers_->receive();
-    if (!packet.ok()) {
-      if (const auto held_back = peer_errors_.allow(now_)) {
-        spdlog::warn("{} ({} more since the last line)", packet.error().message, *held_back);
-      }
-      continue;
-    }
-    if (!packet->has_value()) return;
-    if (is_reopening()) continue;
-    for (paxos::Message& message : (*packet)->messages) {
-      ++counters_.peer_messages_in;
-      if (const auto* blocks = std::get_if<paxos::Blocks>(&message)) {
-        counters_.catch_up_blocks_received += blocks->blocks.size();
-      }
-      const wire::PeerHeader& header = (*packet)->header;
-      const auto* const piece = std::get_if<paxos::SnapshotPiece>(&message);
-      if (piece != nullptr && !may_install(header.from, *piece)) continue;
-      replica_->step(engine::Received{header.from, std::move(message), header.incarnation}, now_,
-                     out);
-    }
-  }
 }
 
 void Node::release_durable(engine::Output& out) {

@@ -87,7 +87,6 @@ class Node {
 
   // node.cpp: start, the loop, stop
   std::optional<StartFailure> open(storage::OpenMode mode);
-  std::optional<StartFailure> open_ports();
   void start_replica(NodeStorage::Opened opened);
   // Waits for input, steps the replica, and carries out its output once, so that everything for one
   // peer, connection or disk travels together.
@@ -102,13 +101,8 @@ class Node {
   };
   [[nodiscard]] Ready wait();
   void warn_if_late(Duration late) const;
-  // Takes the nodes of the cluster from the replicated state, if it has newer ones.
-  void update_nodes();
   // An estimate that advances without new blocks, too.
   [[nodiscard]] ClusterTime cluster_time() const;
-  // Lets known keys connect.
-  void admit_connections();
-  void drain_peers(engine::Output& out);
   void carry_out(engine::Output& out);
   void release_durable(engine::Output& out);
   void sign(engine::StateCopy copy);
@@ -119,6 +113,16 @@ class Node {
   void flush_replies();
   void fail_pending(ErrorCode writes, ErrorCode reads, const std::string& message);
   [[nodiscard]] Height height() const { return replica_->applied().height(); }
+
+  // node_addresses.cpp
+  std::optional<StartFailure> open_ports();
+  // Takes the nodes of the cluster from the replicated state, if it has newer ones.
+  void update_nodes();
+  // Lets known keys connect.
+  void admit_connections();
+
+  // node_peers.cpp
+  void drain_peers(engine::Output& out);
 
   // node_repair.cpp
   // Quarantines damaged history and reads the directory again, in another thread. Until that is

@@ -1,0 +1,37 @@
+// Input from peers.
+#include <spdlog/spdlog.h>
+
+#include <utility>
+
+#include "node/node.hpp"
+
+namespace paxledger::node {
+
+void Node::drain_peers(engine::Output& out) {
+  const std::uint64_t bytes_end = peers_->traffic().bytes_received + kBytesPerPoll;
+  for (std::size_t packets = 0; packets < kPacketsPerPoll; ++packets) {
+    if (peers_->traffic().bytes_received >= bytes_end) return;
+    auto packet = peers_->receive();
+    if (!packet.ok()) {
+      if (const auto held_back = peer_errors_.allow(now_)) {
+        spdlog::warn("{} ({} more since the last line)", packet.error().message, *held_back);
+      }
+      continue;
+    }
+    if (!packet->has_value()) return;
+    if (is_reopening()) continue;
+    for (paxos::Message& message : (*packet)->messages) {
+      ++counters_.peer_messages_in;
+      if (const auto* blocks = std::get_if<paxos::Blocks>(&message)) {
+        counters_.catch_up_blocks_received += blocks->blocks.size();
+      }
+      const wire::PeerHeader& header = (*packet)->header;
+      const auto* const piece = std::get_if<paxos::SnapshotPiece>(&message);
+      if (piece != nullptr && !may_install(header.from, *piece)) continue;
+      replica_->step(engine::Received{header.from, std::move(message), header.incarnation}, now_,
+                     out);
+    }
+  }
+}
+
+}  // namespace paxledger::node
