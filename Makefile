@@ -45,7 +45,7 @@ verify:
 	@scripts/test verify
 
 test-long:
-	@scripts/test deps build worlds tsan_nodes bindings_ends bindings_tsan
+	@scripts/test deps build long worlds tsan_nodes bindings_ends bindings_tsan
 
 test-pythons:
 	@scripts/test deps all_pythons

@@ -13,6 +13,7 @@ import pytest
 from cluster import Cluster, Node, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, check_kept
+from namespaces import require_namespaces
 from plain_client import OVERLOADED, REPAIRING
 from waiting import wait_until
 
@@ -132,10 +133,10 @@ class SmallDisk:
 
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[SmallDisk]:
+    require_namespaces()
     disk = SmallDisk(tmp_path / "small disk")
     try:
-        if not disk.mounted:
-            pytest.skip("this system lets no user mount anything")
+        assert disk.mounted
         yield disk
     finally:
         disk.close()
