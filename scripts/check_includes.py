@@ -30,6 +30,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
         {
             "base",
             "client",
+            "net/address.hpp",
             "node/configuration.hpp",
             "node/replace_file.hpp",
             "storage/directory.hpp",
@@ -37,7 +38,9 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "wire/peer_messages.hpp",
         }
     ),
-    "console": frozenset({"base", "client", "control", "ledger", "kv", "node/configuration.hpp"}),
+    "console": frozenset(
+        {"base", "client", "control", "ledger", "kv", "net/address.hpp", "node/configuration.hpp"}
+    ),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage"}),
     "cli": frozenset(
         {
@@ -50,8 +53,10 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "engine/membership_change.hpp",
             "engine/snapshot.hpp",
             "kv",
+            "net/address.hpp",
             "net/curve.hpp",
             "net/key_file.hpp",
+            "node/address_book.hpp",
             "node/configuration.hpp",
             "node/quantities.hpp",
             "node/replace_file.hpp",
