@@ -10,9 +10,34 @@
 
 namespace paxledger::net {
 
+Result<void> sync_path(const std::filesystem::path& path) {
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  // EINVAL: this file system has nothing to sync.
+  const bool synced = descriptor >= 0 && (::fsync(descriptor) == 0 || errno == EINVAL);
+  const int reason = errno;
+  if (descriptor >= 0) ::close(descriptor);
+  if (synced) return {};
+  return Error{ErrorCode::io, "cannot sync " + path.string() + ": " + std::strerror(reason)};
+}
+
+Result<void> sync_folder_of(const std::filesystem::path& file) {
+  return sync_path(file.has_parent_path() ? file.parent_path() : ".");
+}
+
+Result<void> make_folder_durably(const std::filesystem::path& folder) {
+  std::error_code error;
+  if (folder.empty() || std::filesystem::exists(folder, error)) return {};
+  if (auto made = make_folder_durably(folder.parent_path()); !made) return made;
+  std::filesystem::create_directory(folder, error);
+  if (!error) return sync_folder_of(folder);
+  return Error{ErrorCode::io, "cannot create " + folder.string() + ": " + error.message()};
+}
+
 Result<KeyPair> read_or_make_key(const std::string& file) {
+  if (auto made = make_folder_durably(std::filesystem::path(file).parent_path()); !made) {
+    return Error{ErrorCode::io, "cannot write " + file + ": " + made.error().message};
+  }
   std::error_code ignored;  // open() says what is wrong
-  std::filesystem::create_directories(std::filesystem::path(file).parent_path(), ignored);
   // A crash or a full disk may have left it empty.
   if (std::filesystem::file_size(file, ignored) == 0) std::filesystem::remove(file, ignored);
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -30,8 +55,9 @@ Result<KeyPair> read_or_make_key(const std::string& file) {
                        ::fsync(descriptor) == 0;
   const int reason = errno;
   if (descriptor >= 0) ::close(descriptor);
-  if (written) return keys;
-  return Error{ErrorCode::io, "cannot write " + file + ": " + std::strerror(reason)};
+  if (!written) return Error{ErrorCode::io, "cannot write " + file + ": " + std::strerror(reason)};
+  if (auto synced = sync_folder_of(file); !synced) return synced.error();
+  return keys;
 }
 
 }  // namespace paxledger::net

@@ -2,7 +2,7 @@
 # daemon behind it.
 paxledger_library(node_configuration configuration.cpp quantities.cpp replace_file.cpp yaml_section.cpp)
 target_link_libraries(paxledger_node_configuration
-                      PUBLIC paxledger_options paxledger::base paxledger::ledger paxledger::yaml)
+                      PUBLIC paxledger_options paxledger::base paxledger::ledger paxledger::net paxledger::yaml)
 paxledger_build_quickly(node_configuration)
 
 paxledger_module(node DEPS base ledger paxos kv engine wire storage net

@@ -12,4 +12,8 @@ namespace paxledger::node {
 // io.
 [[nodiscard]] Result<void> replace_file(const std::filesystem::path& file, std::string_view text);
 
+// The same, but a power loss leaves the old content or the new one, and after the call the new one.
+[[nodiscard]] Result<void> replace_file_durably(const std::filesystem::path& file,
+                                                std::string_view text);
+
 }  // namespace paxledger::node
