@@ -225,7 +225,7 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
       document, yaml, "limits",
       {"batch_bytes", "batch_commands", "window_slots", "window_bytes", "queue_commands",
        "queue_bytes", "pending_requests", "catch_up_bytes", "checkpoint_bytes",
-       "client_outstanding", "log_segment", "block_file"});
+       "client_outstanding", "log_segment", "block_file", "data_bytes"});
   engine::Limits& limits = configuration.limits;
   section.read_size("batch_bytes", limits.batch_bytes_max, 4 * kKiB, 2 * kMiB);
   section.read_count("batch_commands", limits.batch_commands_max, 1, 4096);
@@ -240,6 +240,7 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
   section.read_count("client_outstanding", service.client_outstanding, 1, 1'000'000);
   section.read_size("log_segment", service.log_segment_bytes, 4 * kMiB, kGiB);
   section.read_size("block_file", service.block_file_bytes, kMiB, 2 * kGiB);
+  section.read_size("data_bytes", service.data_bytes, kMiB, 16'384 * kGiB);
 }
 
 void read_cluster_name(YamlDocument& document, const YamlSection& top, Configuration& target) {
