@@ -259,6 +259,7 @@ class RecordedSimulation {
     all["voters"] = voters;
     all["non_voting"] = status.non_voting;
     all["repairing"] = status.repairing;
+    all["disk_full"] = status.disk_full;
     all["hears_quorum"] = status.hears_quorum;
     all["queued"] = status.queued_commands;
     all["in_flight"] = status.slots_in_flight;

@@ -10,9 +10,13 @@ bool CatchUp::may_begin(const paxos::Election& election, Instant now) const {
                      [](const auto& peer) { return peer.second.last.head.height > Height(0); });
 }
 
-std::optional<NodeId> CatchUp::pick(const paxos::Election& election, Height own, Instant now,
-                                    bool urgent) {
+std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links& links, Height own,
+                                    Instant now, bool urgent) {
+  if (fetch_ && election.is_closed(fetch_->peer)) fetch_.reset();
   if (fetch_) {
+    if (!fetch_->useless && links.may_bring_answer(fetch_->peer, fetch_->sent_at, now)) {
+      return std::nullopt;
+    }
     const Duration wait = fetch_->useless ? retry_interval_ : answer_timeout_;
     if (now - fetch_->sent_at < wait) return std::nullopt;
     fetch_.reset();
@@ -21,6 +25,7 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, Height own,
   if (!may_begin(election, now)) return std::nullopt;
   std::vector<NodeId> ahead;
   for (const auto& [node, peer] : election.peers()) {
+    if (election.is_closed(node)) continue;
     if (election.hears(node, now) && peer.last.head.height > own) ahead.push_back(node);
   }
   if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);

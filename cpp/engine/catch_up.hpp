@@ -8,6 +8,7 @@
 #include "base/prng.hpp"
 #include "base/state_hasher.hpp"
 #include "base/time.hpp"
+#include "engine/links.hpp"
 #include "paxos/election.hpp"
 
 namespace paxledger::engine {
@@ -39,7 +40,8 @@ class CatchUp {
 
   // The peer to send FetchBlocks to, if one is ahead and this node made no progress for a while.
   // `urgent`: without waiting.
-  std::optional<NodeId> pick(const paxos::Election& election, Height own, Instant now, bool urgent);
+  std::optional<NodeId> pick(const paxos::Election& election, const Links& links, Height own,
+                             Instant now, bool urgent);
   // Blocks from `first` on came from `from`, and the node is at height `own` now. Returns whether
   // the fetch has ended, so that the next one may start. Old answers and copies do not end it, and
   // a useless answer only after a while: otherwise each copy would cause a new fetch, without end.

@@ -104,6 +104,17 @@ struct DiskChanged {
   bool operator==(const DiskChanged&) const = default;
 };
 
+// The connection to this peer was closed from the other side, as when its process has ended.
+struct ConnectionClosed {
+  NodeId peer;
+};
+// Data is still on its way between this node and the peer. Repeated before each timer while it is.
+struct LinkBusy {
+  NodeId peer;
+  bool sending = false;
+  bool receiving = false;
+};
+
 // An operator wants these nodes, and no others, to be the voters. Answered once they have a leader;
 // or with the reason why not, for example because a new node has not fetched the blocks yet.
 struct VotersWanted {
@@ -142,9 +153,10 @@ struct SnapshotStored {
   std::uint64_t offset = 0;
 };
 
-using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
-                           BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
-                           HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored>;
+using Input =
+    std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
+                 BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver, StateHashed,
+                 SnapshotsChanged, SnapshotLoaded, SnapshotStored, ConnectionClosed, LinkBusy>;
 
 // --- outputs --------------------------------------------------------------------------------
 

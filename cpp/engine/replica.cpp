@@ -99,6 +99,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
                     Instant now)
     : first_(std::move(first)),
       settings_(settings),
+      links_(settings.timing),
       log_(settings.limits.undurable_bytes_max()),
       election_(settings.self, first_,
                 {settings.timing.heartbeat_interval, settings.timing.election_timeout},
@@ -211,6 +212,10 @@ void Replica::Impl::on(Persisted& input) {
 
 void Replica::Impl::on(DiskChanged& input) {
   log_.on_disk_changed(input, now_);
+}
+
+void Replica::Impl::on(LinkBusy& input) {
+  links_.on_busy(input, now_);
 }
 
 std::size_t Replica::Impl::full_disks() const {
@@ -345,10 +350,12 @@ Status Replica::Impl::status(Instant now) const {
     entry.non_voting = peer.last.non_voting;
     entry.head = peer.last.head;
     entry.conflicting = history_votes_.contradicts(node);
+    entry.disk_full = peer.last.disk_full;
     status.peers.push_back(entry);
   }
   if (checkpoints_.verified) status.checkpoint = checkpoints_.verified->record;
   status.snapshot = snapshots_.newest;
+  status.disk_full = log_.disk().full;
   status.epoch = membership().epoch();
   for (const auto& voter : membership().voters()) status.voters.push_back(voter.node);
   return status;
@@ -393,7 +400,7 @@ void Replica::Impl::check_invariants() const {
 }
 
 void Replica::Impl::send(NodeId to, paxos::Message message) {
-  out_->send_now.push_back({to, std::move(message)});
+  if (links_.admit(to, message, now_)) out_->send_now.push_back({to, std::move(message)});
 }
 
 void Replica::Impl::send_to_peers(const paxos::Message& message) {
@@ -416,7 +423,7 @@ Ticket Replica::Impl::persist(paxos::DurableRecord record) {
 
 void Replica::Impl::send_once_durable(NodeId to, paxos::Message message) {
   invariant(!out_->persist.records.empty(), "a promise is sent with the record that stores it");
-  out_->persist.send_after.push_back({to, std::move(message)});
+  if (links_.admit(to, message, now_)) out_->persist.send_after.push_back({to, std::move(message)});
 }
 
 void Replica::Impl::notice(Notice::Level level, std::string text) {

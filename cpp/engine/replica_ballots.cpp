@@ -46,7 +46,8 @@ void Replica::Impl::hear_decided(Ballot ballot, Slot through) {
 void Replica::Impl::watch_election() {
   if (leader_) return;
   if (candidate_) {
-    if (now_ - candidate_->progressed_at >= election_.candidacy_timeout()) {
+    if (now_ - candidate_->progressed_at >= election_.candidacy_timeout() &&
+        !candidate_receives()) {
       notice(Notice::Level::info,
              "gave up its candidacy with ballot " + to_string(candidate_->ballot()));
       election_.on_candidacy_failed();
@@ -61,8 +62,26 @@ void Replica::Impl::watch_election() {
   }
 }
 
+bool Replica::Impl::candidate_receives() const {
+  return std::any_of(voters_.begin(), voters_.end(), [this](NodeId voter) {
+    return links_.may_bring_answer(voter, candidate_->progressed_at, now_);
+  });
+}
+
+// E5. A node that lags would have to fetch blocks before it leads.
+void Replica::Impl::on(ConnectionClosed& input) {
+  const bool lags =
+      learner_.highest().value() > applied_slot().value() + settings_.limits.window_slots;
+  if (const auto early = election_.on_closed(input.peer, lags, now_)) {
+    on(early->ballot.node, *early);
+  }
+}
+
 void Replica::Impl::on(NodeId from, const paxos::PreVote& message) {
-  send(from, election_.answer(message, now_, acceptor_.promised(), votes_on(message.ballot)));
+  const auto reply =
+      election_.answer(message, now_, acceptor_.promised(), votes_on(message.ballot));
+  election_.on_answered(reply, now_);
+  send(from, reply);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::PreVoteReply& message) {
@@ -179,8 +198,10 @@ void Replica::Impl::on(NodeId from, const paxos::Promise& message) {
 void Replica::Impl::resend_prepares() {
   if (own_promise_ || now_ - candidate_->sent_at < settings_.timing.resend_interval) return;
   candidate_->sent_at = now_;
+  // Those who have promised would run themselves while a long promise of another voter arrives.
+  const bool asks_all = !candidate_->has_quorum(membership()) && candidate_receives();
   for (const NodeId voter : voters_) {
-    if (auto prepare = candidate_->prepare_for(voter)) send(voter, *prepare);
+    if (asks_all || !candidate_->has_vote_of(voter)) send(voter, candidate_->prepare_for(voter));
   }
 }
 
@@ -306,6 +327,8 @@ void Replica::Impl::on(NodeId from, const paxos::Nack& message) {
 
 void Replica::Impl::resend_accepts() {
   for (const NodeId voter : voters_) {
+    // If an Accept was lost nevertheless, the window fills, and then the link becomes idle.
+    if (links_.is_sending(voter, now_)) continue;
     const auto slots = leader_->take_unanswered(voter, settings_.timing.resend_interval,
                                                 settings_.limits.catch_up_bytes, now_);
     for (const Slot slot : slots) {

@@ -23,12 +23,13 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 }  // namespace
 
 void Replica::Impl::hash_into(StateHasher& hasher) const {
-  const auto& [first, settings, peers, voters, acceptor, log, election, candidate, leader,
+  const auto& [first, settings, peers, voters, links, acceptor, log, election, candidate, leader,
                own_promise, own_votes, planned_change, runs_next, postponed_prepare, applied,
                synced, sync_requested, learner, catch_up, repair, history_votes, compared,
                refused_at, diverged, checkpoints, snapshots, requests, batch_wait, batch_leaves_at,
                reads, read_wait, round_begins_at, ask_again_at, waiting_proofs, paged_states,
                heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+  // Links are never busy in an exploration.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, candidate, leader, runs_next, applied, synced,
              sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,

@@ -88,11 +88,19 @@ void Replica::Impl::on_compared(NodeId from, Height at, bool is_new_conflict) {
 void Replica::Impl::catch_up(bool urgent) {
   if (leader_ || diverged_ || log_.disk().backlogged) return;
   if (fetch_snapshot()) return;
-  if (const auto peer = catch_up_.pick(election_, applied_.height(), now_, urgent)) {
+  if (!urgent && awaits_accept()) return;
+  if (const auto peer = catch_up_.pick(election_, links_, applied_.height(), now_, urgent)) {
     // One block shows whether this node's own blocks belong to the peer's history.
     const std::size_t bytes = fits_both_versions(*peer) ? 0 : settings_.limits.catch_up_bytes;
     send(*peer, paxos::FetchBlocks{applied_.height().next(), static_cast<std::uint32_t>(bytes)});
   }
+}
+
+// Heartbeats overtake Accepts, which arrive in order: only a later one shows that one is missing.
+bool Replica::Impl::awaits_accept() const {
+  return links_.is_receiving(election_.leader(), now_) && !is_non_voting() &&
+         acceptor_.accepted().empty() &&
+         learner_.highest().value() < applied_slot().value() + accepts_ahead();
 }
 
 void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {

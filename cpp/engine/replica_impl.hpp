@@ -25,6 +25,7 @@
 #include "engine/catch_up.hpp"
 #include "engine/checkpoints.hpp"
 #include "engine/history_votes.hpp"
+#include "engine/links.hpp"
 #include "engine/log_progress.hpp"
 #include "engine/paged_states.hpp"
 #include "engine/reads.hpp"
@@ -67,12 +68,14 @@ class Replica::Impl {
   void on(Persisted& input);
   void on(TimerFired& input);
   void on(DiskChanged& input);
+  void on(LinkBusy& input);
   void advance();
   void resend_unanswered();
   void watch_disk();
   [[nodiscard]] bool is_busy() const;
 
   // --- elections and ballots (replica_ballots.cpp) ---
+  void on(ConnectionClosed& input);
   void on(NodeId from, const paxos::Heartbeat& heartbeat);
   void on(NodeId from, const paxos::PreVote& message);
   void on(NodeId from, const paxos::PreVoteReply& message);
@@ -85,6 +88,8 @@ class Replica::Impl {
   // The leader with `ballot` has applied all slots up to `through`.
   void hear_decided(paxos::Ballot ballot, Slot through);
   void watch_election();
+  // Whether the candidate may be waiting for promises or blocks that are on their way.
+  [[nodiscard]] bool candidate_receives() const;
   void campaign(paxos::Ballot ballot);
   void abandon_candidacy();
   void lead_if_elected();
@@ -120,6 +125,8 @@ class Replica::Impl {
   // The chains of `from` and this node were compared.
   void on_compared(NodeId from, Height at, bool is_new_conflict);
   void catch_up(bool urgent);
+  // Whether the value of the next slot may be on its way from the leader.
+  [[nodiscard]] bool awaits_accept() const;
   // Returns whether all blocks were valid, and some were new.
   bool apply_fetched(NodeId from, const paxos::Blocks& message);
   // Whether `run`, blocks of `message`, may become part of this node's history.
@@ -268,6 +275,7 @@ class Replica::Impl {
   Settings settings_;
   std::vector<NodeId> peers_;   // all other nodes
   std::vector<NodeId> voters_;  // the peers that vote in this epoch
+  Links links_;
 
   // Durable state, including records that are still being written.
   paxos::Acceptor acceptor_;

@@ -92,10 +92,12 @@ void Replica::Impl::on(SnapshotStored& input) {
 
 bool Replica::Impl::fetch_snapshot() {
   auto& fetch = snapshots_.fetch;
-  if (fetch && (leader_ || fetch->next.height <= applied_.height() ||
-                now_ - fetch->progressed_at > 8 * settings_.timing.resend_interval)) {
-    fetch.reset();
-  }
+  if (fetch && (leader_ || fetch->next.height <= applied_.height())) fetch.reset();
+  if (!fetch) return false;
+  const bool was_asked_for = fetch->resend_at > fetch->progressed_at;
+  if (was_asked_for && links_.may_bring_answer(fetch->peer, fetch->progressed_at, now_))
+    return true;
+  if (now_ - fetch->progressed_at > 8 * settings_.timing.resend_interval) fetch.reset();
   if (fetch && now_ >= fetch->resend_at) {
     fetch->resend_at = now_ + 2 * settings_.timing.resend_interval;
     send(fetch->peer, fetch->next);

@@ -26,6 +26,7 @@ struct PeerStatus {
   bool non_voting = false;
   paxos::Head head;          // from its last heartbeat
   bool conflicting = false;  // its chain differs from this node's
+  bool disk_full = false;    // from its last heartbeat
 };
 
 struct Status {
@@ -44,6 +45,10 @@ struct Status {
   Revision revision;
   std::uint64_t keys = 0;
   std::uint64_t sessions = 0;
+  std::uint64_t data_bytes = 0;       // memory of the keys and values
+  std::uint64_t data_bytes_max = 0;   // the lowest limit of this node and the voters; 0: none
+  NodeId data_limit_node;             // the node with that limit
+  bool data_full = false;             // writes that grow the data are refused, or soon will be
   std::uint64_t queued_commands = 0;  // waiting to be proposed
   std::uint64_t queued_bytes = 0;
   std::uint64_t slots_in_flight = 0;
@@ -55,6 +60,7 @@ struct Status {
   std::vector<NodeId> voters;                          // of this epoch
   std::optional<ledger::SignedCheckpoint> checkpoint;  // the newest that this node has verified
   Height snapshot;                                     // the newest on disk
+  bool disk_full = false;
 };
 
 // One entry of `paxledger queue`.

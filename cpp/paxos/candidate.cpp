@@ -19,17 +19,15 @@ std::optional<Prepare> Candidate::on_promise(NodeId from, const Promise& promise
     // P2c: of all reported values of a slot, the one with the highest ballot.
     if (best.ballot < accepted.ballot) best = accepted;
   }
+  next = promise.through.next();
   if (promise.complete) {
     votes_.insert(from);
-    next_part_.erase(from);
     return std::nullopt;
   }
-  next = promise.through.next();
   return Prepare{ballot_, next};
 }
 
-std::optional<Prepare> Candidate::prepare_for(NodeId peer) const {
-  if (votes_.contains(peer)) return std::nullopt;
+Prepare Candidate::prepare_for(NodeId peer) const {
   const auto report = next_part_.find(peer);
   return Prepare{ballot_, report == next_part_.end() ? first_ : report->second};
 }

@@ -35,8 +35,9 @@ class Candidate {
   // Precondition: `from` is a voter.
   std::optional<Prepare> on_promise(NodeId from, const Promise& promise);
 
-  // The Prepare to send to `peer` again, unless its report is complete.
-  [[nodiscard]] std::optional<Prepare> prepare_for(NodeId peer) const;
+  // The Prepare that asks `peer` for what it has not reported yet.
+  [[nodiscard]] Prepare prepare_for(NodeId peer) const;
+  [[nodiscard]] bool has_vote_of(NodeId peer) const { return votes_.contains(peer); }
 
   [[nodiscard]] bool has_quorum(const Membership& membership) const {
     return membership.is_quorum(votes_);
@@ -54,8 +55,10 @@ class Candidate {
   void hash_into(StateHasher& hasher) const {
     const auto& [sent, progressed, ballot, first, applied_elsewhere, votes, next_part, values,
                  parts_taken] = *this;
-    hasher.add(sent, progressed, ballot, first, applied_elsewhere, votes, next_part, values,
-               parts_taken);
+    hasher.add(sent, progressed, ballot, first, applied_elsewhere, votes, values, parts_taken);
+    for (const auto& [node, slot] : next_part) {
+      if (!votes.contains(node)) hasher.add(node, slot);
+    }
   }
 
   Instant sent_at;        // of the last round of Prepares
@@ -66,7 +69,7 @@ class Candidate {
   Slot first_;
   Slot applied_elsewhere_;
   std::set<NodeId> votes_;            // whose report is complete
-  std::map<NodeId, Slot> next_part_;  // of reports that are not, where the next part starts
+  std::map<NodeId, Slot> next_part_;  // of each report, where the next part starts
   std::map<Slot, AcceptedValue> values_;
   std::uint64_t parts_taken_ = 0;
 };

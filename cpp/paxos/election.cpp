@@ -55,6 +55,33 @@ void Election::on_heard(Member from, Instant now) {
   peer.incarnation = from.incarnation;
   peer.ever_heard = true;
   peer.heard_at = now;
+  // What a process sent before its end may arrive after the news of it.
+  if (peer.closed_at && now - *peer.closed_at >= timing_.heartbeat_interval) peer.closed_at.reset();
+}
+
+std::optional<PreVote> Election::on_closed(NodeId node, bool lags, Instant now) {
+  const auto peer = peers_.find(node);
+  if (peer == peers_.end() || peer->second.closed_at) return std::nullopt;
+  peer->second.closed_at = now;
+  if (node != leader_) return std::nullopt;
+  deadline_ = std::min(deadline_, now + turn(lags, now) * timing_.heartbeat_interval / 2);
+  const bool is_recent = now - refused_at_ < timing_.heartbeat_interval;
+  if (!is_recent || !peers_.contains(refused_.node)) return std::nullopt;
+  return PreVote{refused_};
+}
+
+bool Election::is_closed(NodeId node) const {
+  const auto peer = peers_.find(node);
+  return peer != peers_.end() && peer->second.closed_at;
+}
+
+std::int64_t Election::turn(bool lags, Instant now) const {
+  const auto earlier = std::count_if(peers_.begin(), peers_.end(), [&](const auto& entry) {
+    const auto& [node, peer] = entry;
+    return (lags || node < self_) && membership_.contains(node) && hears(node, now) &&
+           !peer.closed_at && !peer.last.non_voting && !peer.last.disk_full;
+  });
+  return lags ? earlier + 1 : earlier;
 }
 
 void Election::on_heartbeat(NodeId from, const Heartbeat& heartbeat, Instant now) {
@@ -66,6 +93,10 @@ void Election::on_heartbeat(NodeId from, const Heartbeat& heartbeat, Instant now
 }
 
 bool Election::on_leader(Ballot ballot, Instant now) {
+  if (ballot == leader_ballot_ && leader_ == ballot.node && is_closed(leader_)) {
+    leader_heard_at_ = now;
+    return false;  // E5: the timer and the pre-vote stay as they are
+  }
   leader_ = ballot.node;
   leader_heard_at_ = now;
   failed_candidacies_ = 0;
@@ -144,9 +175,23 @@ std::optional<PreVote> Election::on_timer(Instant now, Ballot promised, bool sel
 
 PreVoteReply Election::answer(const PreVote& asked, Instant now, Ballot promised,
                               bool self_votes) const {
-  // E2.
-  const bool granted = self_votes && !hears_healthy_leader(now) && asked.ballot > promised;
+  // E2, E5.
+  const bool misses_leader = !hears_healthy_leader(now) || is_closed(leader_);
+  const bool granted = self_votes && misses_leader && asked.ballot > promised;
   return {asked.ballot, granted, promised};
+}
+
+void Election::on_answered(const PreVoteReply& reply, Instant now) {
+  if (!reply.granted) {
+    refused_ = reply.ballot;
+    refused_at_ = now;
+  } else if (is_closed(leader_)) {
+    // E5. Give up the turn, so that the other node has time to sync its ballot.
+    const Instant closed_at = *peers_.at(leader_).closed_at;
+    if (deadline_ < closed_at + timing_.election_timeout / 2) {
+      rearm_within(closed_at, timing_.election_timeout / 2, timing_.election_timeout);
+    }
+  }
 }
 
 bool Election::on_pre_vote_reply(NodeId from, const PreVoteReply& reply) {
@@ -163,12 +208,13 @@ Duration Election::candidacy_timeout() const {
 void Election::hash_into(StateHasher& hasher) const {
   const auto& [self, membership, timing, prng, peers, leader, leader_ballot, leader_changes,
                leader_heard_at, deadline, highest_round, pre_vote_ballot, grants, started,
-               failed_candidacies] = *this;
+               failed_candidacies, refused, refused_at] = *this;
+  // Connections never close in an exploration, so a refused pre-vote has no effect.
   hasher.add(self, membership, timing.heartbeat_interval.count(), timing.election_timeout.count());
   hasher.add_jitter(prng);
   for (const auto& [node, peer] : peers) {
-    const auto& [ever_heard, heard_at, incarnation, incarnation_since, last] = peer;
-    hasher.add(ever_heard, last);
+    const auto& [ever_heard, heard_at, incarnation, incarnation_since, last, closed_at] = peer;
+    hasher.add(ever_heard, last, closed_at);
     if (!ever_heard) continue;
     hasher.add(heard_at, incarnation, incarnation_since);
   }

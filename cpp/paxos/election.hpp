@@ -7,6 +7,8 @@
 //  E3. A leader steps down if it hears no majority, or if no majority reports that it hears the
 //      leader: links can fail in one direction only.
 //  E4. Timers are randomised.
+//  E5. A node whose connection to the leader was closed asks and grants at once, and otherwise
+//      follows the leader as before. The nodes take turns by their ids, so that only one runs.
 // Nothing here is durable, and safety does not depend on it.
 #pragma once
 
@@ -48,9 +50,14 @@ class Election {
     Incarnation incarnation;
     Instant incarnation_since;  // no other one was heard from then on
     Heartbeat last;             // the newest heartbeat
+    // When its connection was closed, unless it was heard well after that.
+    std::optional<Instant> closed_at;
   };
   void on_heard(Member from, Instant now);
   void on_heartbeat(NodeId from, const Heartbeat& heartbeat, Instant now);
+  // The peer closed its connection. If this node `lags`, it takes the last turn. Returns a PreVote
+  // to answer again: its sender noticed the end of the leader a moment earlier.
+  std::optional<PreVote> on_closed(NodeId node, bool lags, Instant now);
   // The peer voted, whatever its last heartbeat said.
   void on_vote(NodeId from) { peers_.at(from).last.non_voting = false; }
   // The owner of `ballot` leads. Returns whether this is a new leader.
@@ -65,6 +72,7 @@ class Election {
 
   [[nodiscard]] Epoch epoch() const { return membership_.epoch(); }
   [[nodiscard]] bool hears(NodeId node, Instant now) const;
+  [[nodiscard]] bool is_closed(NodeId node) const;
   // The incarnation of a peer that is heard, if no other one was heard for an election timeout.
   [[nodiscard]] std::optional<Incarnation> incarnation_of(NodeId node, Instant now) const;
   // Counts voting peers, and this node if `self_votes`.
@@ -85,6 +93,8 @@ class Election {
   std::optional<PreVote> on_timer(Instant now, Ballot promised, bool self_votes);
   [[nodiscard]] PreVoteReply answer(const PreVote& asked, Instant now, Ballot promised,
                                     bool self_votes) const;
+  // This node sends that answer.
+  void on_answered(const PreVoteReply& reply, Instant now);
   // Returns whether a majority has granted the pre-vote: run with its ballot.
   bool on_pre_vote_reply(NodeId from, const PreVoteReply& reply);
   // The ballot of the current pre-vote.
@@ -107,6 +117,8 @@ class Election {
   void hash_into(StateHasher& hasher) const;
 
  private:
+  // How many nodes run before this one when the leader's connections close.
+  [[nodiscard]] std::int64_t turn(bool lags, Instant now) const;
   void rearm(Instant now);
   void rearm_within(Instant now, Duration low, Duration high);
 
@@ -125,6 +137,8 @@ class Election {
   std::set<NodeId> grants_;
   std::uint64_t started_ = 0;
   int failed_candidacies_ = 0;  // since there was a leader
+  Ballot refused_;              // the last pre-vote that this node refused
+  Instant refused_at_;
 };
 
 }  // namespace paxledger::paxos

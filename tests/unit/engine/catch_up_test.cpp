@@ -28,12 +28,13 @@ class CatchUpTest : public testing::Test {
     election_.on_heartbeat(NodeId(2), heartbeat, at(2000));
   }
   std::optional<NodeId> ask(Height own, std::int64_t ms) {
-    return catch_up_.pick(election_, own, at(ms), true);
+    return catch_up_.pick(election_, links_, own, at(ms), true);
   }
 
   const paxos::Membership membership_{{NodeId(1), NodeId(2), NodeId(3)}};
   paxos::Election election_{
       NodeId(1), membership_, {milliseconds(50), milliseconds(10'000)}, Seed{1}, at(0)};
+  Links links_{Timing()};
   CatchUp catch_up_{kRetryInterval, kAnswerTimeout, Seed{1}, at(0)};
 };
 
@@ -41,6 +42,18 @@ TEST_F(CatchUpTest, AsksOneQuestionAtATime) {
   EXPECT_EQ(ask(Height(3), 2000), NodeId(2));
   EXPECT_EQ(ask(Height(3), 2001), std::nullopt);
   EXPECT_EQ(ask(Height(3), 2301), NodeId(2)) << "the question or its answer was lost";
+}
+
+TEST_F(CatchUpTest, WaitsForAnAnswerThatIsOnItsWay) {
+  EXPECT_EQ(ask(Height(3), 2000), NodeId(2));
+  links_.on_busy({.peer = NodeId(2), .receiving = true}, at(4000));
+  EXPECT_EQ(ask(Height(3), 4000), std::nullopt);
+  EXPECT_EQ(ask(Height(3), 4150), NodeId(2)) << "what arrived was something else";
+}
+
+TEST_F(CatchUpTest, AsksNoPeerWhoseConnectionWasClosed) {
+  election_.on_closed(NodeId(2), false, at(2000));
+  EXPECT_EQ(ask(Height(3), 2000), std::nullopt);
 }
 
 TEST_F(CatchUpTest, AsksOnAtOnceWhenItsQuestionWasAnswered) {

@@ -59,11 +59,11 @@ TEST_F(CandidateTest, DoesNotCountAReportThatIsNotComplete) {
 
 TEST_F(CandidateTest, IgnoresPartsThatComeTwiceOrTooEarly) {
   candidate_.on_promise(NodeId(2), promise(9, true, {}));
-  EXPECT_TRUE(candidate_.prepare_for(NodeId(2)).has_value());
+  EXPECT_FALSE(candidate_.has_vote_of(NodeId(2)));
   candidate_.on_promise(NodeId(2), promise(3, false, {accepted(3, 2, "a")}));
   EXPECT_FALSE(
       candidate_.on_promise(NodeId(2), promise(3, false, {accepted(3, 2, "a")})).has_value());
-  EXPECT_EQ(candidate_.prepare_for(NodeId(2))->first, Slot(4));
+  EXPECT_EQ(candidate_.prepare_for(NodeId(2)).first, Slot(4));
 }
 
 TEST_F(CandidateTest, IgnoresPromisesForAnotherBallot) {
