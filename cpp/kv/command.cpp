@@ -101,6 +101,21 @@ std::string encode_command(const Command& command) {
   return bytes;
 }
 
+Command fields_of_command(std::string_view bytes) {
+  const unsigned kind_byte = read_le<std::uint8_t>(bytes, kKindAt);
+  const std::size_t key_length = read_le<std::uint16_t>(bytes, kKeyLengthAt);
+  Command command;
+  command.kind = static_cast<CommandKind>(kind_byte & ~kReceiptBit);
+  command.receipt = (kind_byte & kReceiptBit) != 0;
+  command.session = SessionId(read_le<std::uint64_t>(bytes, kSessionAt));
+  command.sequence = Sequence(read_le<std::uint64_t>(bytes, kSequenceAt));
+  command.acknowledged = Sequence(read_le<std::uint64_t>(bytes, kAcknowledgedAt));
+  command.argument = read_le<std::uint64_t>(bytes, kArgumentAt);
+  command.key = bytes.substr(kCommandHeaderBytes, key_length);
+  command.value = bytes.substr(kCommandHeaderBytes + key_length);
+  return command;
+}
+
 Result<Command> parse_command(std::string_view bytes) {
   if (bytes.size() < kCommandHeaderBytes) {
     return bad(std::to_string(bytes.size()) + " bytes, expected at least " +
@@ -128,15 +143,7 @@ Result<Command> parse_command(std::string_view bytes) {
     return Error{ErrorCode::too_large, "value of " + std::to_string(value_length) +
                                            " bytes, at most " + std::to_string(kValueBytesMax)};
   }
-  Command command;
-  command.kind = static_cast<CommandKind>(kind);
-  command.receipt = kind != kind_byte;
-  command.session = SessionId(read_le<std::uint64_t>(bytes, kSessionAt));
-  command.sequence = Sequence(read_le<std::uint64_t>(bytes, kSequenceAt));
-  command.acknowledged = Sequence(read_le<std::uint64_t>(bytes, kAcknowledgedAt));
-  command.argument = read_le<std::uint64_t>(bytes, kArgumentAt);
-  command.key = bytes.substr(kCommandHeaderBytes, key_length);
-  command.value = bytes.substr(kCommandHeaderBytes + key_length);
+  const Command command = fields_of_command(bytes);
   const auto fields = check_fields(command);
   if (!fields) return fields.error();
   return command;

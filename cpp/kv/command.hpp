@@ -77,6 +77,8 @@ struct Command {
 // Errors: bad_request (malformed, unknown version or kind, empty key, a key where none belongs,
 // no session, sequence 0, acknowledged >= sequence), too_large (key or value over its limit).
 [[nodiscard]] Result<Command> parse_command(std::string_view bytes);
+// The same without the checks. Precondition: parse_command() accepts the bytes.
+[[nodiscard]] Command fields_of_command(std::string_view bytes);
 
 // Only the leader writes these commands. They have no session.
 [[nodiscard]] constexpr bool is_leader_command(CommandKind kind) {

@@ -1,5 +1,8 @@
 #include "kv/proof.hpp"
 
+#include <array>
+#include <compare>
+
 #include "ledger/sha256.hpp"
 
 namespace paxledger::kv {
@@ -7,27 +10,51 @@ namespace {
 
 enum class Tag : std::uint8_t { entry, neighbour, inner, hidden };
 
-// The keys that one child of an inner node could have. `sample` is any key below that node. If it
-// is too short for that, all keys.
-KeyRange span_of(std::string_view sample, unsigned position, std::size_t side) {
-  const unsigned byte = position / kBitsPerKeyByte;
-  const unsigned bit = position % kBitsPerKeyByte;
-  if (sample.size() < byte + (bit == 0 ? 0 : 1)) return {};
-  const std::string prefix(sample.substr(0, byte));
-  if (bit == 0) {
-    if (side == 0) return KeyRange::of_key(prefix);
-    return {prefix + '\0', KeyRange::of_prefix(prefix).to};
-  }
-  const std::size_t width = 256U >> bit;
-  const std::size_t low =
-      (static_cast<std::uint8_t>(sample[byte]) / (2 * width) * 2 + side) * width;
-  return {prefix + static_cast<char>(low),
-          KeyRange::of_prefix(prefix + static_cast<char>(low + width - 1)).to};
-}
+// A key of the tree. It tells which keys the children of each node above it could have.
+class Sample {
+ public:
+  Sample(std::string_view key, const KeyRange& range)
+      : key_(key),
+        range_(&range),
+        differs_from_(first_difference(key, range.from)),
+        differs_to_(first_difference(key, range.to)) {}
 
-const TreeNode* first_leaf(const TreeNode* node) {
-  while (!node->is_leaf()) node = node->child(0).get();
-  return node;
+  [[nodiscard]] std::string_view key() const { return key_; }
+
+  // Whether a child of the node at `position` could have keys of the range. Also if the sample is
+  // too short to be below such a node. Takes the same time for keys of any length.
+  [[nodiscard]] bool may_overlap(unsigned position, std::size_t side) const {
+    const unsigned byte = position / kBitsPerKeyByte;
+    const unsigned bit = position % kBitsPerKeyByte;
+    if (key_.size() < byte + (bit == 0 ? 0 : 1)) return true;
+    if (compare(range_->from, differs_from_, position, side) > 0) return false;
+    const std::string_view to = range_->to;
+    if (to.empty()) return true;
+    if (const auto order = compare(to, differs_to_, position, side); order != 0) return order > 0;
+    // The child could have `to`, which is not in the range. Could it have a lower key?
+    if (bit == 0 && side == 0) return false;
+    return to.size() > byte + 1 || static_cast<std::uint8_t>(to[byte]) % (256U >> bit) != 0;
+  }
+
+ private:
+  // Whether `bound` is below, among or above the keys that the child could have.
+  static std::strong_ordering compare(std::string_view bound, std::size_t differs_at,
+                                      unsigned position, std::size_t side) {
+    if (differs_at >= position) return bit_of(bound, position) <=> side;
+    const bool is_above = bit_of(bound, static_cast<unsigned>(differs_at)) == 1;
+    return is_above ? std::strong_ordering::greater : std::strong_ordering::less;
+  }
+
+  std::string_view key_;
+  const KeyRange* range_;
+  std::size_t differs_from_;  // the first position at which the key differs from each bound
+  std::size_t differs_to_;
+};
+
+// The key at which a search for `wanted` ends. That for the empty key ends at the first one.
+std::string_view search(const TreeNode* node, std::string_view wanted) {
+  while (!node->is_leaf()) node = node->child(bit_of(wanted, node->position())).get();
+  return node->entry().key;
 }
 
 void append_leaf(std::string& out, const Entry& entry, const KeyRange& range) {
@@ -44,7 +71,7 @@ void append_leaf(std::string& out, const Entry& entry, const KeyRange& range) {
 // A part of a proof that was read completely.
 struct Subtree {
   Digest digest;
-  std::optional<std::string_view> sample;  // one of its keys, unless it is hidden
+  std::optional<Sample> sample;  // one of its keys, unless it is hidden
 };
 
 // Reads anything but an inner node, and adds an entry of the range to `entries`.
@@ -53,21 +80,19 @@ std::optional<Subtree> read_subtree(Tag tag, ByteReader& in, const KeyRange& ran
   if (tag == Tag::hidden) return Subtree{in.digest(), std::nullopt};
   Entry entry = read_entry_head(in);
   if (tag != (range.contains(entry.key) ? Tag::entry : Tag::neighbour)) return std::nullopt;
-  if (tag == Tag::neighbour) return Subtree{leaf_digest(entry, in.digest()), entry.key};
+  if (tag == Tag::neighbour)
+    return Subtree{leaf_digest(entry, in.digest()), Sample(entry.key, range)};
   entry.value = in.sized();
   entries.push_back(entry);
-  return Subtree{leaf_digest(entry, ledger::sha256({entry.value})), entry.key};
+  return Subtree{leaf_digest(entry, ledger::sha256({entry.value})), Sample(entry.key, range)};
 }
 
 // Nothing if a hidden child could have keys of the range.
-std::optional<Subtree> join(std::uint16_t position, const Subtree& left, const Subtree& right,
-                            const KeyRange& range) {
+std::optional<Subtree> join(std::uint16_t position, const Subtree& left, const Subtree& right) {
   const auto sample = left.sample ? left.sample : right.sample;
   if (!sample) return std::nullopt;
   const bool hides_one = !left.sample || !right.sample;
-  if (hides_one && span_of(*sample, position, left.sample ? 1 : 0).overlaps(range)) {
-    return std::nullopt;
-  }
+  if (hides_one && sample->may_overlap(position, left.sample ? 1 : 0)) return std::nullopt;
   return Subtree{inner_digest(position, left.digest, right.digest), sample};
 }
 
@@ -105,6 +130,7 @@ Result<Proof> decode_proof(std::string_view bytes) {
 }
 
 KeyRange first_page(const Tree& tree, KeyRange range, std::size_t bytes_max) {
+  if (range == KeyRange::of_key(range.from)) return range;
   std::size_t bytes = 0;
   for (auto cursor = tree.seek(range.from); const auto entry = cursor.next();) {
     if (!range.ends_after(entry->key)) break;
@@ -120,29 +146,34 @@ KeyRange first_page(const Tree& tree, KeyRange range, std::size_t bytes_max) {
 std::string prove_range(const Tree& tree, const KeyRange& range) {
   struct Part {
     const TreeNode* node;
-    const TreeNode* first;  // its first leaf; null to hide it
+    std::optional<Sample> sample;  // nothing to hide it
   };
   std::string out;
   std::vector<Part> todo;
-  if (tree.root() != nullptr) todo.push_back({tree.root(), first_leaf(tree.root())});
+  if (tree.root() != nullptr)
+    todo.push_back({tree.root(), Sample(search(tree.root(), range.from), range)});
   while (!todo.empty()) {
-    const auto [node, first] = todo.back();
+    const auto [node, sample] = todo.back();
     todo.pop_back();
-    if (first == nullptr) {
+    if (!sample) {
       out += static_cast<char>(Tag::hidden);
       out += node->digest().view();
     } else if (node->is_leaf()) {
       append_leaf(out, node->entry(), range);
     } else {
       out += static_cast<char>(Tag::inner);
-      append_le(out, node->position());
-      const std::string_view sample = first->entry().key;
-      const bool shows_right = span_of(sample, node->position(), 1).overlaps(range);
-      // Show at least one side: the verifier needs a key below this node.
-      const bool shows_left = !shows_right || span_of(sample, node->position(), 0).overlaps(range);
-      const TreeNode* const right = node->child(1).get();
-      todo.push_back({right, shows_right ? first_leaf(right) : nullptr});
-      todo.push_back({node->child(0).get(), shows_left ? first : nullptr});
+      const std::uint16_t position = node->position();
+      append_le(out, position);
+      const std::array overlaps{sample->may_overlap(position, 0), sample->may_overlap(position, 1)};
+      for (const std::size_t side : {1U, 0U}) {
+        Part& child = todo.emplace_back(Part{node->child(side).get(), std::nullopt});
+        // Show at least one side: the verifier needs a key below this node.
+        if (!overlaps[side] && (side == 1 || overlaps[1])) continue;
+        // Choose a sample that stays on the path which is shown, so that few are needed.
+        const std::string_view towards = overlaps[side] ? range.to : std::string_view();
+        const bool has_sample = bit_of(sample->key(), position) == side;
+        child.sample = has_sample ? *sample : Sample(search(child.node, towards), range);
+      }
     }
   }
   return out;
@@ -168,7 +199,7 @@ Result<std::vector<Entry>> verify_range(std::string_view proof, const Digest& di
     auto subtree = read_subtree(tag, in, range, entries);
     if (in.failed()) return refused("is malformed");
     for (; subtree && !parents.empty() && parents.back().left; parents.pop_back()) {
-      subtree = join(parents.back().position, *parents.back().left, *subtree, range);
+      subtree = join(parents.back().position, *parents.back().left, *subtree);
     }
     if (!subtree) return refused("does not show exactly the keys that were asked for");
     if (!parents.empty()) {

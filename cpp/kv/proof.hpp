@@ -27,9 +27,6 @@ struct KeyRange {
 
   [[nodiscard]] bool ends_after(std::string_view key) const { return to.empty() || key < to; }
   [[nodiscard]] bool contains(std::string_view key) const { return key >= from && ends_after(key); }
-  [[nodiscard]] bool overlaps(const KeyRange& other) const {
-    return ends_after(other.from) && other.ends_after(from);
-  }
   bool operator==(const KeyRange&) const = default;
 };
 

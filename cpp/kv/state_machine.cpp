@@ -20,10 +20,12 @@ ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
               std::size_t count_max, std::size_t bytes_max) {
   ScanPage page;
   std::size_t bytes = 0;
-  for (auto cursor = tree.seek(std::max(prefix, after)); const auto entry = cursor.next();) {
+  auto cursor = tree.seek(std::max(prefix, after));
+  while (const auto entry = cursor.next()) {
     if (!entry->key.starts_with(prefix)) break;
     if (entry->key == after) continue;
     if (is_system_key(entry->key) && !is_system_key(prefix)) {
+      page.steps += cursor.steps();
       cursor = tree.seek(KeyRange::of_prefix(kSystemPrefix).to);
       continue;
     }
@@ -32,6 +34,7 @@ ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
     if (page.more) break;
     page.items.push_back({std::string(entry->key), tree.share_value(*entry), entry->revision});
   }
+  page.steps += cursor.steps();
   return page;
 }
 

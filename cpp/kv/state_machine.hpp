@@ -27,6 +27,7 @@ struct ScanItem {
 struct ScanPage {
   std::vector<ScanItem> items;  // in key order
   bool more = false;            // there are further keys after the last item
+  std::size_t steps = 0;        // of its cursors
 };
 
 // Keys that start with `prefix` and are greater than `after`. Stops after `count_max` keys or

@@ -1,7 +1,6 @@
 #include "kv/tree.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <deque>
 #include <memory>
 
@@ -19,13 +18,19 @@ constexpr std::size_t kLinkBytes = 24;
 constexpr std::size_t kLeafBytes = 320;
 constexpr std::ptrdiff_t kNodesAtOnce = 64;
 
-// The first position at which two keys differ; TreeNode::kLeaf if they are equal.
-std::uint16_t first_difference(std::string_view a, std::string_view b) {
-  if (a == b) return TreeNode::kLeaf;
-  const auto [in_a, in_b] = std::mismatch(a.begin(), a.end(), b.begin(), b.end());
-  const bool one_ends = in_a == a.end() || in_b == b.end();
-  const int bit = one_ends ? 0 : 1 + std::countl_zero(static_cast<std::uint8_t>(*in_a ^ *in_b));
-  return static_cast<std::uint16_t>((in_a - a.begin()) * kBitsPerKeyByte + bit);
+// A random walk: in a tree of any shape, it takes at most log2(keys) steps on average. Addresses
+// serve as random numbers, which clients cannot know. No result depends on the leaf that it finds.
+const NodePointer& any_leaf(const NodePointer& top) {
+  const NodePointer* at = &top;
+  while (!(*at)->is_leaf()) {
+    const std::uint64_t address = reinterpret_cast<std::uintptr_t>(at->get());
+    at = &(*at)->child((address * 0x9e3779b97f4a7c15) >> 63);
+  }
+  return *at;
+}
+
+bool begins_byte(unsigned position, unsigned parent) {
+  return position / kBitsPerKeyByte != parent / kBitsPerKeyByte;
 }
 
 using Nodes = std::vector<const TreeNode*>;
@@ -54,21 +59,61 @@ void load_children(const auto& nodes) {
 
 }  // namespace
 
-const NodePointer& Tree::closest_leaf(std::string_view key) const {
-  const NodePointer* at = &root_;
-  while (!(*at)->is_leaf()) at = &(*at)->child(bit_of(key, (*at)->position()));
-  return *at;
+Tree::Closest Tree::find_closest(std::string_view key, Shortcuts& shortcuts) const {
+  Closest at{&root_};
+  for (std::size_t steps = 0; !(*at.leaf)->is_leaf(); ++steps) {
+    if (steps == Shortcuts::kStride) return find_deep(key, shortcuts, at);
+    at.parent = (*at.leaf)->position();
+    at.leaf = &(*at.leaf)->child(bit_of(key, at.parent));
+  }
+  return at;
+}
+
+// Continues from the inner node `at`, or from a shortcut, and adds shortcuts on its way.
+Tree::Closest Tree::find_deep(std::string_view key, Shortcuts& shortcuts, Closest at) const {
+  const TreeNode* node = shortcuts.find(key);
+  std::size_t next_shortcut = node == nullptr ? 0 : Shortcuts::kStride;
+  if (node == nullptr) node = at.leaf->get();
+  for (;;) {
+    at.parent = node->position();
+    at.leaf = &node->child(bit_of(key, at.parent));
+    node = at.leaf->get();
+    ++at.deep_steps;
+    if (node->is_leaf()) return at;
+    if (at.deep_steps < next_shortcut || !begins_byte(node->position(), at.parent)) continue;
+    // A walk tests single bits. If the key differs in one that it skipped, it would never notice.
+    const NodePointer& sample = any_leaf(*at.leaf);
+    if (first_difference(key, sample->entry().key) < node->position()) {
+      return {&sample, 0, at.deep_steps};
+    }
+    shortcuts.add(key, node, false, shortcut_bytes_max());
+    next_shortcut = at.deep_steps + Shortcuts::kStride;
+  }
+}
+
+std::size_t Tree::deep_steps_to(std::string_view key, Shortcuts& shortcuts) const {
+  return root() == nullptr ? 0 : find_closest(key, shortcuts).deep_steps;
 }
 
 std::optional<Entry> Tree::find(std::string_view key) const {
+  std::size_t deep_steps = 0;
+  return find(key, deep_steps);
+}
+
+std::optional<Entry> Tree::find(std::string_view key, std::size_t& deep_steps) const {
   if (root() == nullptr) return std::nullopt;
-  const Entry entry = closest_leaf(key)->entry();
+  const Closest closest = find_closest(key, shortcuts_);
+  deep_steps += closest.deep_steps;
+  const Entry entry = (*closest.leaf)->entry();
   return entry.key == key ? std::optional(entry) : std::nullopt;
 }
 
 void Tree::prefetch(std::span<const std::string_view> keys) const {
+  if (root() == nullptr) return;
   std::vector<const TreeNode*> at(keys.size(), root());
-  for (bool descends = root() != nullptr; std::exchange(descends, false);) {
+  bool descends = true;
+  for (std::size_t depth = 0; depth < Shortcuts::kStride && std::exchange(descends, false);
+       ++depth) {
     for (std::size_t i = 0; i < keys.size(); ++i) {
       if (at[i]->is_leaf()) continue;
       // Copying a node counts a reference to both children.
@@ -77,42 +122,67 @@ void Tree::prefetch(std::span<const std::string_view> keys) const {
       descends = true;
     }
   }
-  if (root() == nullptr) return;
   for (const TreeNode* leaf : at) leaf->prefetch(kLeafBytes);
 }
 
 SharedBytes Tree::share_value(const Entry& entry) const {
   if (entry.value.size() <= kCopiedValueBytesMax) return SharedBytes::copy_of(entry.value);
-  return {std::make_shared<NodePointer>(closest_leaf(entry.key)), entry.value};
+  return {std::make_shared<NodePointer>(*find_closest(entry.key, shortcuts_).leaf), entry.value};
 }
 
 NodePointer& Tree::edit_path(std::string_view key, unsigned position) {
   NodePointer* at = &root_;
-  while (at->get() != nullptr && (*at)->position() < position) {
-    const std::size_t side = bit_of(key, (*at)->position());
-    at = &TreeNode::edit(*at)[side];
+  unsigned parent = 0;
+  if (const TreeNode* const start = shortcuts_.begin_change(key, position)) {
+    parent = start->position();
+    at = &start->edit_again()[bit_of(key, parent)];
+  }
+  for (std::size_t steps = 1; (*at)->position() < position; ++steps) {
+    const unsigned here = (*at)->position();
+    auto& children = TreeNode::edit(*at);
     changed_bytes_ += kNodeBytes;
+    if (steps >= Shortcuts::kStride && begins_byte(here, parent)) {
+      shortcuts_.add(key, at->get(), true, shortcut_bytes_max());
+      steps = 0;
+    }
+    parent = here;
+    at = &children[bit_of(key, here)];
   }
   return *at;
 }
 
-void Tree::put_at(NodePointer& closest, NodePointer leaf) {
+// In a tree without deep keys, one walk finds the leaf and prepares the path for its change.
+Tree::Place Tree::place_of(std::string_view key) {
+  if (root() == nullptr) return {nullptr, &root_};
+  NodePointer* at = &root_;
+  for (std::size_t left = shortcuts_.empty() ? Shortcuts::kStride : 0; !(*at)->is_leaf(); --left) {
+    if (left == 0) return {find_closest(key, shortcuts_).leaf->get(), nullptr};
+    const std::size_t side = bit_of(key, (*at)->position());
+    at = &TreeNode::edit(*at)[side];
+    changed_bytes_ += kNodeBytes;
+  }
+  return {at->get(), at};
+}
+
+void Tree::put_at(Place place, NodePointer leaf) {
   const Entry entry = leaf->entry();
   invariant(entry.key.size() <= kKeyBytesMax, "the positions of a key fit into 16 bits");
   encoded_bytes_ += entry.encoded_size();
   changed_bytes_ += entry.encoded_size();
-  if (closest.get() == nullptr) {
+  if (place.closest == nullptr) {
     size_ = 1;
-    closest = std::move(leaf);
+    root_ = std::move(leaf);
     return;
   }
-  const std::uint16_t position = first_difference(entry.key, closest->entry().key);
-  if (position == TreeNode::kLeaf) {
-    encoded_bytes_ -= closest->entry().encoded_size();
-    closest = std::move(leaf);
+  const std::size_t difference = first_difference(entry.key, place.closest->entry().key);
+  if (difference == kNoDifference) {
+    encoded_bytes_ -= place.closest->entry().encoded_size();
+    NodePointer& link = place.link != nullptr ? *place.link : edit_path(entry.key, TreeNode::kLeaf);
+    link = std::move(leaf);
     return;
   }
   ++size_;
+  const auto position = static_cast<std::uint16_t>(difference);
   NodePointer& sibling = edit_path(entry.key, position);
   if (bit_of(entry.key, position) == 0) {
     sibling = TreeNode::make_inner(position, std::move(leaf), sibling);
@@ -122,7 +192,7 @@ void Tree::put_at(NodePointer& closest, NodePointer leaf) {
 }
 
 void Tree::put(const Entry& entry) {
-  put_at(edit_path(entry.key, TreeNode::kLeaf), TreeNode::make_leaf(entry));
+  put_at(place_of(entry.key), TreeNode::make_leaf(entry));
 }
 
 // Allocates the leaves first. Then the inner nodes lie side by side, and a path touches few pages.
@@ -130,50 +200,46 @@ void Tree::put_all(std::span<const Entry> entries) {
   std::vector<NodePointer> leaves;
   for (const Entry& entry : entries) leaves.push_back(TreeNode::make_leaf(entry));
   for (NodePointer& leaf : leaves) {
-    NodePointer& closest = edit_path(leaf->entry().key, TreeNode::kLeaf);
-    put_at(closest, std::move(leaf));
+    const Place place = place_of(leaf->entry().key);
+    put_at(place, std::move(leaf));
   }
 }
 
 bool Tree::write(std::string_view key, std::string_view value, Revision revision) {
-  NodePointer& closest = edit_path(key, TreeNode::kLeaf);
+  const Place place = place_of(key);
   Entry entry{key, value, revision, revision, 1};
-  const bool is_new = closest.get() == nullptr || closest->entry().key != key;
+  const bool is_new = place.closest == nullptr || place.closest->entry().key != key;
   if (!is_new) {
-    entry.created = closest->entry().created;
-    entry.version += closest->entry().version;
+    entry.created = place.closest->entry().created;
+    entry.version += place.closest->entry().version;
   }
-  put_at(closest, TreeNode::make_leaf(entry));
+  put_at(place, TreeNode::make_leaf(entry));
   return is_new;
 }
 
 void Tree::remove(std::string_view key) {
-  const auto entry = find(key);
-  if (!entry) return;
+  if (root() == nullptr) return;
+  const Closest closest = find_closest(key, shortcuts_);
+  const Entry entry = (*closest.leaf)->entry();
+  if (entry.key != key) return;
   --size_;
-  encoded_bytes_ -= entry->encoded_size();
+  encoded_bytes_ -= entry.encoded_size();
   if (root_->is_leaf()) {
     root_ = {};
     return;
   }
-  for (NodePointer* at = &root_;;) {
-    const std::size_t side = bit_of(key, (*at)->position());
-    if ((*at)->child(side)->is_leaf()) {
-      *at = (*at)->child(1 - side);
-      return;
-    }
-    at = &TreeNode::edit(*at)[side];
-    changed_bytes_ += kNodeBytes;
-  }
+  NodePointer& parent = edit_path(key, closest.parent);
+  parent = parent->child(1 - bit_of(key, closest.parent));
 }
 
 Tree::Cursor Tree::seek(std::string_view from) const {
   Cursor cursor;
   if (root() == nullptr) return cursor;
-  const std::string_view closest = closest_leaf(from)->entry().key;
-  const std::uint16_t position = first_difference(from, closest);
   const TreeNode* at = root();
-  while (at->position() < position) {
+  for (; !at->is_leaf(); ++cursor.steps_) at = at->child(bit_of(from, at->position())).get();
+  const std::string_view closest = at->entry().key;
+  const std::size_t position = first_difference(from, closest);
+  for (at = root(); !at->is_leaf() && at->position() < position; ++cursor.steps_) {
     const std::size_t side = bit_of(from, at->position());
     if (side == 0) cursor.subtrees_.push_back(at->child(1).get());
     at = at->child(side).get();
@@ -190,6 +256,7 @@ std::optional<Entry> Tree::Cursor::next() {
   for (; !at->is_leaf(); at = at->child(0).get()) {
     subtrees_.push_back(at->child(1).get());
     subtrees_.back()->prefetch();
+    ++steps_;
   }
   return at->entry();
 }
@@ -201,6 +268,7 @@ Digest Tree::digest(const Pause& pause) const {
     Nodes children;  // that must be hashed before them
   };
   if (root() == nullptr) return {};
+  shortcuts_.close();
   std::vector<Group> path;
   if (root_->needs_hashing()) path.push_back({{}, {root()}});
   for (std::size_t groups = 0; !path.empty();) {

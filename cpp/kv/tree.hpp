@@ -9,6 +9,7 @@
 
 #include "base/bytes.hpp"
 #include "kv/entry.hpp"
+#include "kv/shortcuts.hpp"
 #include "kv/tree_node.hpp"
 
 namespace paxledger::kv {
@@ -17,8 +18,11 @@ namespace paxledger::kv {
 //  1. The shape depends on the keys alone, so equal entries give equal digests.
 //  2. A node that two trees share does not change, except that digest() stores its digest.
 //  3. A key of n bytes is at most 9 n + 1 nodes deep. Nothing recurses along a path.
+//  4. Finding or changing a key takes about 2 Shortcuts::kStride steps, however deep it is. Only
+//     the first walk along a path, and its first change after a copy, pass all its nodes.
 //
-// Copies may be used in different threads, but only one at a time may be hashed for the first time.
+// One thread at a time may use a tree, even to read. Copies may be used in different threads, but
+// only one at a time may be hashed for the first time.
 // Entries and cursors are valid until their tree changes.
 class Tree {
  public:
@@ -26,11 +30,19 @@ class Tree {
   [[nodiscard]] std::uint64_t encoded_bytes() const { return encoded_bytes_; }  // of all entries
   [[nodiscard]] const TreeNode* root() const { return root_.get(); }            // null if empty
   // An estimate, for a tree that shares nothing.
-  [[nodiscard]] std::uint64_t memory_bytes() const { return encoded_bytes_ + size_ * kNodeBytes; }
-  // Only grows: by the memory that each change would take if a copy shared all nodes.
+  [[nodiscard]] std::uint64_t memory_bytes() const { return encoded_bytes_ + size_ * kKeyBytes; }
+  // What one entry adds to that: its key, its value and 128 bytes.
+  [[nodiscard]] static std::uint64_t memory_of(const Entry& entry) {
+    return entry.encoded_size() + kKeyBytes;
+  }
+  // Only grows: by at least the memory that each change takes while a copy shares the nodes.
   [[nodiscard]] std::uint64_t changed_bytes() const { return changed_bytes_; }
 
   [[nodiscard]] std::optional<Entry> find(std::string_view key) const;
+  // Also adds to `deep_steps` how many more nodes it passed than an ordinary key has above it.
+  [[nodiscard]] std::optional<Entry> find(std::string_view key, std::size_t& deep_steps) const;
+  // That number with other shortcuts, which are valid until the tree changes.
+  [[nodiscard]] std::size_t deep_steps_to(std::string_view key, Shortcuts& shortcuts) const;
   // The value of an entry of this tree, to keep. A large one is not copied.
   [[nodiscard]] SharedBytes share_value(const Entry& entry) const;
   // Loads the paths to these keys into the cache, all at the same time.
@@ -47,9 +59,12 @@ class Tree {
   class Cursor {
    public:
     std::optional<Entry> next();
+    // How many inner nodes it has passed. A cursor takes no shortcuts.
+    [[nodiscard]] std::size_t steps() const { return steps_; }
 
    private:
     friend class Tree;
+    std::size_t steps_ = 0;
     std::vector<const TreeNode*> subtrees_;  // the next one last
   };
   // Starts at the first key that is not below `from`.
@@ -84,14 +99,34 @@ class Tree {
  private:
   static constexpr std::size_t kNodeBytes = 64;  // of an inner node, in malloc
 
-  // The leaf that has `key`, if any has. Precondition: the tree is not empty.
-  [[nodiscard]] const NodePointer& closest_leaf(std::string_view key) const;
+  // That, and what a leaf takes in malloc beyond its encoded size.
+  static constexpr std::size_t kKeyBytes = kNodeBytes + 32;
+
+  struct Closest {
+    const NodePointer* leaf;  // no other leaf shares more bits with the key
+    unsigned parent = 0;      // the position of the leaf's parent, if the leaf has the key
+    std::size_t deep_steps = 0;
+  };
+  // Precondition of both: the tree is not empty.
+  [[nodiscard]] Closest find_closest(std::string_view key, Shortcuts& shortcuts) const;
+  [[nodiscard]] Closest find_deep(std::string_view key, Shortcuts& shortcuts, Closest at) const;
+
+  // Where a key is put.
+  struct Place {
+    const TreeNode* closest;  // null in an empty tree
+    NodePointer* link;        // to `closest`, ready to be replaced; null if it is deep
+  };
+  Place place_of(std::string_view key);
+  void put_at(Place place, NodePointer leaf);
   // Follows `key` to the first node with `position` or a higher one, in order to replace that.
+  // Precondition: a key of the tree equals `key` before `position`.
   NodePointer& edit_path(std::string_view key, unsigned position);
-  // `closest`: edit_path() to a leaf.
-  void put_at(NodePointer& closest, NodePointer leaf);
+  [[nodiscard]] std::uint64_t shortcut_bytes_max() const {
+    return (std::uint64_t{1} << 20) + encoded_bytes_ / 32;
+  }
 
   NodePointer root_;
+  mutable Shortcuts shortcuts_;
   std::size_t size_ = 0;
   std::uint64_t encoded_bytes_ = 0;
   std::uint64_t changed_bytes_ = 0;

@@ -1,6 +1,7 @@
 #include "kv/tree_node.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <new>
 
 #include "ledger/sha256.hpp"
@@ -8,8 +9,8 @@
 namespace paxledger::kv {
 namespace {
 
-// Smaller values are hashed again when their digest is needed, which saves 32 bytes per key.
-constexpr std::size_t kLargeValueBytes = 512;
+// Smaller entries are hashed again when their digest is needed, which saves 32 bytes per key.
+constexpr std::size_t kLargeEntryBytes = 512;
 
 }  // namespace
 
@@ -23,6 +24,17 @@ struct TreeNode::Leaf : TreeNode {
 
   [[nodiscard]] char* bytes() const { return reinterpret_cast<char*>(const_cast<Leaf*>(this) + 1); }
 };
+
+std::size_t first_difference(std::string_view a, std::string_view b) {
+  if (a == b) return kNoDifference;
+  constexpr std::size_t kChunk = 64;  // much faster to compare than single bytes
+  const std::size_t common = std::min(a.size(), b.size());
+  std::size_t at = 0;
+  while (at + kChunk <= common && a.substr(at, kChunk) == b.substr(at, kChunk)) at += kChunk;
+  while (at < common && a[at] == b[at]) ++at;
+  const int bit = at == common ? 0 : 1 + std::countl_zero(static_cast<std::uint8_t>(a[at] ^ b[at]));
+  return at * kBitsPerKeyByte + static_cast<std::size_t>(bit);
+}
 
 Digest leaf_digest(const Entry& entry, const Digest& value) {
   thread_local std::string bytes;  // saves an allocation
@@ -39,7 +51,7 @@ Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& ri
 
 NodePointer TreeNode::make_leaf(const Entry& entry) {
   const auto& [key, value, created, revision, version] = entry;
-  const bool is_large = value.size() >= kLargeValueBytes;
+  const bool is_large = key.size() + value.size() >= kLargeEntryBytes;
   void* const memory =
       ::operator new(sizeof(Leaf) + key.size() + value.size() + (is_large ? sizeof(Digest) : 0));
   auto* const leaf = new (memory) Leaf{{kLeaf, is_large},

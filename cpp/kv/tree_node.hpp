@@ -26,6 +26,10 @@ inline constexpr unsigned kBitsPerKeyByte = 9;
   return (bits >> (8 - position % kBitsPerKeyByte)) & 1U;
 }
 
+inline constexpr std::size_t kNoDifference = SIZE_MAX;
+// The first position at which two keys differ, or kNoDifference.
+[[nodiscard]] std::size_t first_difference(std::string_view a, std::string_view b);
+
 [[nodiscard]] Digest leaf_digest(const Entry& entry, const Digest& value);
 [[nodiscard]] Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& right);
 
@@ -43,6 +47,8 @@ class TreeNode {
   // The children of an inner node, to change them. Replaces the node by a copy first if another
   // tree refers to it. Precondition: this was done for all nodes above it.
   static std::array<NodePointer, 2>& edit(NodePointer& inner);
+  // Precondition: edit() was called for this node, and it was not shared or hashed since.
+  [[nodiscard]] std::array<NodePointer, 2>& edit_again() const;
 
   [[nodiscard]] bool is_shared() const { return references_.load(std::memory_order_acquire) != 1; }
   [[nodiscard]] bool is_leaf() const { return position_ == kLeaf; }
@@ -58,7 +64,7 @@ class TreeNode {
     asm volatile("");  // GCC removes calls of functions that only prefetch
   }
 
-  // Inner nodes store their digest, and so do leaves with a large value.
+  // Inner nodes store their digest, and so do leaves with a large key or value.
   [[nodiscard]] bool stores_digest() const { return stores_digest_; }
   [[nodiscard]] bool needs_hashing() const { return needs_hashing_; }
   // Precondition of both: stores_digest(), and no child needs hashing.
@@ -125,6 +131,10 @@ inline std::array<NodePointer, 2>& TreeNode::edit(NodePointer& inner) {
   }
   inner->needs_hashing_ = true;
   return static_cast<Inner*>(inner.node_)->children;
+}
+
+inline std::array<NodePointer, 2>& TreeNode::edit_again() const {
+  return static_cast<Inner*>(const_cast<TreeNode*>(this))->children;
 }
 
 }  // namespace paxledger::kv
