@@ -21,7 +21,7 @@ enum class ErrorCode : std::uint8_t {
   no_quorum = 3,        // no majority could be reached; the request had no effect
   timeout = 4,          // the deadline passed; the outcome is unknown
   overloaded = 5,       // a queue is full; the request had no effect
-  too_large = 6,        // a key, value or batch is over its limit; no effect
+  too_large = 6,        // a key, a value, a batch or the data is over its limit; no effect
   session_expired = 7,  // the session is not, or no longer, known; this copy of the command had no
                         // effect, but an earlier one may have
   unauthorized = 8,     // not allowed here

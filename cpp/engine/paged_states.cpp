@@ -42,6 +42,7 @@ bool PagedStates::needs_too_much_memory() const {
     }
     before = &tree;
   }
+  if (data_bytes_max_ != 0 && bytes > data_bytes_max_ / 2 + kSpareBytes / 8) return true;
   return before != nullptr && bytes > 2 * before->memory_bytes() + kSpareBytes;
 }
 

@@ -16,12 +16,16 @@ namespace paxledger::engine {
 //  1. At most kStatesMax states are *under way*: their last request was for a middle page. As many
 //     others are kept. So scans that have ended, or read one page, never displace one under way.
 //  2. The kept states differ from each other by at most twice the memory of the newest, plus
-//     kSpareBytes. Those under way go last, the oldest first. A single one always fits.
+//     kSpareBytes; and by at most half the limit for the data, plus an eighth of kSpareBytes. Those
+//     under way go last, the oldest first. A single one always fits.
 class PagedStates {
  public:
   static constexpr std::size_t kStatesMax = 64;
   static constexpr std::uint64_t kSpareBytes = std::uint64_t{64} << 20;
   static constexpr Duration kIdleMax = std::chrono::seconds(10);
+
+  // 0: the data has no limit.
+  explicit PagedStates(std::uint64_t data_bytes_max = 0) : data_bytes_max_(data_bytes_max) {}
 
   // Null if the state is not kept.
   [[nodiscard]] const StateCopy* find(Height height) const;
@@ -40,6 +44,7 @@ class PagedStates {
   };
   [[nodiscard]] bool needs_too_much_memory() const;
 
+  std::uint64_t data_bytes_max_;
   std::map<Height, Kept> states_;
 };
 

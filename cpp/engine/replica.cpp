@@ -248,6 +248,7 @@ void Replica::Impl::on(TimerFired& input) {
     catch_up(false);
     replace_lost_members();
     tell_leader_of_checkpoint();
+    watch_data_limit();
     paged_states_.expire(now_, out_->released);
   }
   watch_election();
@@ -314,7 +315,7 @@ Instant Replica::Impl::next_deadline() const {
   if (!leader_ && !candidate_) due = std::min(due, election_.deadline());
   if (is_busy()) due = std::min(due, retry_at_);
   return std::min({due, batch_leaves_at_, round_begins_at_, requests_.next_expiry(),
-                   reads_.next_expiry(),
+                   reads_.next_expiry(), backlog_.next_deadline(),
                    waiting_proofs_.empty() ? Instant::never() : waiting_proofs_.begin()->first,
                    planned_change_ ? planned_change_->expires : Instant::never()});
 }
@@ -335,10 +336,15 @@ Status Replica::Impl::status(Instant now) const {
   status.revision = applied_.store().revision();
   status.keys = applied_.store().key_count();
   status.sessions = applied_.store().session_count();
+  const DataLimit::Limit limit = data_limit_.lowest(voters_);
+  status.data_bytes = applied_.store().tree().memory_bytes();
+  status.data_bytes_max = limit.bytes;
+  status.data_limit_node = limit.node;
+  status.data_full = limit.is_reached_by(status.data_bytes);
   status.queued_commands = requests_.queued();
   status.queued_bytes = requests_.queued_bytes();
   status.slots_in_flight = leader_ ? leader_->window().size() : 0;
-  status.pending_requests = requests_.size() + reads_.size();
+  status.pending_requests = requests_.size() + reads_.size() + backlog_.size();
   status.elections_started = election_.started();
   status.leader_changes = election_.leader_changes();
   for (const auto& [node, peer] : election_.peers()) {

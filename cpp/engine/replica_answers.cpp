@@ -8,6 +8,10 @@ namespace paxledger::engine {
 namespace {
 
 constexpr std::size_t kPageBytesMax = std::size_t{2} << 20;
+// For the ReadBacklog, in steps through a tree.
+constexpr std::size_t kWorkPerRead = 200;
+constexpr std::size_t kWorkPerItem = 4;
+constexpr std::size_t kProofBytesPerWork = 8;
 
 std::string no_longer_kept(Height height) {
   return "this node no longer keeps the state of height " + std::to_string(height.value()) +
@@ -22,7 +26,31 @@ PagedStates::Page page_of(Height at, bool has_more) {
 }  // namespace
 
 void Replica::Impl::answer_read(const ClientRead& read) {
+  if (!std::holds_alternative<Lookup>(read.what) && backlog_.is_busy(now_)) {
+    return postpone(read, false);
+  }
   std::visit([&](const auto& what) { answer_read(read, what); }, read.what);
+}
+
+void Replica::Impl::postpone(const ClientRead& read, bool has_checkpoint) {
+  if (backlog_.size() >= settings_.limits.pending_requests_max) {
+    return refuse_read({read, {}}, ErrorCode::overloaded, "too many reads wait at this node");
+  }
+  backlog_.add({read, expiry(read.deadline), has_checkpoint});
+}
+
+// A later state is as good as the one that the read could have had.
+void Replica::Impl::answer_backlog() {
+  while (const auto next = backlog_.next(now_)) {
+    const ClientRead& read = next->read;
+    if (is_disputed()) {
+      refuse_read({read, {}}, ErrorCode::repairing, repair_reason());
+    } else if (next->has_checkpoint && checkpoints_.has_tree()) {
+      answer_proof(read, *checkpoints_.verified);
+    } else {
+      std::visit([&](const auto& what) { answer_read(read, what); }, read.what);
+    }
+  }
 }
 
 void Replica::Impl::answer_read(const ClientRead& read, const Lookup& lookup) {
@@ -35,6 +63,7 @@ void Replica::Impl::answer_read(const ClientRead& read, const Scan& scan) {
   if (state == nullptr) return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(scan.at));
   kv::ScanPage page = kv::scan(state->tree, scan.prefix.view(), scan.after.view(), scan.count_max,
                                std::min(scan.bytes_max, kPageBytesMax));
+  backlog_.charge(kWorkPerRead + page.steps + kWorkPerItem * page.items.size(), now_);
   const bool has_more = page.more;
   out_->replies.push_back({read.request, std::move(page), state->height(), {}});
   if (has_more || scan.at != Height(0)) {
@@ -80,7 +109,11 @@ Height Replica::Impl::checkpoint_needed(const Prove& prove) const {
 void Replica::Impl::answer_waiting_proofs() {
   std::erase_if(waiting_proofs_, [this](const auto& waiting) {
     if (waiting.second.needed > checkpoints_.verified_height()) return false;
-    answer_proof(waiting.second.read, *checkpoints_.verified);
+    if (backlog_.is_busy(now_)) {
+      postpone(waiting.second.read, true);
+    } else {
+      answer_proof(waiting.second.read, *checkpoints_.verified);
+    }
     return true;
   });
 }
@@ -96,7 +129,11 @@ void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state)
   const auto& prove = std::get<Prove>(read.what);
   checkpoints_.keep_tree_until = now_ + 25 * settings_.timing.election_timeout;
   // A proof shows the keys closest to its range. They have the prefix if any key has.
-  if (!state.tree.seek(prove.prefix).next().value_or(kv::Entry()).key.starts_with(prove.prefix)) {
+  kv::Tree::Cursor cursor = state.tree.seek(prove.prefix);
+  const bool has_prefix = cursor.next().value_or(kv::Entry()).key.starts_with(prove.prefix);
+  // The search for a key may be much deeper than its proof.
+  backlog_.charge(kWorkPerRead + cursor.steps() + state.tree.seek(prove.range.from).steps(), now_);
+  if (!has_prefix) {
     return refuse_read({read, {}}, ErrorCode::unauthorized,
                        "no key begins with \"" + printable(prove.prefix) +
                            "\", and the proof of that would show a key of another user");
@@ -109,6 +146,7 @@ void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state)
       kv::first_page(state.tree, prove.range, std::min(prove.bytes_max, kPageBytesMax));
   SharedBytes proof(kv::encode_proof({ledger::to_note(state.record), page,
                                       kv::prove_range(state.tree, page), std::move(*consistency)}));
+  backlog_.charge(proof.size() / kProofBytesPerWork, now_);
   out_->replies.push_back(
       {read.request, kv::CommandResult{ErrorCode::ok, {}, std::move(proof)}, state.height(), {}});
   // The client may ask for the next page, or for another range.

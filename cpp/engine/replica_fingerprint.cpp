@@ -14,10 +14,10 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
              batch_wait_max.count());
   const auto& [batch_bytes_max, batch_commands_max, window_slots, window_bytes, queue_commands_max,
                queue_bytes_max, pending_requests_max, pending_bytes_max, catch_up_bytes,
-               checkpoint_bytes] = limits;
+               checkpoint_bytes, data_bytes_max] = limits;
   hasher.add(batch_bytes_max, batch_commands_max, window_slots, window_bytes, queue_commands_max,
              queue_bytes_max, pending_requests_max, pending_bytes_max, catch_up_bytes,
-             checkpoint_bytes);
+             checkpoint_bytes, data_bytes_max);
 }
 
 }  // namespace
@@ -26,16 +26,18 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
   const auto& [first, settings, peers, voters, links, acceptor, log, election, candidate, leader,
                own_promise, own_votes, planned_change, runs_next, postponed_prepare, applied,
                synced, sync_requested, learner, catch_up, repair, history_votes, compared,
-               refused_at, diverged, checkpoints, snapshots, requests, batch_wait, batch_leaves_at,
-               reads, read_wait, round_begins_at, ask_again_at, waiting_proofs, paged_states,
-               heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+               refused_at, diverged, checkpoints, snapshots, requests, admission, data_limit,
+               batch_wait, batch_leaves_at, reads, read_wait, round_begins_at, ask_again_at,
+               waiting_proofs, backlog, paged_states, heartbeat_at, retry_at, invalid_senders, wall,
+               now, out] = *this;
   // Links are never busy in an exploration.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, candidate, leader, runs_next, applied, synced,
              sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,
              diverged, requests, reads, read_wait, round_begins_at, ask_again_at, heartbeat_at,
              retry_at, invalid_senders, wall);
-  hasher.add(checkpoints, snapshots, paged_states, waiting_proofs.size());
+  hasher.add(admission, data_limit, backlog, checkpoints, snapshots, paged_states,
+             waiting_proofs.size());
   for (const auto& [expires, proof] : waiting_proofs)
     hasher.add(expires, proof.read.request, proof.needed);
   hasher.add(planned_change.has_value());

@@ -21,13 +21,16 @@
 #include <utility>
 #include <vector>
 
+#include "engine/admission.hpp"
 #include "engine/batch_wait.hpp"
 #include "engine/catch_up.hpp"
 #include "engine/checkpoints.hpp"
+#include "engine/data_limit.hpp"
 #include "engine/history_votes.hpp"
 #include "engine/links.hpp"
 #include "engine/log_progress.hpp"
 #include "engine/paged_states.hpp"
+#include "engine/read_backlog.hpp"
 #include "engine/reads.hpp"
 #include "engine/repair.hpp"
 #include "engine/replica.hpp"
@@ -199,6 +202,10 @@ class Replica::Impl {
   void queue_or_forward(std::uint64_t id);
   void forward_waiting();
   void propose_queued();
+  // Refuses the commands that do not fit into the memory. Empty if the next one must wait.
+  [[nodiscard]] std::vector<SharedBytes> cut_batch();
+  void refuse_growth(const Origin& origin, bool is_only_copy);
+  void watch_data_limit();
   void refuse_late();
   void answer_late(const Requests::Request& request);
   void resolve(const CommandKey& key, const kv::CommandResult& result);
@@ -216,7 +223,10 @@ class Replica::Impl {
   [[nodiscard]] Instant expiry(Instant deadline) const;
 
   // --- answers to reads (replica_answers.cpp) ---
+  // At once, or through backlog_.
   void answer_read(const ClientRead& read);
+  void postpone(const ClientRead& read, bool has_checkpoint);
+  void answer_backlog();
   void answer_read(const ClientRead& read, const Lookup& lookup);
   void answer_read(const ClientRead& read, const Scan& scan);
   void answer_read(const ClientRead& read, const Prove& prove);
@@ -321,6 +331,8 @@ class Replica::Impl {
 
   // Clients.
   Requests requests_;
+  Admission admission_;
+  DataLimit data_limit_{settings_.self, settings_.limits.data_bytes_max};
   BatchWait batch_wait_;
   Instant batch_leaves_at_ = Instant::never();  // when a batch that waits for more is proposed
   Reads reads_;
@@ -332,7 +344,8 @@ class Replica::Impl {
     Height needed;  // the lowest checkpoint that answers it
   };
   std::multimap<Instant, WaitingProof> waiting_proofs_;  // by expiry
-  PagedStates paged_states_;
+  ReadBacklog backlog_;
+  PagedStates paged_states_{settings_.limits.data_bytes_max};
 
   Instant heartbeat_at_;
   Instant retry_at_;

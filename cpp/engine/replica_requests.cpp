@@ -117,6 +117,7 @@ void Replica::Impl::on(NodeId from, const paxos::Forward& message) {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
+  if (data_limit_.hear(from, message)) return;
   const auto* request = requests_.find(message.id);
   if (request == nullptr) return;
   // Whether this reply is about the only copy that left this node.
@@ -125,6 +126,9 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
       (message.code != ErrorCode::overloaded || from != election_.leader_ballot().node)) {
     requests_.mark_refused(message.id);  // `from` does not lead: wait for the next leader
     return;
+  }
+  if (message.code == ErrorCode::too_large) {
+    return refuse_growth(requests_.take(message.id)->origin, definite);
   }
   kv::CommandResult result{message.code, message.revision, message.value};
   // An earlier leader may have proposed its copy.
@@ -163,11 +167,40 @@ void Replica::Impl::propose_queued() {
       }
     }
     refuse_late();
-    const auto commands = requests_.cut_batch(limits.batch_bytes_max, limits.batch_commands_max,
-                                              leader_->next_slot());
+    const auto commands = cut_batch();
     if (commands.empty()) return;
     propose_batch(commands);
   }
+}
+
+std::vector<SharedBytes> Replica::Impl::cut_batch() {
+  Requests::Cut cut = admission_.cut_batch(
+      requests_, settings_.limits,
+      {.tree = &applied_.store().tree(),
+       .applied = applied_slot(),
+       .slot = leader_->next_slot(),
+       .unknown_through = std::max(leader_->barrier(), requests_.expired_through()),
+       .data_bytes_max = data_limit_.lowest(voters_).bytes,
+       .now = now_});
+  for (const auto& request : cut.refused) refuse_growth(request.origin, !request.is_exposed());
+  return std::move(cut.commands);
+}
+
+// A copy that an earlier leader proposed may still be chosen, however the present one decides.
+void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
+  answer(origin, {is_only_copy ? ErrorCode::too_large : ErrorCode::timeout, {}, {}},
+         data_limit_.lowest(voters_).explain());
+}
+
+void Replica::Impl::watch_data_limit() {
+  const auto announcement = data_limit_.announce(now_, settings_.timing.election_timeout);
+  if (!announcement) return;
+  send_to_peers(*announcement);
+  const DataLimit::Limit limit = data_limit_.lowest(voters_);
+  const bool is_reached = limit.is_reached_by(applied_.store().tree().memory_bytes());
+  if (!data_limit_.set_reached(is_reached)) return;
+  notice(is_reached ? Notice::Level::error : Notice::Level::info,
+         is_reached ? limit.explain() : "the data is below its limit again");
 }
 
 // Refuse commands that would be applied after their clients gave up: they have had no effect yet,
@@ -247,6 +280,7 @@ bool Replica::Impl::reads_wait() {
 }
 
 void Replica::Impl::drive_reads() {
+  answer_backlog();
   round_begins_at_ = Instant::never();
   if (reads_.round() && reads_.round()->is_probe != leader_.has_value()) reads_.abandon_round();
   if (reads_.waiting() == 0) read_wait_.on_empty(reads_.round().has_value());
@@ -326,6 +360,9 @@ void Replica::Impl::expire() {
   for (const auto& reader : reads_.take_expired(now_)) {
     refuse_read(reader, ErrorCode::no_quorum, "no majority confirmed the read in time");
   }
+  for (auto& read : backlog_.take_expired(now_)) {
+    refuse_read({std::move(read), {}}, ErrorCode::overloaded, "the node was busy with other reads");
+  }
   refuse_waiting_proofs(now_, ErrorCode::no_quorum, "no majority signed a checkpoint in time");
   if (planned_change_ && planned_change_->expires <= now_) {
     answer_change(ErrorCode::timeout,
@@ -344,6 +381,9 @@ void Replica::Impl::stop_serving(const std::string& reason) {
   }
   for (const auto& reader : reads_.take_expired(Instant::never())) {
     refuse_read(reader, ErrorCode::repairing, message);
+  }
+  for (auto& read : backlog_.take_expired(Instant::never())) {
+    refuse_read({std::move(read), {}}, ErrorCode::repairing, message);
   }
 }
 

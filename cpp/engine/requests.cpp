@@ -44,9 +44,10 @@ void Requests::enqueue(std::uint64_t id) {
   queued_bytes_ += request.command.size();
 }
 
-std::vector<SharedBytes> Requests::cut_batch(std::size_t bytes_max, std::size_t count_max,
-                                             Slot slot) {
-  std::vector<SharedBytes> batch;
+Requests::Cut Requests::cut_batch(std::size_t bytes_max, std::size_t count_max, Slot slot,
+                                  const std::function<Verdict(const Request&)>& judge) {
+  Cut cut;
+  std::vector<SharedBytes>& batch = cut.commands;
   batch.reserve(std::min(queue_.size(), count_max));
   std::size_t bytes = 0;
   for (; !queue_.empty() && batch.size() < count_max; queue_.pop_front()) {
@@ -54,6 +55,12 @@ std::vector<SharedBytes> Requests::cut_batch(std::size_t bytes_max, std::size_t 
     if (entry == requests_.end() || entry->second.stage != Stage::queued) continue;
     const SharedBytes& command = entry->second.command;
     if (!batch.empty() && bytes + command.size() > bytes_max) break;
+    const Verdict verdict = judge(entry->second);
+    if (verdict == Verdict::wait) break;
+    if (verdict == Verdict::refuse) {
+      cut.refused.push_back(remove(entry));
+      continue;
+    }
     bytes += command.size();
     batch.push_back(command);
     for_each_copy(entry->second.key, [&](Request& copy) {
@@ -64,7 +71,7 @@ std::vector<SharedBytes> Requests::cut_batch(std::size_t bytes_max, std::size_t 
       queued_bytes_ -= copy.command.size();
     });
   }
-  return batch;
+  return cut;
 }
 
 std::vector<Requests::Request> Requests::take_late(Instant until) {
@@ -81,6 +88,7 @@ std::vector<Requests::Request> Requests::take_late(Instant until) {
 void Requests::on_leadership_lost() {
   queue_.clear();
   queued_bytes_ = 0;
+  expired_through_ = Slot(0);
   for (auto next = requests_.begin(); next != requests_.end();) {
     const auto entry = next++;
     entry->second.stage = Stage::waiting;
@@ -144,6 +152,9 @@ std::vector<Requests::Request> Requests::take_expired(Instant now) {
   std::vector<Request> expired;
   while (next_expiry() <= now && !requests_.empty()) {
     expired.push_back(remove(requests_.find(by_expiry_.begin()->second)));
+    const Request& request = expired.back();
+    if (request.stage == Stage::proposed)
+      expired_through_ = std::max(expired_through_, request.slot);
   }
   return expired;
 }
@@ -189,8 +200,10 @@ void Requests::describe(std::vector<QueuedItem>& items, std::size_t count_max) c
 }
 
 void Requests::hash_into(StateHasher& hasher) const {
-  // The limits are settings, the indexes follow from the requests, and slots are only displayed.
-  const auto& [limits, next_id, requests, by_key, by_expiry, queue, queued_bytes, bytes] = *this;
+  // The limits are settings, the indexes follow from the requests, and slots matter only
+  // near the limit for the data, which no exploration reaches.
+  const auto& [limits, next_id, requests, by_key, by_expiry, queue, queued_bytes, bytes,
+               expired_through] = *this;
   hasher.add(next_id, requests.size(), queue, queued_bytes, bytes);
   for (const auto& [id, request] : requests) {
     const auto& [origin, command, key, expires, stage, slot, was_proposed, sends] = request;

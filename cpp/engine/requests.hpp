@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -91,10 +92,17 @@ class Requests {
 
   // Queues a request, unless a copy of its command is proposed already.
   void enqueue(std::uint64_t id);
-  // Takes commands from the front of the queue, within the limits but at least one. The caller
-  // proposes them at `slot`.
-  [[nodiscard]] std::vector<SharedBytes> cut_batch(std::size_t bytes_max, std::size_t count_max,
-                                                   Slot slot);
+  enum class Verdict : std::uint8_t { propose, wait, refuse };
+  struct Cut {
+    std::vector<SharedBytes> commands;
+    std::vector<Request> refused;  // they are removed
+  };
+  // Takes commands from the front of the queue, within the limits but at least one, until one must
+  // wait. The caller proposes them at `slot`.
+  [[nodiscard]] Cut cut_batch(std::size_t bytes_max, std::size_t count_max, Slot slot,
+                              const std::function<Verdict(const Request&)>& judge);
+  // The highest slot of a proposed request that has expired.
+  [[nodiscard]] Slot expired_through() const { return expired_through_; }
 
   // Removes requests from the front of the queue that expire by `until`.
   [[nodiscard]] std::vector<Request> take_late(Instant until);
@@ -149,6 +157,7 @@ class Requests {
   std::deque<std::uint64_t> queue_;
   std::size_t queued_bytes_ = 0;
   std::size_t bytes_ = 0;  // of all commands
+  Slot expired_through_;
 };
 
 }  // namespace paxledger::engine

@@ -10,6 +10,7 @@
 #include "base/invariant.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
+#include "node/memory.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -44,6 +45,21 @@ spdlog::level::level_enum level_of(storage::Notice::Level level) {
   return spdlog::level::err;
 }
 
+// Precondition: the process has one thread.
+void fit_into_memory(Configuration& configuration) {
+  const MemoryLimits found = read_memory_limits();
+  if (found.process) save_address_space();
+  const MemoryShare share = memory_share(found, configuration.nodes_here().size());
+  configuration.limits =
+      fit_into(share.bytes, configuration.limits, configuration.service.data_bytes);
+  const std::uint64_t data_bytes = configuration.limits.data_bytes_max;
+  spdlog::info("may use {} MiB of memory ({}); the limit for the data is {} MiB", share.bytes >> 20,
+               share.source, data_bytes >> 20);
+  if (data_bytes > share.bytes / 2) {
+    spdlog::warn("limits.data_bytes is more than half of the memory: the node may run out of it");
+  }
+}
+
 }  // namespace
 
 // --- start -----------------------------------------------------------------------------------
@@ -51,6 +67,7 @@ spdlog::level::level_enum level_of(storage::Notice::Level level) {
 std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
     Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
     const std::vector<FaultRequest>& faults) {
+  fit_into_memory(configuration);
   auto context = net::Context::create();
   if (!context.ok()) return StartFailure{kExitUnavailable, context.error().message};
   auto log_durable_event = net::Wakeup::create();

@@ -123,6 +123,8 @@ class Node {
 
   // node_peers.cpp
   void drain_peers(engine::Output& out);
+  void tend_connections(engine::Output& out);
+  void report_busy_links(engine::Output& out);
 
   // node_repair.cpp
   // Quarantines damaged history and reads the directory again, in another thread. Until that is
@@ -228,6 +230,7 @@ class Node {
   ReadQueue linearizable_reads_{kLinearizableReadBytes};
   BlockReads block_reads_;
   net::LogPacer peer_errors_;
+  net::LogPacer dial_errors_{std::chrono::minutes(1)};
   net::LogPacer refused_keys_{std::chrono::minutes(1)};  // a removed node tries for ever
   net::LogPacer disk_errors_;
   Instant prune_at_;

@@ -23,11 +23,29 @@ constexpr std::size_t kScanBytesMax = std::size_t{1} << 20;
 constexpr std::uint32_t kScanItemsMax = 4096;
 constexpr std::size_t kReplyBytes = 128;   // about, without the value
 constexpr std::size_t kProofBytes = 2048;  // the same with a proof
+constexpr std::size_t kStepBytes = 128;    // a step through the tree counts as so many bytes
 constexpr std::uint32_t kChainBytesDefault = 1u << 20;
 
 engine::ReadConsistency consistency_of(wire::Consistency consistency) {
   return consistency == wire::Consistency::local ? engine::ReadConsistency::local
                                                  : engine::ReadConsistency::linearizable;
+}
+
+// What the keys add to the cost of a read. An estimate: they may change before it is answered. It
+// is made when the read has its turn, because the search may take as long as the read.
+std::size_t cost_in(const kv::Tree& tree, const engine::ClientRead& read) {
+  std::size_t steps = 0;
+  std::optional<kv::Entry> entry;
+  if (const auto* lookup = std::get_if<engine::Lookup>(&read.what)) {
+    entry = tree.find(lookup->key.view(), steps);
+  } else if (const auto* prove = std::get_if<engine::Prove>(&read.what)) {
+    const std::size_t both_ways = tree.seek(prove->range.from).steps();
+    steps = both_ways / 2 - std::min(both_ways / 2, kv::Shortcuts::kStride);
+    if (prove->range == kv::KeyRange::of_key(prove->range.from)) {
+      entry = tree.find(prove->range.from, steps);
+    }
+  }
+  return steps * kStepBytes + (entry ? entry->value.size() : 0);
 }
 
 }  // namespace
@@ -65,6 +83,7 @@ void Node::begin_reads(ReadQueue& queue) {
   }
   while (auto next = queue.next()) {
     if (clients_->wants_more(next->connection)) {
+      queue.charge(next->read.request, cost_in(replica_->applied().store().tree(), next->read));
       reads_.push_back(std::move(next->read));
       continue;
     }
@@ -149,10 +168,7 @@ void Node::take_one(net::ConnectionId connection, wire::GetRequest& request) {
   }
   if (refuse_unread(connection, request.id)) return;
   if (const auto request_id = register_request({connection, request.id, false})) {
-    // An estimate: the value may change before it is read.
-    const auto entry = replica_->applied().store().find(request.key.view());
-    const std::size_t cost = kReplyBytes + (entry ? entry->value.size() : 0);
-    add_read(connection, cost,
+    add_read(connection, kReplyBytes,
              {*request_id, consistency, engine::Lookup{std::move(request.key)},
               deadline_of(request.budget_ms, now_)});
   }
@@ -189,11 +205,7 @@ void Node::take_one(net::ConnectionId connection, wire::ProveRequest& request,
     const auto user = find_user(key, configuration_, state, ClusterTime(0));  // check_key() passed
     if (user && user->role != kv::Role::admin) prove.prefix = user->prefix;
   }
-  std::size_t cost = kScanBytesMax;
-  if (prove.range.to == prove.range.from + '\0') {
-    const auto entry = state.find(prove.range.from);
-    cost = kProofBytes + (entry ? entry->value.size() : 0);
-  }
+  const std::size_t cost = prove.range.to == prove.range.from + '\0' ? kProofBytes : kScanBytesMax;
   const auto consistency = request.at == Height(0) ? engine::ReadConsistency::linearizable
                                                    : engine::ReadConsistency::local;
   add_read(connection, cost,

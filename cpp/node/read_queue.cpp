@@ -34,6 +34,11 @@ std::optional<ReadQueue::Waiting> ReadQueue::next() {
   return begun;
 }
 
+void ReadQueue::charge(RequestKey request, std::size_t cost) {
+  under_way_.at(request) += cost;
+  bytes_under_way_ += cost;
+}
+
 void ReadQueue::end(RequestKey request) {
   const auto entry = under_way_.find(request);
   if (entry == under_way_.end()) return;

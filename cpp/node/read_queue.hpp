@@ -21,7 +21,8 @@ namespace paxledger::node {
 // the queue. The event loop owns it.
 //
 // Invariants:
-//  1. Running reads cost at most bytes_max together, unless there is only one.
+//  1. Running reads cost at most bytes_max together, unless there is only one. The last may
+//     exceed that by what it is charged.
 //  2. Reads of one connection start in the order of their arrival.
 //  3. Between two reads of a connection, every other waiting connection starts one.
 class ReadQueue {
@@ -37,6 +38,8 @@ class ReadQueue {
   void add(Waiting waiting);
   // The next read to run; nothing if it must wait.
   [[nodiscard]] std::optional<Waiting> next();
+  // Raises the cost of a running read by what is known only now.
+  void charge(RequestKey request, std::size_t cost);
   // The read has its reply. Does nothing if it is not running.
   void end(RequestKey request);
 

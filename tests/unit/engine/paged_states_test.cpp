@@ -69,9 +69,9 @@ TEST_F(KeptStates, CountTheCopiedPathsOfSmallWrites) {
   const auto key = [](std::size_t group, std::size_t depth) {
     return std::to_string(group) + std::string(depth, 'k');
   };
-  for (std::size_t i = 0; i < 10 * kDepth; ++i) tree_.write(key(i % 10, i / 10), "", Revision(1));
+  for (std::size_t i = 0; i < 40 * kDepth; ++i) tree_.write(key(i % 40, i / 40), "", Revision(1));
   for (std::uint64_t height = 1; height <= PagedStates::kStatesMax; ++height) {
-    for (std::size_t i = 0; i < 40; ++i) tree_.write(key(i % 10, kDepth), "", Revision(height));
+    for (std::size_t i = 0; i < 40; ++i) tree_.write(key(i, kDepth), "", Revision(height));
     read(height, Page::first);
   }
   EXPECT_FALSE(has(1));

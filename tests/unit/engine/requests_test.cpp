@@ -9,6 +9,10 @@
 namespace paxledger::engine {
 namespace {
 
+Requests::Verdict propose_all(const Requests::Request& /*request*/) {
+  return Requests::Verdict::propose;
+}
+
 constexpr std::uint64_t kFirstId = 1000;
 
 SharedBytes put(CommandKey key) {
@@ -53,7 +57,7 @@ TEST_F(RequestsTest, ProposeOneOfTheCopiesWhicheverOfThemEnds) {
   requests.enqueue(first);
   requests.enqueue(second);
   EXPECT_TRUE(requests.take(first).has_value());
-  EXPECT_EQ(requests.cut_batch(1 << 20, 10, Slot(7)).size(), 1u);
+  EXPECT_EQ(requests.cut_batch(1 << 20, 10, Slot(7), propose_all).commands.size(), 1u);
   EXPECT_EQ(requests.find(second)->stage, Requests::Stage::proposed);
   const auto third = add(RequestKey(3), one);
   requests.enqueue(third);
@@ -63,7 +67,7 @@ TEST_F(RequestsTest, ProposeOneOfTheCopiesWhicheverOfThemEnds) {
 
 TEST_F(RequestsTest, ReportTheSlotOfProposedCommands) {
   requests.enqueue(add(RequestKey(1), one));
-  EXPECT_EQ(requests.cut_batch(1 << 20, 10, Slot(7)).size(), 1u);
+  EXPECT_EQ(requests.cut_batch(1 << 20, 10, Slot(7), propose_all).commands.size(), 1u);
   requests.enqueue(add(RequestKey(2), one));
   requests.enqueue(add(RequestKey(3), two));
   std::vector<QueuedItem> items;

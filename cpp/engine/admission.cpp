@@ -1,0 +1,106 @@
+#include "engine/admission.hpp"
+
+#include <algorithm>
+
+#include "kv/state_keys.hpp"
+#include "kv/user.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+// The path of a key has at most nine nodes per byte. Measuring that of a shorter key would cost
+// ordinary writes more than it could save.
+constexpr std::size_t kUnmeasuredKeyBytesMax = 48;
+
+// What a put adds to the memory of the data if its key is new; 0 for other commands.
+std::uint64_t memory_needed(const kv::Command& command) {
+  constexpr std::uint64_t kReceiptBytes = kv::kReceiptPrefix.size() + 56;
+  if (command.kind != kv::CommandKind::put && command.kind != kv::CommandKind::compare_and_put) {
+    return 0;
+  }
+  if (kv::is_system_key(command.key)) return 0;
+  const std::uint64_t entry = kv::Tree::memory_of({command.key, command.value});
+  return entry + (command.receipt ? kv::Tree::memory_of({command.key, {}}) + kReceiptBytes : 0);
+}
+
+}  // namespace
+
+struct Admission::Cutting {
+  const Situation& situation;
+  std::uint64_t window_bytes;
+  Load total;               // of the slots in flight and this batch
+  kv::Shortcuts shortcuts;  // none at first, so that each deep node counts once
+};
+
+Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
+                                   const Situation& situation) {
+  // A later leadership may use the slots of an earlier one again.
+  std::erase_if(in_flight_, [&](const auto& each) {
+    return each.first <= situation.applied || each.first >= situation.slot;
+  });
+  Load before;
+  for (const auto& [slot, load] : in_flight_) {
+    before = {before.bytes + load.bytes, before.steps + load.steps};
+  }
+  Cutting cutting{situation, limits.window_bytes + limits.batch_bytes_max, before, {}};
+  Requests::Cut cut = requests.cut_batch(
+      limits.batch_bytes_max, limits.batch_commands_max, situation.slot,
+      [this, &cutting](const Requests::Request& request) { return judge(request, cutting); });
+  const Load load{cutting.total.bytes - before.bytes, cutting.total.steps - before.steps};
+  if (!cut.commands.empty() && (load.bytes > 0 || load.steps > 0)) {
+    in_flight_.emplace_back(situation.slot, load);
+  }
+  return cut;
+}
+
+Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cutting) {
+  using Verdict = Requests::Verdict;
+  const auto& [tree, applied, slot, unknown_through, limit, now] = cutting.situation;
+  Load& total = cutting.total;
+  const kv::Command command = kv::fields_of_command(request.command.view());
+  if (command.key.size() > kUnmeasuredKeyBytesMax) {
+    if (total.steps >= kStepsMax) return Verdict::wait;
+    total.steps += tree->deep_steps_to(command.key, cutting.shortcuts);
+  }
+  std::uint64_t growth = limit == 0 ? 0 : memory_needed(command);
+  if (growth == 0) return Verdict::propose;
+
+  const bool is_settled = applied >= unknown_through;
+  const auto refusal = refused_until_.find(request.key);
+  if (refusal != refused_until_.end() && now < refusal->second) {
+    return is_settled ? Verdict::refuse : Verdict::wait;
+  }
+  // Far from the limit, count every key as new, which saves a search.
+  const std::uint64_t used = tree->memory_bytes() + total.bytes;
+  if (used + growth + cutting.window_bytes > limit) {
+    if (const auto old = tree->find(command.key)) {
+      growth -= std::min(growth, kv::Tree::memory_of(*old));
+    }
+    if (growth > 0 && !is_settled) return Verdict::wait;
+    if (growth > 0 && used + growth > limit) return refuse(request);
+  }
+  total.bytes += growth;
+  return Verdict::propose;
+}
+
+Requests::Verdict Admission::refuse(const Requests::Request& request) {
+  if (refused_until_.insert_or_assign(request.key, request.expires).second) {
+    refusals_.push_back(request.key);
+  }
+  if (refusals_.size() > kRefusalsMax) {
+    refused_until_.erase(refusals_.front());
+    refusals_.pop_front();
+  }
+  return Requests::Verdict::refuse;
+}
+
+void Admission::hash_into(StateHasher& hasher) const {
+  const auto& [in_flight, refused_until, refusals] = *this;
+  hasher.add(in_flight.size(), refusals.size());
+  for (const auto& [slot, load] : in_flight) hasher.add(slot, load.bytes, load.steps);
+  for (const CommandKey& key : refusals) {
+    hasher.add(key.session, key.sequence, refused_until.at(key));
+  }
+}
+
+}  // namespace paxledger::engine

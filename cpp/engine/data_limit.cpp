@@ -1,0 +1,58 @@
+#include "engine/data_limit.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/command.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+// The ids of requests count up from below 2^63.
+constexpr std::uint64_t kAnnouncementId = UINT64_MAX;
+
+}  // namespace
+
+bool DataLimit::Limit::is_reached_by(std::uint64_t data_bytes) const {
+  return bytes != 0 && data_bytes + std::min<std::uint64_t>(kv::kValueBytesMax, bytes / 8) > bytes;
+}
+
+std::string DataLimit::Limit::explain() const {
+  return "the data has reached its limit: node " + std::to_string(node.value()) + " allows " +
+         std::to_string(bytes >> 20) +
+         " MiB; delete keys, or give that node more memory or a higher limits.data_bytes";
+}
+
+DataLimit::Limit DataLimit::lowest(const std::vector<NodeId>& voters) const {
+  Limit limit = own_;
+  for (const auto& [node, bytes] : peers_) {
+    const bool is_lower = limit.bytes == 0 || bytes < limit.bytes;
+    if (is_lower && std::ranges::find(voters, node) != voters.end()) limit = {node, bytes};
+  }
+  return limit;
+}
+
+std::optional<paxos::ForwardReply> DataLimit::announce(Instant now, Duration interval) {
+  if (own_.bytes == 0 || now < announce_at_) return std::nullopt;
+  announce_at_ = now + interval;
+  return paxos::ForwardReply{kAnnouncementId, ErrorCode::too_large, Revision(own_.bytes), {}};
+}
+
+bool DataLimit::hear(NodeId from, const paxos::ForwardReply& message) {
+  if (message.id != kAnnouncementId) return false;
+  if (message.revision != Revision(0)) peers_[from] = message.revision.value();
+  return true;
+}
+
+bool DataLimit::set_reached(bool is_reached) {
+  return std::exchange(is_reached_, is_reached) != is_reached;
+}
+
+void DataLimit::hash_into(StateHasher& hasher) const {
+  const auto& [own, peers, announce_at, is_reached] = *this;
+  hasher.add(own.bytes, peers.size(), is_reached);
+  if (own.bytes != 0) hasher.add(announce_at);
+  for (const auto& [node, bytes] : peers) hasher.add(node, bytes);
+}
+
+}  // namespace paxledger::engine

@@ -1,0 +1,52 @@
+// The limit for the memory of the data (docs/decisions/0030).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/state_hasher.hpp"
+#include "paxos/messages.hpp"
+
+namespace paxledger::engine {
+
+// Every node must apply what is chosen, so the lowest limit among the voters counts. Nodes tell
+// each other theirs. The limit of a voter that is down still counts: it must be able to return.
+class DataLimit {
+ public:
+  // 0: this node has no limit.
+  DataLimit(NodeId self, std::uint64_t own_bytes) : own_{self, own_bytes} {}
+
+  struct Limit {
+    NodeId node;
+    std::uint64_t bytes = 0;  // 0: none
+
+    // Whether so little room is left that ordinary writes may not fit.
+    [[nodiscard]] bool is_reached_by(std::uint64_t data_bytes) const;
+    // Why a write is refused, and what to do.
+    [[nodiscard]] std::string explain() const;
+  };
+  // Of this node and these others.
+  [[nodiscard]] Limit lowest(const std::vector<NodeId>& voters) const;
+
+  // The message for all peers, if one is due: a refusal that answers no request. Nodes that do not
+  // know about limits ignore it.
+  [[nodiscard]] std::optional<paxos::ForwardReply> announce(Instant now, Duration interval);
+  // Returns whether the message is such an announcement.
+  bool hear(NodeId from, const paxos::ForwardReply& message);
+
+  // Returns whether this differs from the last call.
+  bool set_reached(bool is_reached);
+
+  void hash_into(StateHasher& hasher) const;
+
+ private:
+  Limit own_;
+  std::map<NodeId, std::uint64_t> peers_;
+  Instant announce_at_;
+  bool is_reached_ = false;
+};
+
+}  // namespace paxledger::engine
