@@ -22,10 +22,11 @@ Result<ClientListener> ClientListener::open(Context& context, const std::string&
   bounds.frame_bytes_max = kFrameBytesMax;
   auto router = context.open(zmq::socket_type::router, bounds);
   if (!router) return router.error();
-  const auto secured =
-      keys ? require_keys(*router, *keys, kClientDomain) : check_loopback(endpoint);
-  if (!secured) return secured.error();
-  if (auto bound = net::bind(*router, endpoint); !bound) return bound.error();
+  if (keys) {
+    if (auto secured = require_keys(*router, *keys, kClientDomain); !secured)
+      return secured.error();
+  }
+  if (auto bound = net::bind(*router, endpoint, !keys); !bound) return bound.error();
   auto limiter = limit_connections(context, *router, descriptor_limit() / 2);
   if (!limiter) return limiter.error();
   return ClientListener(std::move(*limiter), std::move(*router));

@@ -1,12 +1,11 @@
 #include "net/context.hpp"
 
-#include <arpa/inet.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <array>
-#include <charconv>
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -18,12 +17,12 @@ namespace {
 
 constexpr int kReconnectMilliseconds = 20;
 constexpr int kReconnectMillisecondsMax = 500;
-constexpr int kHandshakeMilliseconds = 5'000;
-// TCP keepalive, in seconds, closes half-open connections. Nodes detect failures by their own,
-// faster heartbeats. Why not ZMTP's: docs/decisions/0007.
-constexpr int kKeepaliveIdleSeconds = 5;
-constexpr int kKeepaliveIntervalSeconds = 2;
-constexpr int kKeepaliveProbes = 3;
+constexpr int kHandshakeMilliseconds = kHandshakeTimeout / std::chrono::milliseconds(1);
+// TCP keepalive gives an OutageDetector something to hear, and closes accepted connections that are
+// half-open. Why not ZMTP's heartbeats: docs/decisions/0007.
+constexpr int kKeepaliveIdleSeconds = 1;
+constexpr int kKeepaliveIntervalSeconds = 1;
+constexpr int kKeepaliveProbes = 10;
 
 // Converts cppzmq's exceptions to errors.
 template <class Action>
@@ -57,6 +56,13 @@ Error refused(std::string_view endpoint, std::string_view reason) {
                "\"" + std::string(endpoint) + "\": " + std::string(reason) +
                    "; no keys are configured, and without them a node neither listens nor connects "
                    "beyond this machine (expected tcp://127.0.0.1:PORT or tcp://[::1]:PORT)"};
+}
+
+Result<void> bind_to(zmq::socket_t& socket, const std::string& endpoint, const std::string& shown) {
+  return guarded("cannot listen at " + shown, [&] {
+    socket.set(zmq::sockopt::ipv6, is_ipv6(endpoint));
+    socket.bind(endpoint);
+  });
 }
 
 }  // namespace
@@ -105,11 +111,40 @@ void Context::shutdown() {
   context_.shutdown();
 }
 
-Result<void> bind(zmq::socket_t& socket, const std::string& endpoint) {
-  return guarded("cannot listen at " + endpoint, [&] {
-    if (is_ipv6(endpoint)) socket.set(zmq::sockopt::ipv6, true);
-    socket.bind(endpoint);
-  });
+Result<Address> parse_endpoint(std::string_view endpoint) {
+  constexpr std::string_view kScheme = "tcp://";
+  if (!endpoint.starts_with(kScheme)) {
+    return Error{ErrorCode::configuration, "it does not begin with tcp://"};
+  }
+  std::string text(endpoint.substr(kScheme.size()));
+  const bool is_any_port = text.ends_with(":0");
+  if (is_any_port) text.back() = '1';
+  auto address = parse_address(text);
+  if (address && is_any_port) address->port = 0;
+  return address;
+}
+
+Result<void> bind(zmq::socket_t& socket, const std::string& endpoint, bool loopback_only) {
+  if (endpoint.starts_with("inproc://")) return bind_to(socket, endpoint, endpoint);
+  const auto failed = [&](const Error& error) {
+    return Error{error.code, "cannot listen at " + endpoint + ": " + error.message};
+  };
+  const auto address = parse_endpoint(endpoint);
+  if (!address) return failed(address.error());
+  auto found = resolve(*address);
+  if (!found) return failed(found.error());
+  if (loopback_only) {
+    std::erase_if(*found, [](const Address& each) { return !each.is_loopback(); });
+    if (found->empty()) {
+      return refused(endpoint, "not an address of this machine's loopback interface");
+    }
+  }
+  if (std::ranges::any_of(*found, is_local)) std::erase_if(*found, std::not_fn(is_local));
+  if (address->port == 0) found->resize(1);  // each would get another port
+  for (const Address& each : *found) {
+    if (auto bound = bind_to(socket, each.tcp(), endpoint); !bound) return bound;
+  }
+  return {};
 }
 
 Result<void> connect(zmq::socket_t& socket, const std::string& endpoint) {
@@ -127,30 +162,10 @@ std::string bound_endpoint(const zmq::socket_t& socket) {
 }
 
 Result<void> check_loopback(std::string_view endpoint) {
-  constexpr std::string_view kScheme = "tcp://";
-  if (!endpoint.starts_with(kScheme)) return refused(endpoint, "not a tcp endpoint");
-  const std::string_view rest = endpoint.substr(kScheme.size());
-  const std::size_t colon = rest.rfind(':');
-  if (colon == std::string_view::npos) return refused(endpoint, "it names no port");
-
-  const std::string_view port = rest.substr(colon + 1);
-  std::uint32_t number = 0;
-  const auto [end, problem] = std::from_chars(port.data(), port.data() + port.size(), number);
-  if (problem != std::errc() || end != port.data() + port.size() || number > 65'535) {
-    return refused(endpoint, "its port is not a number from 0 to 65535");
-  }
-
-  const std::string host(rest.substr(0, colon));
-  if (host == "[::1]") return {};
-  in_addr address{};
-  if (inet_pton(AF_INET, host.c_str(), &address) != 1) {
-    return refused(endpoint, "not an address of this machine's loopback interface");
-  }
-  constexpr std::uint32_t kLoopbackNet = 127;
-  if (ntohl(address.s_addr) >> 24 != kLoopbackNet) {
-    return refused(endpoint, "not an address of this machine's loopback interface");
-  }
-  return {};
+  const auto address = parse_endpoint(endpoint);
+  if (!address) return refused(endpoint, address.error().message);
+  if (address->is_loopback() || address->host == "localhost") return {};
+  return refused(endpoint, "not an address of this machine's loopback interface");
 }
 
 }  // namespace paxledger::net

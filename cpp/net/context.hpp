@@ -10,8 +10,13 @@
 #include <zmq.hpp>
 
 #include "base/result.hpp"
+#include "base/time.hpp"
+#include "net/address.hpp"
 
 namespace paxledger::net {
+
+// From the TCP connection to the end of ZeroMQ's handshake.
+inline constexpr Duration kHandshakeTimeout = std::chrono::seconds(5);
 
 // Bounds of one socket.
 struct SocketBounds {
@@ -39,14 +44,20 @@ class Context {
   zmq::context_t context_;
 };
 
-// Errors: io, with the endpoint and the reason (address in use, …).
-Result<void> bind(zmq::socket_t& socket, const std::string& endpoint);
+// "tcp://HOST:PORT", where port 0 lets bind() choose one. Errors: as parse_address().
+Result<Address> parse_endpoint(std::string_view endpoint);
+
+// Listens at every address of the host that this machine has, and waits for the lookup of a name.
+// Errors: configuration (not loopback); io, with the endpoint and the reason (address in use, …).
+Result<void> bind(zmq::socket_t& socket, const std::string& endpoint, bool loopback_only = false);
+// For inproc:// and IP addresses: libzmq would look a name up on its I/O thread. See Dialer.
+// Errors: io.
 Result<void> connect(zmq::socket_t& socket, const std::string& endpoint);
 
 // The actual address of a bound socket, for example after binding to port 0.
 [[nodiscard]] std::string bound_endpoint(const zmq::socket_t& socket);
 
-// Connections are not encrypted, so only tcp://127.x.y.z:port and tcp://[::1]:port are allowed.
+// For connections that are not encrypted: allows 127.x.y.z, [::1] and localhost. Looks nothing up.
 // Errors: configuration.
 Result<void> check_loopback(std::string_view endpoint);
 

@@ -1,0 +1,42 @@
+// What the kernel knows about a TCP connection, and whether that means an outage.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/time.hpp"
+
+namespace paxledger::net {
+
+struct TcpState {
+  std::uint64_t unacknowledged_bytes = 0;  // written, whether sent or not (SIOCOUTQ)
+  std::uint64_t bytes_acknowledged = 0;
+  std::uint64_t bytes_received = 0;  // whether read or not
+  std::uint32_t segments_received = 0;
+  Duration round_trip{};
+  Duration silence{};          // since data or an acknowledgement last came
+  bool window_closed = false;  // data waits until the other process reads
+};
+
+// Nothing if the descriptor is not a TCP socket.
+[[nodiscard]] std::optional<TcpState> tcp_state(int descriptor);
+
+// Tells an outage from a paused or slow process, whose kernel still answers
+// (docs/decisions/0007). Precondition: the connection sends a keepalive after one idle second.
+class OutageDetector {
+ public:
+  static constexpr Duration kInterval = std::chrono::milliseconds(250);
+  // With the kInterval that confirms it, long enough for two keepalives.
+  static constexpr Duration kSilenceMax = std::chrono::milliseconds(2250);
+
+  // Call every kInterval.
+  [[nodiscard]] bool is_outage(const TcpState& state, Instant now);
+
+ private:
+  std::uint32_t segments_ = 0;
+  std::optional<Instant> heard_;  // when segments_ changed
+  Duration longest_gap_{};        // between segments, while the window is closed
+  bool suspected_ = false;
+};
+
+}  // namespace paxledger::net
