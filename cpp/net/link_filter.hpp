@@ -12,6 +12,7 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "net/drop_counter.hpp"
+#include "wire/peer_lanes.hpp"
 
 namespace paxledger::net {
 
@@ -35,6 +36,7 @@ struct LinkFault {
 struct OutgoingPacket {
   NodeId to;
   std::string data;
+  wire::Lane lane = wire::Lane::control;
 };
 
 // Each outgoing packet leaves now, later, twice or never.

@@ -9,8 +9,11 @@ namespace paxledger::net {
 
 namespace {
 
-// How long packets to a peer fail before the connection is made anew.
-constexpr auto kRenewInterval = std::chrono::seconds(3);
+// Per connection. Each may have a megabyte or more; the rest waits at the sender.
+constexpr int kUnreadPacketsMax = 16;
+constexpr Duration kLinkCheckInterval = std::chrono::milliseconds(10);
+// Less leaves within a resend interval, also at 5 Mbit/s for eight peers.
+constexpr std::uint64_t kFewSegmentsBytes = 8192;
 
 DropReason reason_of(Sent outcome) {
   return outcome == Sent::queue_full ? DropReason::queue_full : DropReason::not_connected;
@@ -19,25 +22,32 @@ DropReason reason_of(Sent outcome) {
 }  // namespace
 
 PeerTransport::PeerTransport(Context& context, PeerTransportSettings settings, std::jthread limiter,
-                             zmq::socket_t router)
+                             zmq::socket_t router, Alarm connections)
     : context_(&context),
       settings_(std::move(settings)),
       limiter_(std::move(limiter)),
       router_(std::move(router)),
+      connections_(std::move(connections)),
       filter_(settings_.fault_seed) {}
 
 Result<PeerTransport> PeerTransport::open(Context& context, PeerTransportSettings settings) {
-  auto router = context.open(zmq::socket_type::router, {});
+  auto router =
+      context.open(zmq::socket_type::router, {.messages_received_max = kUnreadPacketsMax});
   if (!router) return router.error();
-  const auto secured = settings.keys ? require_keys(*router, *settings.keys, kPeerDomain)
-                                     : check_loopback(settings.listen_endpoint);
-  if (!secured) return secured.error();
-  if (auto bound = net::bind(*router, settings.listen_endpoint); !bound) return bound.error();
+  if (settings.keys) {
+    const auto secured = require_keys(*router, *settings.keys, kPeerDomain);
+    if (!secured) return secured.error();
+  }
+  const auto bound = net::bind(*router, settings.listen_endpoint, !settings.keys);
+  if (!bound) return bound.error();
+  auto connections = Alarm::create();
+  if (!connections) return connections.error();
   // A higher limit than that of clients, so that peers can always connect.
   auto limiter = limit_connections(context, *router, descriptor_limit() / 8 * 5);
   if (!limiter) return limiter.error();
   const std::vector<PeerAddress> peers = settings.peers;
-  PeerTransport transport(context, std::move(settings), std::move(*limiter), std::move(*router));
+  PeerTransport transport(context, std::move(settings), std::move(*limiter), std::move(*router),
+                          std::move(*connections));
   if (auto connected = transport.set_peers(peers); !connected) return connected.error();
   return transport;
 }
@@ -53,15 +63,49 @@ Result<void> PeerTransport::set_peers(const std::vector<PeerAddress>& peers) {
   return {};
 }
 
+Result<Dialer> PeerTransport::dial(const PeerAddress& peer) {
+  auto dialer = Dialer::open(*context_, {.endpoint = peer.endpoint,
+                                         .keys = settings_.keys,
+                                         .server_key = peer.key,
+                                         .loopback_only = !settings_.keys});
+  if (!dialer) return dialer;
+  if (auto watched = connections_.watch(dialer->descriptor()); !watched) return watched.error();
+  return dialer;
+}
+
 Result<void> PeerTransport::connect_peer(const PeerAddress& peer) {
-  auto dealer = context_->open(zmq::socket_type::dealer, {});
-  if (!dealer) return dealer.error();
-  const auto secured =
-      settings_.keys ? use_keys(*dealer, *settings_.keys, peer.key) : check_loopback(peer.endpoint);
-  if (!secured) return secured.error();
-  if (auto connected = net::connect(*dealer, peer.endpoint); !connected) return connected.error();
-  peers_.insert_or_assign(peer.node, Peer{peer, std::move(*dealer), {}});
+  auto control = dial(peer);
+  if (!control) return control.error();
+  auto data = dial(peer);
+  if (!data) return data.error();
+  peers_.emplace(peer.node, Peer{peer, std::move(*control), std::move(*data)});
   return {};
+}
+
+std::vector<PeerEvent> PeerTransport::tend_connections() {
+  std::vector<PeerEvent> events;
+  for (auto& [node, peer] : peers_) {
+    while (auto event = peer.control.next_event()) events.push_back({node, std::move(*event)});
+    while (const auto event = peer.data.next_event()) {
+      if (event->kind != DialEvent::Kind::up) continue;
+      // Tells the peer which connection this is, before a packet that may take seconds.
+      (void)peer.data.send(wire::encode_packet(header_to(node), {}));
+    }
+  }
+  return events;
+}
+
+std::vector<BusyLink> PeerTransport::find_busy_links(Instant now) {
+  std::vector<BusyLink> busy;
+  if (now - links_checked_at_ < kLinkCheckInterval) return busy;
+  links_checked_at_ = now;
+  for (const auto& [node, peer] : peers_) {
+    const auto tcp = peer.data.tcp();
+    const BusyLink link{node, tcp && tcp->unacknowledged_bytes > kFewSegmentsBytes,
+                        peer.inflow && peer.inflow->is_receiving(now)};
+    if (link.sending || link.receiving) busy.push_back(link);
+  }
+  return busy;
 }
 
 void PeerTransport::send(NodeId to, std::span<const paxos::Message> messages, Instant now) {
@@ -69,15 +113,26 @@ void PeerTransport::send(NodeId to, std::span<const paxos::Message> messages, In
     drops_out_.count(DropReason::not_connected, messages.size());
     return;
   }
+  MessageCounts& sent = sent_[to];
+  for (const auto& message : messages) ++sent[message.index()];
+  // Data first: on a fast link, a heartbeat then seldom overtakes the Accept that it speaks of.
+  pack(to, messages, wire::Lane::data, now);
+  pack(to, messages, wire::Lane::control, now);
+  transmit();
+}
+
+void PeerTransport::pack(NodeId to, std::span<const paxos::Message> messages, wire::Lane lane,
+                         Instant now) {
+  const auto takes_lane = [lane](const auto& message) { return wire::lane_of(message) == lane; };
+  if (std::none_of(messages.begin(), messages.end(), takes_lane)) return;
   using Added = wire::PeerPacketWriter::Added;
-  wire::PeerPacketWriter writer({settings_.cluster, settings_.self, to, settings_.incarnation});
+  wire::PeerPacketWriter writer(header_to(to));
   const auto finish = [&] {
     traffic_.messages_sent += writer.count();
-    filter_.offer({to, writer.finish()}, now, ready_);
+    filter_.offer({to, writer.finish(), lane}, now, ready_);
   };
-  MessageCounts& sent = sent_[to];
   for (const auto& message : messages) {
-    ++sent[message.index()];
+    if (!takes_lane(message)) continue;
     Added added = writer.add(message);
     if (added == Added::full) {
       finish();
@@ -86,7 +141,6 @@ void PeerTransport::send(NodeId to, std::span<const paxos::Message> messages, In
     if (added == Added::too_large) drops_out_.count(DropReason::too_large);
   }
   if (!writer.empty()) finish();
-  transmit(now);
 }
 
 void PeerTransport::post(std::vector<paxos::Envelope> envelopes) {
@@ -106,36 +160,29 @@ void PeerTransport::flush(Instant now) {
 
 void PeerTransport::send_due(Instant now) {
   filter_.take_due(now, ready_);
-  transmit(now);
+  transmit();
 }
 
-void PeerTransport::transmit(Instant now) {
+void PeerTransport::transmit() {
   for (OutgoingPacket& packet : ready_) {
     const std::size_t bytes = packet.data.size();
     const auto found = peers_.find(packet.to);
     if (found == peers_.end()) continue;  // it was removed while the packet was delayed
     Peer& peer = found->second;
-    const Sent sent = send_packet(peer.dealer, {}, std::move(packet.data));
+    Sent sent = Sent::queue_full;
+    if (packet.lane == wire::Lane::control) {
+      sent = peer.control.send(std::move(packet.data));
+    } else if (peer.queued->bytes() < kQueuedBytesMax) {
+      sent = peer.data.send(std::move(packet.data), peer.queued);
+    }
     if (sent == Sent::yes) {
       ++traffic_.packets_sent;
       traffic_.bytes_sent += bytes;
-      peer.failing_since.reset();
     } else {
       drops_out_.count(reason_of(sent));
-      if (!peer.failing_since) peer.failing_since = now;
     }
   }
   ready_.clear();
-  renew_connections(now);
-}
-
-void PeerTransport::renew_connections(Instant now) {
-  for (auto& [node, peer] : peers_) {
-    if (!peer.failing_since || now - *peer.failing_since < kRenewInterval) continue;
-    peer.failing_since = now;
-    const PeerAddress address = peer.address;
-    (void)connect_peer(address);  // tried again after the interval
-  }
 }
 
 Error PeerTransport::drop(DropReason reason, std::string message) {
@@ -144,7 +191,7 @@ Error PeerTransport::drop(DropReason reason, std::string message) {
                                            ": " + std::move(message)};
 }
 
-Result<std::optional<wire::PeerPacket>> PeerTransport::receive() {
+Result<std::optional<wire::PeerPacket>> PeerTransport::receive(Instant now) {
   while (true) {
     switch (router_.read(reader_)) {
       case FrameReader::Got::nothing:
@@ -163,13 +210,14 @@ Result<std::optional<wire::PeerPacket>> PeerTransport::receive() {
       return drop(DropReason::too_many_frames,
                   "expected 1 frame, found " + std::to_string(reader_.count() - 1));
     }
-    auto packet = take(reader_.frame(1));
-    if (packet && !packet->has_value()) continue;  // dropped by an injected fault
+    auto packet = take(reader_.frame(1), now);
+    if (packet && !packet->has_value()) continue;  // a greeting, or dropped by an injected fault
     return packet;
   }
 }
 
-Result<std::optional<wire::PeerPacket>> PeerTransport::take(const zmq::message_t& frame) {
+Result<std::optional<wire::PeerPacket>> PeerTransport::take(const zmq::message_t& frame,
+                                                            Instant now) {
   const SharedBytes data = to_shared_bytes(frame);
   const auto preamble = wire::decode_preamble(data);
   if (!preamble) return drop(DropReason::malformed, preamble.error().message);
@@ -188,19 +236,26 @@ Result<std::optional<wire::PeerPacket>> PeerTransport::take(const zmq::message_t
   if (!peers_.contains(header.from)) {
     return drop(DropReason::unknown_sender, "from node " + std::to_string(header.from.value()));
   }
-  if (sender_key(frame) != peers_.at(header.from).address.key) {
+  Peer& peer = peers_.at(header.from);
+  if (sender_key(frame) != peer.address.key) {
     return drop(DropReason::unknown_sender, "says that it is from node " +
                                                 std::to_string(header.from.value()) +
                                                 ", but has another key");
-  }
-  if (!filter_.accepts_from(header.from)) {
-    drops_in_.count(DropReason::fault_injected);
-    return std::optional<wire::PeerPacket>();
   }
   auto packet = wire::decode_packet(data);
   if (!packet) {
     return drop(DropReason::malformed,
                 "from node " + std::to_string(header.from.value()) + ", " + packet.error().message);
+  }
+  const int connection = zmq_msg_get(frame.handle(), ZMQ_SRCFD);
+  if (packet->messages.empty()) {
+    peer.inflow.emplace(connection, now);
+    return std::optional<wire::PeerPacket>();
+  }
+  if (peer.inflow) peer.inflow->on_packet(connection, now);
+  if (!filter_.accepts_from(header.from)) {
+    drops_in_.count(DropReason::fault_injected);
+    return std::optional<wire::PeerPacket>();
   }
   ++traffic_.packets_received;
   traffic_.messages_received += packet->messages.size();

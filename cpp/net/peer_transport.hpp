@@ -1,13 +1,14 @@
 // Sends and receives messages of peers (docs/reference/peer-protocol.md).
 //
-// One bound ROUTER receives, one DEALER per peer sends. Delivery is best effort: packets that
-// cannot be sent at once are dropped and counted.
+// One bound ROUTER receives, two DEALERs per peer send: one for each wire::Lane. Delivery is best
+// effort: packets that cannot be queued are dropped and counted.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -20,10 +21,13 @@
 #include "base/prng.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "net/alarm.hpp"
 #include "net/context.hpp"
 #include "net/curve.hpp"
+#include "net/dialer.hpp"
 #include "net/drop_counter.hpp"
 #include "net/frames.hpp"
+#include "net/inflow.hpp"
 #include "net/link_filter.hpp"
 #include "net/polled_socket.hpp"
 #include "paxos/messages.hpp"
@@ -42,7 +46,7 @@ struct PeerTransportSettings {
   ClusterId cluster;
   NodeId self;
   Incarnation incarnation = kFirstIncarnation;
-  std::string listen_endpoint;     // without keys checked by check_loopback, as are the peers'
+  std::string listen_endpoint;     // without keys on this machine, as are the peers'
   std::vector<PeerAddress> peers;  // without this node itself
   Seed fault_seed;
   std::optional<KeyPair> keys;  // of this node; the connections are encrypted
@@ -63,16 +67,33 @@ struct PeerTraffic {
 // Messages by type, as in paxos::kMessageNames.
 using MessageCounts = std::array<std::uint64_t, std::variant_size_v<paxos::Message>>;
 
-// One thread owns it. No call blocks.
+// Something that happened to a connection to a peer.
+struct PeerEvent {
+  NodeId peer;
+  DialEvent event;
+};
+
+// Data that is still on its way between this node and a peer.
+struct BusyLink {
+  NodeId peer;
+  bool sending = false;
+  bool receiving = false;
+};
+
+// One thread owns it. No call blocks, except open().
 class PeerTransport {
  public:
+  // Of data that waits for one peer. Twice the leader's default window.
+  static constexpr std::size_t kQueuedBytesMax = std::size_t{32} << 20;
+
   // Binds and begins to connect. Errors: configuration (not loopback), io (address in use, …).
   static Result<PeerTransport> open(Context& context, PeerTransportSettings settings);
 
   // Packets say from now on that they are from this incarnation.
   void set_incarnation(Incarnation incarnation) { settings_.incarnation = incarnation; }
 
-  // Sends the messages in order, in as few packets as possible. Drops them if the peer is unknown.
+  // Sends the messages of each lane in order, in as few packets as possible. Drops them if the
+  // peer is unknown.
   void send(NodeId to, std::span<const paxos::Message> messages, Instant now);
 
   // Queues messages until flush(), so that those to one peer share packets.
@@ -84,10 +105,16 @@ class PeerTransport {
   [[nodiscard]] Instant next_deadline() const { return filter_.next_deadline(); }
 
   // The next packet, or nothing. An Error explains why a packet was dropped; call again after it.
-  Result<std::optional<wire::PeerPacket>> receive();
+  Result<std::optional<wire::PeerPacket>> receive(Instant now);
 
-  // For a Poller.
+  // Makes and mends the connections to the peers. Returns what happened to those for control.
+  std::vector<PeerEvent> tend_connections();
+  // Asks the kernel, at most every 10 ms; returns nothing in between.
+  std::vector<BusyLink> find_busy_links(Instant now);
+
+  // For a Poller: readable when receive(), and when tend_connections() is to be called.
   [[nodiscard]] PolledSocket& pollable() { return router_; }
+  [[nodiscard]] int connections_descriptor() const { return connections_.descriptor(); }
 
   [[nodiscard]] LinkFilter& faults() { return filter_; }
   [[nodiscard]] const LinkFilter& faults() const { return filter_; }
@@ -106,18 +133,23 @@ class PeerTransport {
  private:
   struct Peer {
     PeerAddress address;
-    zmq::socket_t dealer;
-    std::optional<Instant> failing_since;
+    Dialer control;
+    Dialer data;
+    std::shared_ptr<QueuedBytes> queued = std::make_shared<QueuedBytes>();  // of `data`
+    std::optional<Inflow> inflow;  // the peer's own connection for data
   };
 
   PeerTransport(Context& context, PeerTransportSettings settings, std::jthread limiter,
-                zmq::socket_t router);
+                zmq::socket_t router, Alarm connections);
 
   Result<void> connect_peer(const PeerAddress& peer);
-  void transmit(Instant now);  // everything in ready_
-  // libzmq does not try again where it found something else than a node that knows this one.
-  void renew_connections(Instant now);
-  Result<std::optional<wire::PeerPacket>> take(const zmq::message_t& frame);
+  Result<Dialer> dial(const PeerAddress& peer);
+  [[nodiscard]] wire::PeerHeader header_to(NodeId peer) const {
+    return {settings_.cluster, settings_.self, peer, settings_.incarnation};
+  }
+  void pack(NodeId to, std::span<const paxos::Message> messages, wire::Lane lane, Instant now);
+  void transmit();  // everything in ready_
+  Result<std::optional<wire::PeerPacket>> take(const zmq::message_t& frame, Instant now);
   Error drop(DropReason reason, std::string message);
 
   Context* context_;
@@ -125,7 +157,9 @@ class PeerTransport {
   std::jthread limiter_;  // before router_, whose end it waits for
   PolledSocket router_;
   FrameReader reader_;
+  Alarm connections_;  // watches the dialers of peers_
   std::map<NodeId, Peer> peers_;
+  Instant links_checked_at_;
   std::map<NodeId, std::vector<paxos::Message>> outbox_;
   LinkFilter filter_;
   std::vector<OutgoingPacket> ready_;  // scratch, kept for its capacity

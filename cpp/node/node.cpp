@@ -117,6 +117,7 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   if (!is_new) {
     if (auto failure = open_ports()) return failure;
   }
+  poller_.add(peers_->connections_descriptor());
   auto signer = Signer::start(configuration_, self_);
   if (!signer) return StartFailure{kExitConfiguration, signer.error().message};
   signer_ = std::move(*signer);
@@ -179,7 +180,8 @@ Node::Ready Node::wait() {
           poller_.readable(2),
           poller_.readable(3),
           poller_.readable(4) && !stop_by_,
-          authenticator_ && poller_.readable(5)};
+          authenticator_ && poller_.readable(5),
+          poller_.readable(authenticator_ ? 6 : 5)};
 }
 
 void Node::warn_if_late(Duration late) const {
@@ -196,6 +198,7 @@ void Node::poll_once() {
   engine::Output out;
   if (ready.stop) begin_to_stop(out);
   if (ready.connections) admit_connections();
+  if (ready.dialers) tend_connections(out);
   if (is_reopening()) return poll_while_reopening(ready);
 
   if (std::exchange(nodes_changed_, false)) {
@@ -205,6 +208,7 @@ void Node::poll_once() {
   if (ready.events) take_events(out);
   report_disk_state(out);
   if (ready.peers) drain_peers(out);
+  report_busy_links(out);
   if (ready.clients) drain_clients(out);
   begin_reads(out);
   if (replica_->next_deadline() <= now_) replica_->step(engine::TimerFired{wall_now()}, now_, out);

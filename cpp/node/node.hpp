@@ -98,6 +98,7 @@ class Node {
     bool events = false;
     bool stop = false;
     bool connections = false;  // someone with a key wants to connect
+    bool dialers = false;      // a connection to a peer needs attention
   };
   [[nodiscard]] Ready wait();
   void warn_if_late(Duration late) const;

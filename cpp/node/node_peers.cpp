@@ -1,17 +1,38 @@
-// Input from peers.
+// Input from peers, and from the connections to them.
 #include <spdlog/spdlog.h>
 
 #include <utility>
 
+#include "node/clock.hpp"
 #include "node/node.hpp"
 
 namespace paxledger::node {
+
+void Node::tend_connections(engine::Output& out) {
+  using Kind = net::DialEvent::Kind;
+  for (const auto& [peer, event] : peers_->tend_connections()) {
+    if (event.kind == Kind::closed && !is_reopening()) {
+      replica_->step(engine::ConnectionClosed{peer}, now_, out);
+    }
+    if (event.kind != Kind::unresolved && event.kind != Kind::local_failure) continue;
+    if (dial_errors_.allow(now_)) {
+      spdlog::warn("cannot connect to node {}: {}", peer.value(), event.detail);
+    }
+  }
+}
+
+void Node::report_busy_links(engine::Output& out) {
+  // Not now_: the kernel measures from the present.
+  for (const net::BusyLink& link : peers_->find_busy_links(monotonic_now())) {
+    replica_->step(engine::LinkBusy{link.peer, link.sending, link.receiving}, now_, out);
+  }
+}
 
 void Node::drain_peers(engine::Output& out) {
   const std::uint64_t bytes_end = peers_->traffic().bytes_received + kBytesPerPoll;
   for (std::size_t packets = 0; packets < kPacketsPerPoll; ++packets) {
     if (peers_->traffic().bytes_received >= bytes_end) return;
-    auto packet = peers_->receive();
+    auto packet = peers_->receive(monotonic_now());
     if (!packet.ok()) {
       if (const auto held_back = peer_errors_.allow(now_)) {
         spdlog::warn("{} ({} more since the last line)", packet.error().message, *held_back);

@@ -41,20 +41,23 @@ class TwoNodes : public testing::Test {
     return std::move(*transport);
   }
   static bool passes(PeerTransport& from, NodeId to, PeerTransport& receiver) {
-    const Message probe = ReadProbe{};
-    from.send(to, {&probe, 1}, kNow);
-    return test::wait_readable(receiver.pollable(), 1ms);
+    from.tend_connections();
+    const std::uint64_t before = from.traffic().packets_sent;
+    const std::vector<Message> one_of_each_lane{ReadProbe{}, paxos::Forward{}};
+    from.send(to, one_of_each_lane, kNow);
+    return from.traffic().packets_sent == before + 2 &&
+           test::wait_readable(receiver.pollable(), 1ms);
   }
   static void drain(PeerTransport& transport) {
     while (test::wait_readable(transport.pollable(), 50ms)) {
-      while (transport.receive()->has_value()) {
+      while (transport.receive(kNow)->has_value()) {
       }
     }
   }
   // The next thing that `b` makes of what came in.
   Result<std::optional<wire::PeerPacket>> next() {
     EXPECT_TRUE(test::wait_readable(b_.pollable()));
-    return b_.receive();
+    return b_.receive(kNow);
   }
   std::string valid(PeerTransport& /*to*/, wire::PeerHeader header) {
     const Message probe = ReadProbe{};
@@ -120,7 +123,7 @@ TEST_F(TwoNodes, CountWhatIsNotForThem) {
   const Message probe = ReadProbe{};
   a_.send(NodeId(2), {&probe, 1}, kNow);
   EXPECT_TRUE(test::eventually([this] {
-    const auto packet = b_.receive();
+    const auto packet = b_.receive(kNow);
     return packet.ok() && packet->has_value();
   })) << "a good peer is heard as before";
   EXPECT_EQ(b_.drops_in().total(), cases.size());
@@ -166,15 +169,17 @@ TEST_F(TwoNodes, ForgetAPeerThatWasRemoved) {
   a_.faults().set(NodeId(2), {.delay = std::chrono::seconds(1)});
   a_.send(NodeId(2), {&probe, 1}, kNow);
   ASSERT_TRUE(a_.set_peers({}).ok());
+  const std::uint64_t before = a_.drops_out().of(DropReason::not_connected);
   a_.send_due(kNow + std::chrono::seconds(2));
   a_.send(NodeId(2), {&probe, 1}, kNow);
-  EXPECT_EQ(a_.drops_out().of(DropReason::not_connected), 1U);
+  EXPECT_EQ(a_.drops_out().of(DropReason::not_connected), before + 1);
 }
 
 TEST_F(TwoNodes, CountWhatCannotBeSent) {
   const Message probe = ReadProbe{};
+  const std::uint64_t before = a_.drops_out().of(DropReason::not_connected);
   a_.send(NodeId(9), {&probe, 1}, kNow);
-  EXPECT_EQ(a_.drops_out().of(DropReason::not_connected), 1U);
+  EXPECT_EQ(a_.drops_out().of(DropReason::not_connected), before + 1);
 
   const Message impossible =
       paxos::Accept{{}, Slot(1), SharedBytes(std::string(wire::kFrameBytesMax, 'v')), {}};
@@ -182,9 +187,8 @@ TEST_F(TwoNodes, CountWhatCannotBeSent) {
   EXPECT_EQ(a_.drops_out().of(DropReason::too_large), 1U);
 
   ASSERT_TRUE(a_.set_peers({{NodeId(4), "tcp://127.0.0.1:1", {}}}).ok());
-  const std::uint64_t before = a_.drops_out().of(DropReason::queue_full);
   a_.send(NodeId(4), {&probe, 1}, kNow);
-  EXPECT_EQ(a_.drops_out().of(DropReason::queue_full), before + 1)
+  EXPECT_EQ(a_.drops_out().of(DropReason::not_connected), before + 2)
       << "nothing is queued for a peer that is not connected";
 }
 
@@ -194,6 +198,25 @@ TEST_F(TwoNodes, DropRatherThanWaitForAPeerThatDoesNotRead) {
     a_.send(NodeId(2), {&accept, 1}, kNow);
   }
   EXPECT_GT(a_.drops_out().of(DropReason::queue_full), 0U) << "the queues are bounded";
+
+  ASSERT_TRUE(test::eventually([this, now = kNow]() mutable {
+    now = now + 1s;
+    const auto busy = a_.find_busy_links(now);
+    return busy.size() == 1 && busy.front().sending;
+  }));
+  const std::uint64_t before = a_.traffic().packets_sent;
+  const Message heartbeat = paxos::Heartbeat{};
+  a_.send(NodeId(2), {&heartbeat, 1}, kNow);
+  EXPECT_EQ(a_.traffic().packets_sent, before + 1) << "heartbeats do not wait behind data";
+}
+
+TEST_F(TwoNodes, NoticeWhenTheOtherOneCloses) {
+  { const PeerTransport ends = std::move(b_); }
+  EXPECT_TRUE(test::eventually([this] {
+    const auto events = a_.tend_connections();
+    return !events.empty() && events.front().peer == NodeId(2) &&
+           events.front().event.kind == DialEvent::Kind::closed;
+  }));
 }
 
 // Node 3 with keys; others connect to it.
@@ -221,7 +244,8 @@ class PeerWithKeys : public testing::Test {
           [&](std::string_view domain, std::string_view key, std::string_view /*from*/) {
             return domain == kPeerDomain && known_.contains(std::string(key));
           });
-      from.send(NodeId(3), {&probe, 1}, now_);
+      from.tend_connections();
+      from.send(NodeId(3), {&probe, 1}, kNow);
       if (test::wait_readable(node_->pollable(), 1ms)) return true;
     }
     return false;
@@ -231,7 +255,6 @@ class PeerWithKeys : public testing::Test {
   const KeyPair first_ = draw_key_pair();
   const KeyPair second_ = draw_key_pair();
   std::set<std::string> known_;
-  Instant now_ = kNow;
   Context context_ = *Context::create();
   std::list<PeerTransport> transports_;
   Authenticator authenticator_ = *Authenticator::open(context_);  // closed before the transports
@@ -240,13 +263,13 @@ class PeerWithKeys : public testing::Test {
 
 TEST_F(PeerWithKeys, HearsAPeerOnlyWithItsOwnKey) {
   ASSERT_TRUE(hears(connect(NodeId(1), second_)));
-  const auto stolen = node_->receive();
+  const auto stolen = node_->receive(kNow);
   ASSERT_FALSE(stolen.ok());
   EXPECT_THAT(stolen.error().message, HasSubstr("says that it is from node 1"));
   PeerTransport& honest = connect(NodeId(1), first_);
   ASSERT_TRUE(test::eventually([&] {
     hears(honest);
-    const auto packet = node_->receive();
+    const auto packet = node_->receive(kNow);
     return packet.ok() && packet->has_value();
   }));
 }
@@ -256,8 +279,6 @@ TEST_F(PeerWithKeys, ConnectsAgainToANodeThatRefusedIt) {
   PeerTransport& refused = connect(NodeId(1), first_);
   EXPECT_FALSE(hears(refused, 300ms));
   known_.insert(first_.public_key);
-  EXPECT_FALSE(hears(refused, 300ms)) << "libzmq has given up";
-  now_ = now_ + 10s;
   EXPECT_TRUE(hears(refused));
 }
 

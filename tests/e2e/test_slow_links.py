@@ -1,0 +1,122 @@
+"""Large values on links of 5 Mbit/s are slow, and disturb nothing else."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from machines import Machines, finish
+from waiting import TIME_SCALE, wait_until
+
+NAMES = ("m1", "m2", "m3")
+VALUE_BYTES = 1_000_000
+SETTINGS = "history: 1MiB\nlimits: {block_file: 1MiB, checkpoint_bytes: 4KiB}\n"
+
+
+class SlowCluster:
+    """A node on each machine."""
+
+    def __init__(self, machines, root, settings=""):
+        self.machines = machines
+        if TIME_SCALE > 1:
+            settings += "timing: {election_timeout: 1s}\n"  # still less than a value takes
+        text = f"cluster: slow\n{settings}nodes:\n"
+        for number, name in enumerate(NAMES, 1):
+            key = machines.run(name, f"mkdir data; paxledger keygen data/node-{number}.key").strip()
+            text += (
+                f"  - {{id: {number}, peer: 10.0.0.{number}:7201, client: 10.0.0.{number}:7101, "
+                f'http: 127.0.0.1:7301, key: "{key}"}}\n'
+            )
+        for name in NAMES:
+            (root / name / "cluster.yaml").write_text(text)
+            (root / name / "value").write_bytes(b"x" * VALUE_BYTES)
+        for started in [machines.start(name, "paxledger up --new") for name in NAMES]:
+            finish(started)
+        machines.run("m1", "paxledger put small before")
+        self.leader = NAMES[self.status("m1")["leader"] - 1]
+        self.follower, self.last = (name for name in NAMES if name != self.leader)
+
+    def page(self, name, path):
+        get = f"exec 3<>/dev/tcp/127.0.0.1/7301; printf 'GET {path} HTTP/1.0\\r\\n\\r\\n' >&3"
+        return self.machines.run(name, f"{get}; cat <&3").partition("\n\n")[2]
+
+    def status(self, name):
+        return json.loads(self.page(name, "/status"))
+
+    def received(self, name):
+        """Bytes from peers and clients."""
+        line = r'^paxledger_bytes_total\{direction="received"\} (\S+)$'
+        return float(re.search(line, self.page(name, "/metrics"), re.M)[1])
+
+    def slow_down(self):
+        for name in NAMES:
+            self.machines.limit_rate(name, "5mbit")
+
+    def put_large(self, key):
+        self.machines.run(self.leader, f"paxledger put {key} - --timeout 60s <value")
+
+    def wait_in_sync(self):
+        height = self.status(self.leader)["height"]
+        wait_until(
+            "all nodes have all blocks",
+            lambda: all(self.status(name)["height"] >= height for name in NAMES),
+            timeout=60,
+        )
+
+
+@pytest.fixture
+def machines(tmp_path):
+    made = Machines(tmp_path, NAMES)
+    yield made
+    made.close()
+
+
+def test_a_large_value_crosses_each_link_once_and_causes_no_election(machines, tmp_path):
+    cluster = SlowCluster(machines, tmp_path)
+    ballot = cluster.status(cluster.leader)["ballot"]
+    cluster.slow_down()
+    cluster.put_large("first")
+    cluster.wait_in_sync()
+    # Behind any copy that might still be queued.
+    machines.run(cluster.follower, "paxledger put small after --timeout 30s")
+    cluster.wait_in_sync()
+    for name in NAMES:
+        assert cluster.received(name) < 1.5 * VALUE_BYTES, name
+
+    machines.run(cluster.last, "paxledger down")
+    cluster.put_large("second")
+    machines.run(cluster.last, "paxledger up --wait 60s")
+    cluster.wait_in_sync()
+    assert VALUE_BYTES < cluster.received(cluster.last) < 1.5 * VALUE_BYTES
+    assert cluster.status(cluster.leader)["ballot"] == ballot
+
+
+def test_a_snapshot_crosses_once_and_causes_no_election(machines, tmp_path):
+    cluster = SlowCluster(machines, tmp_path, SETTINGS)
+    height = cluster.status(cluster.last)["height"]
+    machines.run(cluster.last, "paxledger down")
+
+    def has_pruned():
+        cluster.put_large("large")
+        firsts = [
+            cluster.status(name)["first_block"] for name in (cluster.leader, cluster.follower)
+        ]
+        return min(firsts) > height + 2
+
+    wait_until("the others have pruned", has_pruned, timeout=60)
+    wait_until(
+        "both have a snapshot of the last value",
+        lambda: all(
+            (status := cluster.status(name))["snapshot"] + 2 >= status["height"]
+            for name in (cluster.leader, cluster.follower)
+        ),
+    )
+    ballot = cluster.status(cluster.leader)["ballot"]
+    cluster.slow_down()
+    machines.run(cluster.last, "paxledger up --wait 60s")
+    cluster.wait_in_sync()
+    assert cluster.status(cluster.last)["counters"]["snapshots_received"] == 1
+    assert cluster.received(cluster.last) < 1.5 * VALUE_BYTES
+    assert cluster.status(cluster.leader)["ballot"] == ballot
