@@ -43,6 +43,9 @@ void Simulation::carry_out(const Fault& fault) {
     case FaultKind::disturb:
       for (const Link& link : fault.links) network_.disturb(link, fault.effect);
       break;
+    case FaultKind::reset:
+      for (const Link& link : fault.links) close_connection(link);
+      break;
     case FaultKind::crash:
     case FaultKind::kill:
     case FaultKind::lose_disk:
@@ -202,7 +205,7 @@ void Simulation::move_message(const Fault& fault) {
   }
   const Instant due = std::max(world_->now(), flight->second.due) + fault.duration;
   world_->delay(id, due);
-  at_time(due, [this, id] { arrive(id); });
+  arrive_at(due, id);
 }
 
 // --- healing --------------------------------------------------------------------------------

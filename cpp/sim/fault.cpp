@@ -34,15 +34,18 @@ std::string describe(const LinkEffect& effect) {
   }
   if (effect.delay > Duration::zero()) text += " delay " + milliseconds_text(effect.delay);
   if (effect.jitter > Duration::zero()) text += " jitter " + milliseconds_text(effect.jitter);
+  if (effect.bytes_per_second > 0) {
+    text += " limit " + std::to_string(effect.bytes_per_second) + " bytes/s";
+  }
   return text.empty() ? "nothing" : text.substr(1);
 }
 
 std::string_view to_string(FaultKind kind) {
   static constexpr std::string_view kNames[] = {
-      "cut",        "mend",       "disturb",   "crash",     "kill",       "start",
-      "pause",      "resume",     "lose_disk", "damage",    "flip_bit",   "fail_sync",
-      "fail_write", "fail_reads", "full_disk", "slow_disk", "clock_jump", "clock_rate",
-      "hand_over",  "set_voters", "deliver",   "delay",     "drop",       "heal"};
+      "cut",        "mend",      "disturb",   "reset",      "crash",      "kill",      "start",
+      "pause",      "resume",    "lose_disk", "damage",     "flip_bit",   "fail_sync", "fail_write",
+      "fail_reads", "full_disk", "slow_disk", "clock_jump", "clock_rate", "hand_over", "set_voters",
+      "deliver",    "delay",     "drop",      "heal"};
   static_assert(std::size(kNames) == static_cast<std::size_t>(FaultKind::heal) + 1);
   return kNames[static_cast<std::size_t>(kind)];
 }

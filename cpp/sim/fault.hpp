@@ -27,7 +27,8 @@ struct LinkEffect {
   std::uint32_t duplicate_permille = 0;
   std::uint32_t reorder_permille = 0;  // later messages overtake them
   Duration delay{0};
-  Duration jitter{0};  // random additional delay
+  Duration jitter{0};                  // random additional delay
+  std::uint64_t bytes_per_second = 0;  // 0: no limit
   bool operator==(const LinkEffect&) const = default;
 };
 
@@ -35,6 +36,7 @@ enum class FaultKind : std::uint8_t {
   cut,         // `links` carry nothing
   mend,        // `links` work again; empty means all links
   disturb,     // `effect` applies to `links`
+  reset,       // the senders of `links` see their connections closed, and connect again
   crash,       // power failure of `node`; `unsynced` and `draw` decide about unsynced data
   kill,        // the process of `node` ends; its disk keeps all writes
   start,       // `node` starts again, if it is down

@@ -11,6 +11,8 @@ using std::chrono::microseconds;
 
 constexpr std::uint64_t kCalmLatencyUsMax = 500;
 constexpr std::int64_t kSlowFactor = 20;
+constexpr std::size_t kHeaderBytes = 40;
+constexpr Duration kQueueMax = std::chrono::seconds(10);  // further data is dropped
 
 }  // namespace
 
@@ -29,7 +31,23 @@ Instant Network::keep_order(const Link& link, Instant arrival) {
   return last;
 }
 
-Network::Fate Network::fate_of(const Link& link, Instant now) {
+std::uint64_t Network::bandwidth_of(const Link& link) const {
+  const std::uint64_t usual = calm_ ? 0 : profile_.bytes_per_second;
+  const std::uint64_t limit = effect_on(link).bytes_per_second;
+  return usual == 0 || limit == 0 ? usual + limit : std::min(usual, limit);
+}
+
+std::optional<Duration> Network::enqueue(const Link& link, std::size_t bytes, Duration delay,
+                                         Instant now) {
+  Queue& queue = queues_[link];
+  if (queue.sent_until > now + kQueueMax) return std::nullopt;
+  const Duration sending((kHeaderBytes + bytes) * 1'000'000'000 / bandwidth_of(link));
+  queue.sent_until = std::max(queue.sent_until, now) + sending;
+  queue.last_arrival = std::max(queue.sent_until + delay, queue.last_arrival + Duration(1));
+  return queue.last_arrival - now;
+}
+
+Network::Fate Network::fate_of(const Link& link, const paxos::Message& message, Instant now) {
   Fate fate;
   Duration delay = latency();
   const LinkEffect effect = effect_on(link);
@@ -47,7 +65,13 @@ Network::Fate Network::fate_of(const Link& link, Instant now) {
     delay += 3 * latency();
   }
   const bool ordered = profile_.in_order && !overtaken;
-  fate.arrives_after = ordered ? keep_order(link, now + delay) - now : delay;
+  fate.is_queued = bandwidth_of(link) > 0 && wire::lane_of(message) == wire::Lane::data;
+  if (fate.is_queued) {
+    fate.arrives_after = enqueue(link, wire::payload_bytes(message), delay, now);
+    if (!fate.arrives_after) return fate;
+  } else {
+    fate.arrives_after = ordered ? keep_order(link, now + delay) - now : delay;
+  }
   const std::uint64_t twice = (calm_ ? 0 : profile_.duplicate_permille) + effect.duplicate_permille;
   if (twice > 0 && prng_.chance(std::min<std::uint64_t>(twice, 1000), 1000)) {
     fate.copy_after = *fate.arrives_after + 10 * latency();

@@ -213,8 +213,7 @@ class Reader {
 
 void check(const Fault& fault, const std::string& path) {
   const FaultKind kind = fault.kind;
-  const bool needs_node = kind != FaultKind::cut && kind != FaultKind::mend &&
-                          kind != FaultKind::disturb && kind < FaultKind::deliver;
+  const bool needs_node = kind >= FaultKind::crash && kind < FaultKind::deliver;
   if (needs_node && fault.node == kNobody) {
     throw Refused(path + ".node: " + std::string(to_string(kind)) + " needs a node");
   }
@@ -279,6 +278,7 @@ std::string to_json(const Plan& plan) {
 Result<Plan> parse_plan(std::string_view text) {
   Plan usual;
   usual.profile = Profile::usual();
+  usual.profile.network.closes = false;  // as in the stored cases that do not name it
   return parse(text, "the plan", std::move(usual), [](const Json& json, Plan& plan) {
     Reader::read(json, "", kPlanNodesMax, plan);
     check(plan.profile);

@@ -1,6 +1,7 @@
 // Plans, events and results as JSON: cases that are stored, traces, and what other languages see.
 //
-// A plan is an object; what it leaves out is as Profile::usual() has it:
+// A plan is an object; what it leaves out is as Profile::usual() has it, except that
+// `network.closes` is false:
 //
 //   {"seed": 7, "random_faults": false, "nodes": 3, "safety_phase_ms": 2000,
 //    "timing": {"heartbeat_us": 50000, "election_timeout_us": 400000, "resend_us": 150000,

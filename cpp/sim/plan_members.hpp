@@ -28,6 +28,8 @@ void visit(In& in, NetworkProfile& network) {
   in.number("duplicate_permille", network.duplicate_permille, 0, 1000);
   in.number("slow_permille", network.slow_permille, 0, 1000);
   in.flag("in_order", network.in_order);
+  in.number("bytes_per_second", network.bytes_per_second, 0, kAny);
+  in.flag("closes", network.closes);
 }
 
 template <class In>
@@ -91,6 +93,7 @@ void visit(In& in, Fault& fault) {
   in.number("reorder_permille", fault.effect.reorder_permille, 0, 1000);
   in.time("delay_us", fault.effect.delay, std::chrono::microseconds(1), 0, kHourUs);
   in.time("jitter_us", fault.effect.jitter, std::chrono::microseconds(1), 0, kHourUs);
+  in.number("bytes_per_second", fault.effect.bytes_per_second, 0, kAny);
   in.time("duration_us", fault.duration, std::chrono::microseconds(1), 0, kHourUs);
   in.integer("amount", fault.amount);
   in.one_of("unsynced", fault.unsynced, SimulatedDisk::Unsynced::torn);

@@ -147,7 +147,7 @@ constexpr FaultName kFaultNames[] = {
     {"slow_disks", &FaultProfile::slow_disks}, {"clocks", &FaultProfile::clocks},
     {"bit_flips", &FaultProfile::bit_flips},   {"disk_errors", &FaultProfile::disk_errors},
     {"full_disks", &FaultProfile::full_disks}, {"forgery", &FaultProfile::forgery},
-    {"members", &FaultProfile::members},
+    {"members", &FaultProfile::members},       {"slow_links", &FaultProfile::slow_links},
 };
 
 }  // namespace
@@ -211,6 +211,8 @@ Profile Profile::draw(Prng& prng) {
   profile.faults.full_disks = prng.chance(1, 6);
   profile.faults.members = prng.chance(1, 3);
   if (prng.chance(1, 2)) draw_checkpoints(prng, heartbeat_us, profile);
+  profile.network.closes = prng.chance(1, 2);
+  profile.faults.slow_links = prng.chance(1, 5);
   return profile;
 }
 
@@ -219,6 +221,7 @@ Profile Profile::usual() {
   profile.options.nodes = 3;
   profile.network.latency_us_min = 100;
   profile.network.latency_us_max = 600;
+  profile.network.closes = true;
   profile.disk_us_max = 2000;
   profile.faults.every_ms = 1000;
   profile.work.clients = 4;
@@ -245,6 +248,10 @@ std::string Profile::describe() const {
       "µs, drop " + std::to_string(network.drop_permille) + "‰, duplicate " +
       std::to_string(network.duplicate_permille) + "‰";
   if (network.in_order) text += ", links in order";
+  if (network.closes) text += ", closed connections";
+  if (network.bytes_per_second > 0) {
+    text += ", " + std::to_string(network.bytes_per_second) + " bytes/s";
+  }
   for (const FaultName& each : kFaultNames) {
     if (faults.*each.flag) text += ", " + std::string(each.name);
   }

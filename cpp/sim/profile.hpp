@@ -39,6 +39,7 @@ struct FaultProfile {
   bool forgery = false;      // at the end the blocks of a node are rewritten
   bool clocks = false;       // wall clocks jump, and clocks run fast or slow
   bool members = false;      // voters are added and removed, and leaders hand over
+  bool slow_links = false;   // links get a bandwidth, and at the end a large value crosses them
 
   [[nodiscard]] static FaultProfile none() { return {}; }
   [[nodiscard]] static FaultProfile all();

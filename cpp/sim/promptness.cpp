@@ -43,7 +43,13 @@ void PromptnessCheck::hear_leader(OfNode& of, NodeId leader, const paxos::Ballot
 }
 
 bool PromptnessCheck::hears_leader(const OfNode& of, Instant now) const {
-  return of.leader != kNobody && now - of.leader_heard_at < timing_.election_timeout;
+  return of.leader != kNobody && now - of.leader_heard_at < timing_.election_timeout &&
+         !of.peers.at(of.leader).closed_at;
+}
+
+void PromptnessCheck::closed(NodeId node, NodeId peer, Instant now) {
+  std::optional<Instant>& closed_at = nodes_[node].peers[peer].closed_at;
+  if (!closed_at) closed_at = now;
 }
 
 void PromptnessCheck::arrived(NodeId node, NodeId from, const paxos::Message& message,
@@ -51,6 +57,7 @@ void PromptnessCheck::arrived(NodeId node, NodeId from, const paxos::Message& me
   OfNode& of = nodes_[node];
   Peer& peer = of.peers[from];
   peer.heard_at = now;
+  if (peer.closed_at && now >= *peer.closed_at + timing_.heartbeat_interval) peer.closed_at.reset();
   if (!engine::is_valid(message, from, before.promised.round)) return;
   if (const auto* promise = std::get_if<paxos::Promise>(&message)) {
     peer.non_voting = false;

@@ -23,7 +23,8 @@ namespace paxledger::sim {
 //  election     a node asks for votes only if it votes itself, heard a majority within an election
 //               timeout, and has a working disk; it runs only with a ballot that a majority
 //               granted, if it led until a membership change, or if the leader asked it to
-//  grant        a node that hears a leader refuses pre-votes; one that does not, grants them
+//  grant        a node that hears a leader refuses pre-votes; one that does not, or whose
+//               connection to it was closed, grants them
 //  resend       a candidate asks again for missing promises every resend interval
 //  heartbeat    heartbeats say whether their sender leads and votes
 //  backlog      the data that waits for a disk is bounded, and a leader that stays at the bound for
@@ -52,6 +53,8 @@ class PromptnessCheck {
   // The node is about to take the message.
   void arrived(NodeId node, NodeId from, const paxos::Message& message, const State& before,
                Instant now);
+  // The node is about to learn that its connection to `peer` was closed.
+  void closed(NodeId node, NodeId peer, Instant now);
   // An input makes the node send this at once.
   [[nodiscard]] std::string says(NodeId node, const paxos::Message& message, const State& before,
                                  const State& after, Instant now) const;
@@ -72,6 +75,7 @@ class PromptnessCheck {
     Instant heard_at;
     bool non_voting = false;  // both by its newest heartbeat
     bool follows = false;
+    std::optional<Instant> closed_at;  // until it is heard a heartbeat interval later
   };
   struct OfNode {
     paxos::Membership membership{Epoch(UINT32_MAX), {}};

@@ -90,6 +90,8 @@ void RandomFaults::inject() {
   }
   if (disturb_disk(node)) return;
   if (faults.members && prng_.chance(1, 4)) return change_members();
+  if (faults.slow_links && prng_.chance(1, 5)) return limit_links();
+  if (faults.links && profile_.network.closes && prng_.chance(1, 10)) return reset_connections();
   switch (prng_.below(10)) {
     case 0:
       if (faults.partitions) cut_links();
@@ -181,6 +183,28 @@ void RandomFaults::disturb_link() {
   if (prng_.chance(1, 2)) effect.jitter = milliseconds(prng_.below(100));
   disturb(links, effect);
   after_(milliseconds(prng_.between(50, 2000)), [this, links] { disturb(links, {}); });
+}
+
+// Messages are small here, so these links are very slow.
+void RandomFaults::limit_links() {
+  const NodeId slow = choose_node();
+  std::vector<Link> links;
+  for (const NodeId other : world_.nodes()) {
+    if (other != slow && prng_.chance(3, 4)) add_both(links, slow, other);
+  }
+  if (links.empty()) return;
+  disturb(links, {.bytes_per_second = prng_.between(500, 50'000)});
+  after_(milliseconds(prng_.between(50, 2000)), [this, links] { disturb(links, {}); });
+}
+
+// Some peers wrongly believe that a process has ended.
+void RandomFaults::reset_connections() {
+  const NodeId chosen = choose_node();
+  Fault fault{.kind = FaultKind::reset};
+  for (const NodeId other : world_.nodes()) {
+    if (other != chosen && prng_.chance(1, 2)) fault.links.push_back({other, chosen});
+  }
+  if (!fault.links.empty()) act_(fault);
 }
 
 void RandomFaults::cut(std::vector<Link> links, std::string label) {

@@ -38,6 +38,8 @@ class RandomFaults {
   // --- single faults (random_faults.cpp)
   void cut_links();
   void disturb_link();
+  void limit_links();
+  void reset_connections();
   void crash_some();
   void restart_some();
   void lose_disk_for_a_while();

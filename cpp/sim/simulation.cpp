@@ -78,6 +78,7 @@ Listeners Simulation::listeners() {
   listeners.event = watcher_;
   listeners.texts = texts_;
   listeners.sent = [this](InFlight& flight) { sent(flight); };
+  listeners.process_ended = [this](NodeId node) { process_ended(node); };
   listeners.write_begun = [this](NodeId node) {
     after(disk_time(), [this, node] { complete(node); });
   };
@@ -106,21 +107,31 @@ void Simulation::sent(InFlight& flight) {
     confirmed_[flight.from] = heartbeat->confirmed;
   }
   const std::uint64_t id = flight.id;
-  const Network::Fate fate = network_.fate_of({flight.from, flight.to}, world_->now());
+  const Link link{flight.from, flight.to};
+  // Without a connection nothing is queued.
+  const bool is_refused = !world_->running(flight.to) && network_.bandwidth_of(link) > 0;
+  const auto fate =
+      is_refused ? Network::Fate() : network_.fate_of(link, flight.message, world_->now());
   if (!fate.arrives_after) {
     after(Duration::zero(), [this, id] { world_->drop(id); });
     return;
   }
+  if (writes_large_value_) check_not_resent(flight);
   flight.due = world_->now() + *fate.arrives_after;
-  at_time(flight.due, [this, id] { arrive(id); });
+  flight.delayed = fate.is_queued;
+  arrive_at(flight.due, id);
   if (!fate.copy_after) return;
   const Duration later = *fate.copy_after;
   after(Duration::zero(), [this, id, later] {
     if (!world_->in_flight().contains(id)) return;
     duplicated_ = true;
-    const std::uint64_t copy = world_->duplicate(id);
-    after(later, [this, copy] { arrive(copy); });
+    arrive_at(world_->now() + later, world_->duplicate(id));
   });
+}
+
+void Simulation::arrive_at(Instant when, std::uint64_t id) {
+  last_arrival_ = std::max(last_arrival_, when);
+  at_time(when, [this, id] { arrive(id); });
 }
 
 template <class What>
@@ -128,6 +139,28 @@ bool Simulation::hold_while_paused(NodeId node, What what) {
   if (!paused(node)) return false;
   hosts_[node].held.emplace_back(std::move(what));
   return true;
+}
+
+void Simulation::process_ended(NodeId node) {
+  if (!plan_.profile.network.closes) return;
+  for (const NodeId peer : world_->nodes()) {
+    if (peer == node || world_->is_cut(node, peer)) continue;
+    after(network_.latency(), [this, peer, node] { close_connection({peer, node}); });
+  }
+}
+
+void Simulation::close_connection(const Link& link) {
+  if (hold_while_paused(link.from, [this, link] { close_connection(link); })) return;
+  world_->close_connection(link.from, link.to);
+}
+
+void Simulation::report_busy_links(NodeId node) {
+  if (!network_.has_queues()) return;
+  for (const NodeId peer : world_->nodes()) {
+    const engine::LinkBusy busy{peer, network_.is_busy({node, peer}, world_->now()),
+                                network_.is_busy({peer, node}, world_->now())};
+    if (busy.sending || busy.receiving) world_->report_busy(node, busy);
+  }
 }
 
 void Simulation::arrive(std::uint64_t id) {
@@ -152,6 +185,7 @@ void Simulation::arrive(std::uint64_t id) {
       old_incarnation_heard_at_ = world_->now();
     }
   }
+  report_busy_links(to);
   world_->deliver_together(turn);
 }
 
@@ -264,6 +298,7 @@ bool Simulation::next_event(Instant end) {
     advance_to(earliest);
     hosts_[ringing].timer_lag =
         microseconds(timing_.chance(1, 10) ? timing_.below(kTimerLagUsMax) : timing_.below(50));
+    report_busy_links(ringing);
     world_->fire(ringing);
   }
   return true;

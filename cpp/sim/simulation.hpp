@@ -96,7 +96,12 @@ class Simulation {
   bool hold_while_paused(NodeId node, What what);
 
   void sent(InFlight& flight);
+  void arrive_at(Instant when, std::uint64_t id);
   void arrive(std::uint64_t id);
+  void process_ended(NodeId node);
+  // The sender of the link sees its connection closed.
+  void close_connection(const Link& link);
+  void report_busy_links(NodeId node);
   void complete(NodeId node);
   void serve_load(NodeId node);
   void serve_sync(NodeId node);
@@ -142,6 +147,11 @@ class Simulation {
   void read_often(NodeId forged);
   void crash_honest_node(NodeId forged, NodeId behind, Duration within);
   [[nodiscard]] bool is_outvoted(NodeId forged, Height height) const;
+  // --- a large value on slow links (simulation_slow_links.cpp)
+  void await_slow_links();
+  paxos::Ballot await_steady_leader();
+  void slow_down_links();
+  void check_not_resent(const InFlight& flight);
 
   Plan plan_;
   Watcher watcher_;
@@ -158,9 +168,11 @@ class Simulation {
   Instant restores_from_ = Instant::never();  // when restore_voters() may begin
   // A node that lost its disk gets no vote while its earlier messages still arrive.
   Instant old_incarnation_heard_at_;
-  bool calm_ = false;             // no faults any more, and a fast network
-  bool clients_stopped_ = false;  // they do not even open or close sessions
-  bool duplicated_ = false;       // the network duplicated a message
+  Instant last_arrival_;             // of all messages that were sent so far
+  bool calm_ = false;                // no faults any more, and a fast network
+  bool clients_stopped_ = false;     // they do not even open or close sessions
+  bool writes_large_value_ = false;  // in await_slow_links()
+  bool duplicated_ = false;          // the network duplicated a message
   std::vector<TimedFault> done_;
   bool beyond_limits_ = false;
   RunResult result_;

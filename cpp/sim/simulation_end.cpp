@@ -26,6 +26,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
   const bool forges = plan_.profile.faults.forgery && world_->nodes().size() >= 3;
   if (!failed()) await_recovery();
   if (!failed()) await_clients();
+  if (!failed() && plan_.profile.faults.slow_links) await_slow_links();
   if (world_->checkpoints().replayed().checkpoint_height() > Height(0)) {
     if (!failed()) await_checkpoint();
     if (!failed() && forges) await_rest();

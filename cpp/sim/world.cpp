@@ -227,6 +227,19 @@ void World::resubmit(InFlight flight) {
   in_flight_.emplace(flight.id, std::move(flight));
 }
 
+void World::close_connection(NodeId id, NodeId peer) {
+  Node& n = node(id);
+  if (!n.replica) return;
+  note({.kind = Event::Kind::notice, .node = id, .name = "closed"},
+       [&] { return name(id) + " sees its connection to node " + name(peer) + " close"; });
+  promptness_.closed(id, peer, local_now(n));
+  step(n, {engine::ConnectionClosed{peer}});
+}
+
+void World::report_busy(NodeId id, const engine::LinkBusy& busy) {
+  if (running(id)) step(node(id), {busy});
+}
+
 // --- stepping -------------------------------------------------------------------------------
 
 void World::step(Node& n, std::vector<engine::Input> inputs) {

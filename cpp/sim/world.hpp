@@ -47,7 +47,7 @@ struct InFlight {
   paxos::Message message;
   Instant sent;
   Instant due;                                  // when it arrives, if Simulation decides that
-  bool delayed = false;                         // by hand, so it never arrives sooner
+  bool delayed = false;                         // it never arrives sooner
   Incarnation incarnation = kFirstIncarnation;  // of `from`
 };
 
@@ -84,9 +84,10 @@ struct Listeners {
   std::function<void(const Event&)> event;
   bool texts = true;                    // whether events are told with their text, which costs time
   std::function<void(InFlight&)> sent;  // may set when it is due
-  std::function<void(NodeId)> write_begun;  // the node's log has one more pending write
-  std::function<void(NodeId)> load_asked;   // the node waits for one more BlocksLoaded
-  std::function<void(NodeId)> sync_asked;   // the node waits for BlocksSynced
+  std::function<void(NodeId)> process_ended;  // on a machine that still runs
+  std::function<void(NodeId)> write_begun;    // the node's log has one more pending write
+  std::function<void(NodeId)> load_asked;     // the node waits for one more BlocksLoaded
+  std::function<void(NodeId)> sync_asked;     // the node waits for BlocksSynced
   std::function<void(NodeId, std::uint64_t)> task_added;  // for run_task()
   std::function<void(const Answered&)> answered;
 };
@@ -128,6 +129,9 @@ class World {
   // Takes a message out; resubmit() sends it on. Precondition: it is in flight.
   InFlight withdraw(std::uint64_t id);
   void resubmit(InFlight flight);
+  // These two do nothing if the node is down.
+  void close_connection(NodeId node, NodeId peer);
+  void report_busy(NodeId node, const engine::LinkBusy& busy);
   void cut(NodeId from, NodeId to) { cut_.insert({from, to}); }
   void mend(NodeId from, NodeId to) { cut_.erase({from, to}); }
   void mend_all() { cut_.clear(); }

@@ -100,6 +100,7 @@ bool World::end_if_failed(Node& n) {
   note_fault(n.id, "disk failed", "node " + name(n.id) + " ends: " + n.disk.failure()->message);
   go_down(n);
   n.disk.kill(nullptr);
+  if (listeners_.process_ended) listeners_.process_ended(n.id);
   return true;
 }
 
@@ -148,6 +149,7 @@ void World::kill(NodeId id, Prng* chaos) {
   note_fault(id, "kill", "the process of node " + name(id) + " ends");
   go_down(n);
   n.disk.kill(chaos);
+  if (listeners_.process_ended) listeners_.process_ended(id);
 }
 
 void World::restart(NodeId id) {

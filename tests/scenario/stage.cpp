@@ -321,6 +321,11 @@ void Stage::add_node_commands() {
   commands_["crash"] = [this](const Words& words) {
     for (const NodeId node : node_ids(words.at(1))) world().crash(node, nullptr);
   };
+  commands_["kill"] = [this](const Words& words) { world().kill(node_id(words.at(1)), nullptr); };
+  commands_["close"] = [this](const Words& words) {
+    const NodeId peer = node_id(words.at(2));
+    for (const NodeId node : node_ids(words.at(1))) world().close_connection(node, peer);
+  };
   commands_["restart"] = [this](const Words& words) {
     for (const NodeId node : node_ids(words.at(1))) world().restart(node);
   };

@@ -82,6 +82,7 @@ class Network:
         duplicate: The probability that a message arrives twice.
         slow: The probability that a message takes twenty times as long.
         in_order: Whether the messages of a link keep their order, as over TCP.
+        bandwidth: The bits per second of each link; by default there is no limit.
     """
 
     latency: tuple[float, float] = (0.0001, 0.0006)
@@ -89,6 +90,7 @@ class Network:
     duplicate: float = 0.0
     slow: float = 0.0
     in_order: bool = True
+    bandwidth: float | None = None
 
     def _to_plan(self) -> dict[str, Any]:
         return {
@@ -98,6 +100,8 @@ class Network:
             "duplicate_permille": round(self.duplicate * 1000),
             "slow_permille": round(self.slow * 1000),
             "in_order": self.in_order,
+            "bytes_per_second": 0 if self.bandwidth is None else _bytes_per_second(self.bandwidth),
+            "closes": True,
         }
 
 
@@ -144,6 +148,12 @@ def draw_plan(seed: int) -> dict[str, Any]:
     """
     plan: dict[str, Any] = json.loads(_core.draw_plan(seed))
     return plan
+
+
+def _bytes_per_second(bits: float) -> int:
+    if not 8 <= bits < _UNLIMITED:
+        raise ValueError(f"invalid bandwidth {bits:g}: expected 8 bits per second or more, or None")
+    return round(bits / 8)
 
 
 def _microseconds(seconds: float) -> int:

@@ -104,7 +104,7 @@ WRITES = ("put", "delete", "compare_and_put")
 DOWN = ("crash", "kill", "lose_disk", "damage")
 _FAILING = ("fail_sync", "fail_write")
 # Those that the table of faults leaves out: they end other faults, or nothing ends them.
-_UNLISTED = ("mend", "start", "resume", "heal", "flip_bit", "clock_jump", "clock_rate")
+_UNLISTED = ("mend", "start", "resume", "heal", "flip_bit", "clock_jump", "clock_rate", "reset")
 
 RawFault = tuple[float, str, str]
 
@@ -229,7 +229,8 @@ def disturbance_of(effect: LinkEffect) -> dict[str, int]:
 
 def _is_nothing(fault: Mapping[str, Any]) -> bool:
     """Whether a disturbance only ends an earlier one."""
-    return fault["kind"] == "disturb" and not any(map(fault.get, disturbance_of(LinkEffect())))
+    members = (*disturbance_of(LinkEffect()), "bytes_per_second")
+    return fault["kind"] == "disturb" and not any(map(fault.get, members))
 
 
 def word_of_code(text: str) -> str:

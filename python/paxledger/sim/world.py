@@ -79,7 +79,7 @@ class World(BaseCluster):
             seed: Determines everything that is random.
             faults: Random faults: "all", or some of "crashes", "kills", "partitions", "links",
                 "disks", "pauses", "slow_disks", "clocks", "bit_flips", "disk_errors", "full_disks",
-                "forgery" and "members", which changes the voters and hands leadership over.
+                "forgery", "slow_links" and "members", which changes the voters and the leader.
             faults_every: Seconds between two random faults, at most.
             clients: Clients that send random requests; by default there are none.
             timing: The timeouts of the nodes.
@@ -308,6 +308,8 @@ class World(BaseCluster):
 
     def crash(self, node: NodeName, unsynced: str | None = None) -> Fault:
         """Cut the power of a node, which loses data that was not synced.
+
+        Its peers notice only that it is silent. After `kill` they see its connections close.
 
         Args:
             node: The node.
