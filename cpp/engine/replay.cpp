@@ -5,8 +5,6 @@
 namespace paxledger::engine {
 namespace {
 
-constexpr std::size_t kWaitingBytesMax = std::size_t{128} << 20;
-
 // 0 if the block logs none. A leader puts a checkpoint into a block of its own.
 Height checkpoint_logged_by(const ledger::Block& block) {
   if (block.header.op_count != 1) return Height(0);
@@ -26,7 +24,7 @@ void Replay::add(const ledger::Block& block) {
     logged_ = logged;
     apply_below(logged);
   }
-  if (waiting_bytes_ > kWaitingBytesMax) flush();
+  if (waiting_bytes_ > waiting_bytes_max_) flush();
 }
 
 void Replay::apply_below(Height end) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/applied_state.hpp"
+#include "engine/settings.hpp"
 
 namespace paxledger::engine {
 
@@ -18,7 +19,9 @@ class Replay {
   // Runs tasks one after the other, in any thread.
   using Run = std::function<void(std::function<void()> task)>;
 
-  Replay(AppliedState& state, Run run) : state_(state), run_(std::move(run)) {}
+  // Waiting blocks take the memory that is for pending requests once the node runs.
+  Replay(AppliedState& state, Run run, const Limits& limits = {})
+      : state_(state), run_(std::move(run)), waiting_bytes_max_(limits.pending_bytes_max / 2) {}
 
   // Precondition: the block is from ledger::decode_block, and links to the one before.
   void add(const ledger::Block& block);
@@ -30,6 +33,7 @@ class Replay {
 
   AppliedState& state_;
   Run run_;
+  std::size_t waiting_bytes_max_;  // as many more are being applied
   std::vector<ledger::Block> waiting_;
   std::size_t waiting_bytes_ = 0;
   Height logged_;  // the newest checkpoint that the blocks so far have logged

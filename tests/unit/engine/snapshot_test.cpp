@@ -106,6 +106,14 @@ TEST_F(SnapshotTest, AReplayKeepsTheTreesOfTheLastCheckpointsOnly) {
   }
 }
 
+TEST_F(SnapshotTest, AReplayWithLittleMemoryLetsFewBlocksWait) {
+  for (int i = 0; i < 100; ++i) apply(draw_command());
+  AppliedState replayed(kCluster);
+  Replay replay(replayed, [](const auto& task) { task(); }, {.pending_bytes_max = 2000});
+  for (const ledger::Block& block : blocks) replay.add(block);
+  EXPECT_GT(replayed.height().value() + 10, state.height().value());
+}
+
 TEST_F(SnapshotTest, ACheckpointThatNeverBeganDoesNotMakeAReplayedStateWrong) {
   take_checkpoint();
   ledger::SignedCheckpoint record = state.logged_checkpoint()->record;
