@@ -1,0 +1,299 @@
+// What a replica does when the data reaches its limit, and when keys are deep.
+#include "engine/admission.hpp"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <map>
+#include <string>
+
+#include "engine/data_limit.hpp"
+#include "engine/replica.hpp"
+#include "kv/user.hpp"
+#include "ledger/signed_note.hpp"
+#include "unit/engine/engine_fixture.hpp"
+#include "unit/kv/deep_keys.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+using namespace std::chrono_literals;
+using kv::CommandKind;
+
+constexpr std::uint64_t kLimit = std::uint64_t{1} << 20;
+constexpr std::size_t kTenth = kLimit / 10;
+
+// Three replicas with instant disks and links. Time passes only in pass().
+class ThreeReplicas : public testing::Test {
+ protected:
+  void start(const std::vector<std::uint64_t>& limits) {
+    const paxos::Membership voters({NodeId(1), NodeId(2), NodeId(3)});
+    for (std::uint32_t id = 1; id <= 3; ++id) {
+      Settings settings{.self = NodeId(id), .cluster = kCluster};
+      settings.limits.data_bytes_max = limits[id - 1];
+      settings.timing.batch_wait_max = {};
+      replicas_.try_emplace(NodeId(id), voters, settings, Recovered(kCluster), Seed{id}, now_);
+    }
+    pass(2s);
+    session_ = kv::decode_session_id(result(submit(leader(), {open_session()})).value.view());
+  }
+
+  void step(NodeId node, Input input) {
+    Output out;
+    Replica& replica = replicas_.at(node);
+    replica.step(std::move(input), now_, out);
+    replica.check_invariants();
+    most_replies_ = std::max(most_replies_, out.replies.size());
+    for (Reply& reply : out.replies) replies_.emplace(reply.request.value(), std::move(reply));
+    for (const auto* sent : {&out.send_now, &out.persist.send_after}) {
+      for (const auto& [to, message] : *sent) {
+        if (to != cut_off_ && node != cut_off_) inputs_.emplace_back(to, Received{node, message});
+      }
+    }
+    if (!out.persist.empty()) inputs_.emplace_back(node, Persisted{out.persist.ticket, {}});
+    if (out.hash) {
+      ledger::Checkpoint checkpoint = out.hash->record.checkpoint;
+      checkpoint.state = out.hash->tree.digest();
+      inputs_.emplace_back(node, StateHashed{checkpoint, ledger::sign(checkpoint, node, {})});
+    }
+  }
+  void deliver() {
+    for (; !inputs_.empty(); inputs_.pop_front()) {
+      step(inputs_.front().first, std::move(inputs_.front().second));
+    }
+  }
+  void pass(Duration time) {
+    for (const Instant end = now_ + time; now_ < end; now_ = now_ + 1ms) {
+      deliver();
+      for (const auto& [node, replica] : replicas_) {
+        if (replica.next_deadline() <= now_) step(node, TimerFired{});
+      }
+    }
+  }
+
+  [[nodiscard]] Status status(NodeId node) const { return replicas_.at(node).status(now_); }
+  [[nodiscard]] NodeId leader() const {
+    return status(cut_off_ == NodeId(1) ? NodeId(2) : NodeId(1)).leader;
+  }
+  [[nodiscard]] NodeId follower() const { return NodeId(leader().value() % 3 + 1); }
+
+  SharedBytes command(CommandKind kind, std::string_view key, std::size_t value_bytes = 0) {
+    sequence_ = sequence_.next();
+    const Sequence acknowledged(sequence_.value() -
+                                std::min<std::uint64_t>(sequence_.value(), 4000));
+    const std::string value(value_bytes, 'v');
+    return SharedBytes(
+        kv::encode_command({kind, session_, sequence_, acknowledged, 0, key, value}));
+  }
+  // Returns the last request.
+  std::uint64_t submit(NodeId node, const std::vector<SharedBytes>& commands,
+                       Duration timeout = 5s) {
+    CommandsReceived input;
+    for (const SharedBytes& each : commands) {
+      input.commands.push_back({RequestKey(++requests_), each, now_ + timeout});
+    }
+    step(node, std::move(input));
+    return requests_;
+  }
+  const Reply& reply(std::uint64_t request) {
+    for (int ms = 0; ms < 6000 && !replies_.contains(request); ++ms) pass(1ms);
+    return replies_.at(request);
+  }
+  kv::CommandResult result(std::uint64_t request) {
+    return std::get<kv::CommandResult>(reply(request).what);
+  }
+  ErrorCode run(CommandKind kind, std::string_view key, std::size_t value_bytes = 0) {
+    return result(submit(leader(), {command(kind, key, value_bytes)})).code;
+  }
+  // Leaves less room than kTenth.
+  void fill() {
+    for (int i = 0; i < 9; ++i) {
+      ASSERT_EQ(run(CommandKind::put, std::to_string(i), kTenth), ErrorCode::ok);
+    }
+  }
+
+  Instant now_{5s};
+  std::map<NodeId, Replica> replicas_;
+  std::deque<std::pair<NodeId, Input>> inputs_;
+  std::map<std::uint64_t, Reply> replies_;
+  std::size_t most_replies_ = 0;  // of one step
+  NodeId cut_off_;
+  SessionId session_;
+  Sequence sequence_;
+  std::uint64_t requests_ = 0;
+};
+
+class FullData : public ThreeReplicas {
+ protected:
+  void SetUp() override { start({kLimit, kLimit, kLimit}); }
+};
+
+TEST_F(FullData, RefusesOnlyWhatGrowsItAndRecoversByItself) {
+  fill();
+  EXPECT_TRUE(status(leader()).data_full);
+  const Height height = status(leader()).head.height;
+  EXPECT_EQ(run(CommandKind::put, "new", kTenth), ErrorCode::too_large);
+  EXPECT_EQ(run(CommandKind::compare_and_put, "new", kTenth), ErrorCode::too_large);
+  EXPECT_EQ(run(CommandKind::put, "1", 2 * kTenth), ErrorCode::too_large);
+  EXPECT_EQ(status(leader()).head.height, height);
+
+  EXPECT_EQ(run(CommandKind::put, "1", kTenth), ErrorCode::ok);
+  EXPECT_EQ(run(CommandKind::put, std::string(kv::kUserPrefix) + "u", kTenth), ErrorCode::ok);
+  EXPECT_GT(status(leader()).data_bytes, kLimit);
+  EXPECT_EQ(run(CommandKind::put, "new"), ErrorCode::too_large);
+  EXPECT_EQ(run(CommandKind::put, "2", kTenth - 1), ErrorCode::ok);
+  EXPECT_EQ(run(CommandKind::read, "2"), ErrorCode::ok);
+  EXPECT_EQ(result(submit(leader(), {open_session()})).code, ErrorCode::ok);
+  for (const char* key : {"3", "4"}) EXPECT_EQ(run(CommandKind::remove, key), ErrorCode::ok);
+  EXPECT_FALSE(status(leader()).data_full);
+  EXPECT_EQ(run(CommandKind::put, "new", kTenth), ErrorCode::ok);
+}
+
+TEST_F(FullData, CountsTinyKeysAndWritesInFlight) {
+  for (int burst = 0; burst < 3; ++burst) {
+    std::vector<SharedBytes> puts;
+    puts.reserve(3000);
+    while (puts.size() < 3000)
+      puts.push_back(command(CommandKind::put, std::to_string(sequence_.value())));
+    submit(leader(), puts);
+  }
+  EXPECT_EQ(result(requests_).code, ErrorCode::too_large);
+  pass(100ms);
+  EXPECT_LE(status(leader()).data_bytes, kLimit);
+  EXPECT_NEAR(static_cast<double>(status(leader()).keys), kLimit / 132.0, 20);
+}
+
+TEST_F(FullData, ExplainsTheRefusalThroughAFollower) {
+  fill();
+  const auto request = submit(follower(), {command(CommandKind::put, "new", kTenth)});
+  EXPECT_EQ(result(request).code, ErrorCode::too_large);
+  EXPECT_TRUE(reply(request).message.starts_with("the data has reached its limit"));
+}
+
+TEST_F(FullData, RefusesALateCopyOfARefusedWriteAlthoughThereIsRoom) {
+  fill();
+  const SharedBytes put = command(CommandKind::put, "new", kTenth);
+  EXPECT_EQ(result(submit(leader(), {put})).code, ErrorCode::too_large);
+  EXPECT_EQ(run(CommandKind::remove, "1"), ErrorCode::ok);
+  EXPECT_EQ(result(submit(follower(), {put})).code, ErrorCode::too_large);
+}
+
+TEST_F(FullData, GivesTheResultToTheRetryOfAWriteThatExpiredInFlight) {
+  const SharedBytes put = command(CommandKind::put, "large", 6 * kTenth);
+  const NodeId node = leader();
+  const auto first = submit(node, {put}, 10ms);
+  now_ = now_ + 10ms;
+  step(node, TimerFired{});
+  EXPECT_EQ(result(first).code, ErrorCode::timeout);
+  // The batch is full, so the leader judges the retry at once.
+  const auto retry = submit(node, {put, command(CommandKind::put, "x", 6 * kTenth)}) - 1;
+  EXPECT_EQ(result(retry).code, ErrorCode::ok);
+}
+
+TEST_F(FullData, DoesNotSayNoEffectOfAWriteThatAnEarlierLeaderGot) {
+  fill();
+  const NodeId asked = follower();
+  cut_off_ = leader();
+  const auto request = submit(asked, {command(CommandKind::put, "new", kTenth)});
+  const Instant began = now_;
+  EXPECT_EQ(result(request).code, ErrorCode::timeout);
+  EXPECT_LT(now_ - began, 3s);
+}
+
+TEST_F(ThreeReplicas, KeepToTheLowestLimitEvenWhileThatNodeIsDown) {
+  start({100 * kLimit, 0, kLimit});
+  cut_off_ = NodeId(3);
+  pass(2s);
+  fill();
+  const auto request = submit(leader(), {command(CommandKind::put, "new", kTenth)});
+  EXPECT_NE(reply(request).message.find("node 3 allows 1 MiB"), std::string::npos);
+  EXPECT_EQ(status(NodeId(1)).data_bytes_max, kLimit);
+  EXPECT_EQ(status(NodeId(2)).data_limit_node, NodeId(3));
+}
+
+TEST(DataLimit, OfANodeThatDoesNotVoteDoesNotCount) {
+  DataLimit limit(NodeId(1), 2 * kLimit);
+  EXPECT_TRUE(limit.hear(NodeId(2), *DataLimit(NodeId(2), kLimit).announce(at(1), 1s)));
+  EXPECT_EQ(limit.lowest({NodeId(2)}).bytes, kLimit);
+  EXPECT_EQ(limit.lowest({NodeId(3)}).bytes, 2 * kLimit);
+}
+
+TEST(Admission, BoundsTheDeepNodesInFlightAndCountsEachOnce) {
+  constexpr std::size_t kPaths = 80;
+  constexpr std::size_t kDepth = 800;
+  kv::Tree tree;
+  std::vector<std::string> deepest;
+  for (std::size_t path = 0; path < kPaths; ++path) {
+    const auto keys = kv::deep_keys(std::to_string(path) + "/", kDepth / 8);
+    for (const std::string& key : keys) tree.put({key, ""});
+    deepest.push_back(keys.back());
+  }
+  const Limits limits;
+  Requests requests(limits, 1);
+  Admission admission;
+  std::uint64_t count = 0;
+  const auto enqueue = [&](const std::string& key) {
+    const CommandKey id{SessionId(1), Sequence(++count)};
+    SharedBytes bytes(
+        kv::encode_command({CommandKind::remove, id.session, id.sequence, {}, 0, key}));
+    requests.enqueue(requests.add(RequestKey(count), std::move(bytes), id, at(1000)));
+  };
+  const auto cut = [&](std::uint64_t applied, std::uint64_t slot) {
+    return admission.cut_batch(requests, limits, {&tree, Slot(applied), Slot(slot)})
+        .commands.size();
+  };
+  for (int i = 0; i < 500; ++i) enqueue(deepest.front());
+  EXPECT_EQ(cut(0, 1), 500U);
+  for (const std::string& key : deepest) enqueue(key);
+  const std::size_t first = cut(1, 2);
+  EXPECT_GE(first, Admission::kStepsMax / kDepth);
+  EXPECT_LT(first, kPaths);
+  EXPECT_EQ(cut(1, 3), 0U);
+  EXPECT_EQ(cut(2, 3), kPaths - first);
+}
+
+class DeepReads : public ThreeReplicas {
+ protected:
+  static constexpr std::uint64_t kReads = 200;
+
+  void SetUp() override {
+    start({0, 0, 0});
+    std::vector<SharedBytes> puts;
+    puts.reserve(keys_.size());
+    for (const std::string& key : keys_) puts.push_back(command(CommandKind::put, key));
+    ASSERT_EQ(result(submit(leader(), puts)).code, ErrorCode::ok);
+    most_replies_ = 0;
+  }
+  void read(const decltype(ClientRead::what)& what, Duration timeout = 5s) {
+    ReadsRequested input;
+    for (std::uint64_t i = 0; i < kReads; ++i) {
+      input.reads.push_back(
+          {RequestKey(++requests_), ReadConsistency::linearizable, what, now_ + timeout});
+    }
+    step(leader(), std::move(input));
+  }
+  [[nodiscard]] Scan last_scan() const { return {SharedBytes(keys_.back()), {}, 1, 1000}; }
+
+  std::vector<std::string> keys_ = kv::deep_keys("d/", 400);
+};
+
+TEST_F(DeepReads, ScansAreAnsweredAFewAtATime) {
+  read(last_scan());
+  EXPECT_EQ(std::get<kv::ScanPage>(reply(requests_).what).items.size(), 1U);
+  EXPECT_LT(most_replies_, 20U);
+}
+
+TEST_F(DeepReads, ProofsThatWaitedForACheckpointAreAnsweredAFewAtATime) {
+  read(Prove{.range = kv::KeyRange::of_key(keys_.back()), .bytes_max = 1000});
+  for (std::uint64_t i = 0; i < kReads; ++i) EXPECT_EQ(result(requests_ - i).code, ErrorCode::ok);
+  EXPECT_LT(most_replies_, 10U);
+}
+
+TEST_F(DeepReads, ThatDoNotGetTheirTurnAreRefusedInTime) {
+  read(last_scan(), 5ms);
+  pass(5ms);
+  EXPECT_EQ(std::get<kv::CommandResult>(replies_.at(requests_).what).code, ErrorCode::overloaded);
+}
+
+}  // namespace
+}  // namespace paxledger::engine
