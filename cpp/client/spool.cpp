@@ -18,6 +18,10 @@ Spool::~Spool() {
 }
 
 Result<void> Spool::push(Page page) {
+  if (is_unwritable_) {
+    after_file_.push_back(std::move(page));
+    return {};
+  }
   std::size_t size = page.proof.size();
   for (const auto& item : page.items) size += sizeof item + item.key.size() + item.value.size();
   if (file_ < 0 && size <= room_) {
@@ -41,7 +45,9 @@ Result<void> Spool::push(Page page) {
     append_le(bytes, item.revision.value());
   }
   if (file_ < 0 || !write_fully(file_, bytes)) {
-    return io_error("keep the result of a scan in " + folder + " (TMPDIR names another folder)");
+    is_unwritable_ = true;
+    after_file_.push_back(std::move(page));
+    return {};
   }
   sizes_in_file_.push_back(bytes.size());
   return {};
@@ -50,9 +56,10 @@ Result<void> Spool::push(Page page) {
 Result<Page> Spool::pop() {
   invariant(!empty(), "a page is taken from a spool that has one");
   Page page;
-  if (!in_memory_.empty()) {
-    page = std::move(in_memory_.front());
-    in_memory_.pop_front();
+  if (!in_memory_.empty() || sizes_in_file_.empty()) {
+    std::deque<Page>& pages = in_memory_.empty() ? after_file_ : in_memory_;
+    page = std::move(pages.front());
+    pages.pop_front();
     return page;
   }
   std::string bytes(sizes_in_file_.front(), '\0');

@@ -18,7 +18,8 @@ struct Page {
 };
 
 // A queue of pages. The first ones stay in memory, the others go to a file without a name in
-// $TMPDIR, or in /var/tmp. Not thread-safe.
+// $TMPDIR, or in /var/tmp. Once that cannot be written, the rest stays in memory too. Not
+// thread-safe.
 class Spool {
  public:
   explicit Spool(std::size_t memory_bytes = std::size_t{16} << 20) : room_(memory_bytes) {}
@@ -26,11 +27,12 @@ class Spool {
   Spool& operator=(const Spool&) = delete;
   ~Spool();
 
-  // Errors: io.
   [[nodiscard]] Result<void> push(Page page);
   // Precondition: !empty(). Errors: io.
   [[nodiscard]] Result<Page> pop();
-  [[nodiscard]] bool empty() const { return in_memory_.empty() && sizes_in_file_.empty(); }
+  [[nodiscard]] bool empty() const {
+    return in_memory_.empty() && sizes_in_file_.empty() && after_file_.empty();
+  }
 
  private:
   std::size_t room_;
@@ -38,6 +40,8 @@ class Spool {
   int file_ = -1;
   std::deque<std::size_t> sizes_in_file_;
   std::uint64_t read_offset_ = 0;
+  bool is_unwritable_ = false;
+  std::deque<Page> after_file_;
 };
 
 }  // namespace paxledger::client
