@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -52,6 +53,10 @@ void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys
 // The name does not depend on what a node says, or a node could make the client forget.
 Result<std::filesystem::path> Connection::trust_file() const {
   if (::access(data_dir.c_str(), W_OK) == 0) return data_dir / "client.trust";
+  // A disk that has become read-only must not make the client forget either.
+  if (errno == EROFS && std::filesystem::exists(data_dir / "client.trust")) {
+    return data_dir / "client.trust";
+  }
   const client::Options& options = client->options();
   std::string name = options.cluster_name;
   if (name.empty()) {

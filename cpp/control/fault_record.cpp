@@ -128,7 +128,8 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
 Result<void> write_fault_record(const std::filesystem::path& file, const FaultRecord& record) {
   if (!record.empty()) return node::replace_file(file, to_json(record));
   std::error_code error;
-  std::filesystem::remove(file, error);
+  // A read-only disk refuses to remove even a file that does not exist.
+  if (std::filesystem::exists(file, error)) std::filesystem::remove(file, error);
   if (error) return Error{ErrorCode::io, "cannot remove " + file.string() + ": " + error.message()};
   return {};
 }

@@ -91,8 +91,27 @@ std::filesystem::path LocalCluster::log_file(NodeId node) const {
   return configuration_.node_directory(node).string() + ".log";
 }
 
+std::optional<Process> LocalCluster::find_recorded(NodeId node) const {
+  const auto recorded = read_pid_file(pid_file(node));
+  if (recorded && recorded->state() != ProcessState::stopped) return recorded;
+  const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
+  return find_lock_holder(paths.lock(), pid_file(node));
+}
+
+std::optional<Process> LocalCluster::find_process(NodeId node) const {
+  const auto ending = signalled_.find(node);
+  if (ending != signalled_.end() && ending->second.state() != ProcessState::stopped) {
+    return ending->second;
+  }
+  if (const auto recorded = find_recorded(node)) return recorded;
+  for (const Started& each : started_) {
+    if (each.node == node && each.process.state() != ProcessState::stopped) return each.process;
+  }
+  return std::nullopt;
+}
+
 ProcessStatus LocalCluster::process(NodeId node) const {
-  const auto process = read_pid_file(pid_file(node));
+  const auto process = find_process(node);
   const ProcessState state = process ? process->state() : ProcessState::stopped;
   if (state == ProcessState::stopped) return {node};
   return {node, state, process->pid, process->is_stopping()};
@@ -143,14 +162,15 @@ Result<ControlLock> LocalCluster::lock(const char* file, bool wait) const {
 // --- Stopping -----------------------------------------------------------------------------------
 
 Result<void> LocalCluster::signal(NodeId node, int number) {
-  auto process = read_pid_file(pid_file(node));
-  if (!process || process->state() == ProcessState::stopped) {
+  auto process = find_process(node);
+  if (!process) {
     return Error{ErrorCode::bad_request, name(node) + " is not running"};
   }
   if (auto ours = check_identity(node); !ours) return ours;
   if (number == SIGTERM || number == SIGKILL) {
     process->stopping = true;
-    (void)write_pid_file(pid_file(node), *process);  // a full disk must not prevent a stop
+    // A full disk must not prevent a stop.
+    if (!write_pid_file(pid_file(node), *process)) signalled_[node] = *process;
   }
   if (::kill(process->pid, number) == 0 || errno == ESRCH) return {};
   return Error{ErrorCode::io, fmt::format("cannot signal {} (process {}): {}", name(node),
@@ -294,7 +314,8 @@ Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord
     if (!found) return found.error();
     daemon_ = std::move(*found);
   }
-  DaemonArguments arguments{daemon_, configuration_.file, node, {}, die_with_parent_};
+  DaemonArguments arguments{daemon_, configuration_.file, node,
+                            {},      die_with_parent_,    pid_file(node)};
   if (step.founds) arguments.flags.emplace_back("--initialise");
   for (const LinkFaultSetting& fault : record.links) {
     if (fault.from != node || fault.is_clear() || !configuration_.fault_injection) continue;
@@ -305,14 +326,14 @@ Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord
   if (!pid) return pid.error();
   const Process process = Process::find(*pid);
   started_.push_back({node, process, log_begin});
-  auto written = write_pid_file(pid_file(node), process);
-  if (!written) ::kill(*pid, SIGKILL);  // no command would find it
+  const auto written = write_pid_file(pid_file(node), process);
+  if (!written) tell("warning: " + written.error().message);
   if (spawned_) spawned_(node, *pid);
   tell(fmt::format("started {} (process {}){}", name(node), *pid,
                    step.founds     ? ", with an empty history"
                    : step.has_data ? ""
                                    : ", which fetches the history from the others"));
-  return written;
+  return {};
 }
 
 std::vector<std::string> LocalCluster::take_ended() {
@@ -332,6 +353,7 @@ std::vector<std::string> LocalCluster::take_ended() {
 }
 
 Result<void> LocalCluster::record_running() const {
+  if (const auto record = faults(); record && record->empty()) return {};  // the disk may be full
   return change_faults([this](FaultRecord& record) {
     for (const ProcessStatus& each : processes()) {
       if (each.state == ProcessState::running) record.set_running(each.node);
@@ -371,8 +393,9 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
     if (now.pid == 0) continue;
     tell(fmt::format("{} is already {} (process {})", name(node), to_string(now.state), now.pid));
     std::error_code ignored;
-    if (std::filesystem::last_write_time(configuration_.file, ignored) >
-        std::filesystem::last_write_time(pid_file(node), ignored)) {
+    if (std::filesystem::exists(pid_file(node), ignored) &&
+        std::filesystem::last_write_time(configuration_.file, ignored) >
+            std::filesystem::last_write_time(pid_file(node), ignored)) {
       tell(configuration_.file.filename().string() +
            " was changed since then; `paxledger restart` "
            "applies it");
@@ -391,6 +414,12 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
   }
   const auto served = wait_for(nodes, need, timeout, std::min<Duration>(timeout, kAllReadyTimeout));
   for (std::string& ended : take_ended()) problems.push_back(std::move(ended));
+  for (const Started& each : started_) {
+    if (find_recorded(each.node) || each.process.state() == ProcessState::stopped) continue;
+    problems.push_back(fmt::format(
+        "{} runs as process {}, but there is no room to record that: `paxledger down` may miss it",
+        name(each.node), each.process.pid));
+  }
   if (served && problems.empty()) return record_running();
   const ErrorCode code = problems.empty() ? served.error().code : ErrorCode::io;
   if (problems.empty() || nodes.size() > 1) {

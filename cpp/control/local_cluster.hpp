@@ -10,7 +10,9 @@
 #include <filesystem>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -119,6 +121,10 @@ class LocalCluster {
     ready,   // a linearizable read: the node knows the leader and has all decided blocks
   };
 
+  // The process of a node, unless it has ended.
+  [[nodiscard]] std::optional<Process> find_process(NodeId node) const;
+  // The same, by what other commands can see too.
+  [[nodiscard]] std::optional<Process> find_recorded(NodeId node) const;
   // Waits until each of the running `nodes` fulfils the need. After `timeout_for_all`, one node
   // is enough. Errors: no_quorum, bad_request (nodes of another cluster answer).
   Result<void> wait_for(const std::vector<NodeId>& nodes, Need need, Duration timeout,
@@ -165,6 +171,8 @@ class LocalCluster {
   std::function<void(NodeId, pid_t)> spawned_;
   bool die_with_parent_ = false;
   std::vector<Started> started_;
+  // Signalled without a pid file. An ending process has no environment, but still holds its lock.
+  std::map<NodeId, Process> signalled_;
 };
 
 }  // namespace paxledger::control

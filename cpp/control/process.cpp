@@ -41,6 +41,18 @@ std::string boot_id() {
   return id;
 }
 
+constexpr std::string_view kPidFileVariable = "PAXLEDGER_PID_FILE=";
+
+std::string pid_file_entry(const std::filesystem::path& pid_file) {
+  std::error_code error;
+  const auto canonical = std::filesystem::weakly_canonical(pid_file, error);
+  return std::string(kPidFileVariable) + (error ? pid_file : canonical).string();
+}
+
+bool is_out_of_room(int number) {
+  return number == ENOSPC || number == EDQUOT;
+}
+
 // /proc/PID/stat; state 'X' if there is no such process.
 struct ProcessStat {
   char state = 'X';
@@ -97,13 +109,19 @@ class SpawnPlan {
     return failed == std::end(steps) ? 0 : *failed;
   }
 
-  int run(pid_t& pid, const std::vector<std::string>& command_line) {
+  int run(pid_t& pid, const std::vector<std::string>& command_line, std::string variable) {
     std::vector<std::string> arguments = command_line;
     std::vector<char*> pointers;
     pointers.reserve(arguments.size() + 1);
     for (std::string& argument : arguments) pointers.push_back(argument.data());
     pointers.push_back(nullptr);
-    return posix_spawn(&pid, pointers[0], &actions_, &attributes_, pointers.data(), environ);
+    std::vector<char*> variables = {variable.data()};
+    for (char** each = environ; *each != nullptr; ++each) {
+      if (!std::string_view(*each).starts_with(kPidFileVariable)) variables.push_back(*each);
+    }
+    variables.push_back(nullptr);
+    return posix_spawn(&pid, pointers[0], &actions_, &attributes_, pointers.data(),
+                       variables.data());
   }
 
  private:
@@ -122,7 +140,8 @@ Result<pid_t> spawn_here(const DaemonArguments& arguments, const std::filesystem
   SpawnPlan plan;
   pid_t pid = 0;
   int error = plan.prepare(log.string());
-  if (error == 0) error = plan.run(pid, command);
+  if (error == 0) error = plan.run(pid, command, pid_file_entry(arguments.pid_file));
+  if (is_out_of_room(error) && log != "/dev/null") return spawn_here(arguments, "/dev/null");
   if (error != 0) {
     return io_error(fmt::format("cannot start {} with its output to {}", command[0], log.string()),
                     error);
@@ -182,6 +201,19 @@ std::optional<Process> read_pid_file(const std::filesystem::path& file) {
   return process;
 }
 
+std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
+                                        const std::filesystem::path& pid_file) {
+  pid_t pid = 0;
+  if (!(std::ifstream(lock_file) >> pid) || pid <= 0) return std::nullopt;
+  const Process process = Process::find(pid);
+  std::ifstream variables(fmt::format("/proc/{}/environ", pid), std::ios::binary);
+  std::string first;
+  if (!std::getline(variables, first, '\0') || first != pid_file_entry(pid_file)) {
+    return std::nullopt;
+  }
+  return process;
+}
+
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
   return node::replace_file(file, fmt::format("{} {} {}{}\n", process.pid, process.start_time,
                                               boot_id(), process.stopping ? " stopping" : ""));
@@ -237,7 +269,12 @@ std::string last_lines(const std::filesystem::path& file, std::size_t lines, std
 }
 
 Result<ControlLock> ControlLock::acquire(const std::filesystem::path& file, bool wait) {
-  const int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+  if (descriptor < 0 && !wait && (errno == EROFS || is_out_of_room(errno))) {
+    descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
+    // If nobody can create the file, all commands lock its folder.
+    if (descriptor < 0) descriptor = ::open(file.parent_path().c_str(), O_RDONLY | O_CLOEXEC);
+  }
   if (descriptor < 0) return io_error("cannot open " + file.string(), errno);
   ControlLock lock(descriptor);
   if (::flock(descriptor, wait ? LOCK_EX : LOCK_EX | LOCK_NB) == 0) return lock;

@@ -4,6 +4,9 @@
 //
 // Start time and boot id make sure that a pid that the system has given to another process is not
 // taken for the node. "stopping" says that the process was told to end.
+//
+// On a full disk there may be no such file. A node also writes its pid over the one in its lock
+// file, which needs no room, and its environment shows that it was started for this pid file.
 #pragma once
 
 #include <sys/types.h>
@@ -42,6 +45,9 @@ struct Process {
 
 // Nothing if there is no valid file of this boot.
 [[nodiscard]] std::optional<Process> read_pid_file(const std::filesystem::path& file);
+// The process that `lock_file` names, if spawn() has started it for `pid_file`.
+[[nodiscard]] std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
+                                                      const std::filesystem::path& pid_file);
 // Replaces the file as a whole. Errors: io.
 [[nodiscard]] Result<void> write_pid_file(const std::filesystem::path& file,
                                           const Process& process);
@@ -52,13 +58,15 @@ struct DaemonArguments {
   NodeId node;
   std::vector<std::string> flags;  // e.g. --initialise
   bool die_with_parent = false;    // killed when this process ends, however it does
+  std::filesystem::path pid_file;  // for find_lock_holder()
 };
 
 // Prepares the log of a process that is about to start: renames a large one to NAME.1. Returns the
 // offset at which the process will begin to write.
 std::uintmax_t rotate_log(const std::filesystem::path& log);
 
-// Starts a daemon in a session of its own, with its output appended to `log`. Errors: io.
+// Starts a daemon in a session of its own, with its output appended to `log`, or discarded if
+// the disk has no room for that file. Errors: io.
 [[nodiscard]] Result<pid_t> spawn(const DaemonArguments& arguments,
                                   const std::filesystem::path& log);
 

@@ -212,7 +212,7 @@ Result<DataDirectory> DataDirectory::inspect(Disk& disk, const std::string& root
   const auto there = disk.exists(directory.paths_.identity());
   if (!there) return there.error();
   if (!*there) return refusal(root + " is not a data directory: it has no file `identity`");
-  auto lock = disk.lock(directory.paths_.lock());
+  auto lock = disk.lock_to_read(directory.paths_.lock());
   if (!lock) return lock.error();
   directory.lock_ = std::move(*lock);
   const auto data = read_file(disk, directory.paths_.identity(), kIdentityBytesMax);

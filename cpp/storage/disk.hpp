@@ -84,6 +84,10 @@ class Disk {
   // Locks the file `path`, and creates it if missing. Errors: configuration if another process
   // holds the lock (the message names it), io.
   virtual Result<std::unique_ptr<FileLock>> lock(const std::string& path) = 0;
+  // As lock(), but writes nothing, and other readers may hold the lock too.
+  virtual Result<std::unique_ptr<FileLock>> lock_to_read(const std::string& path) {
+    return lock(path);
+  }
 };
 
 [[nodiscard]] std::string parent_of(const std::string& path);

@@ -167,6 +167,18 @@ std::string holder_of(int descriptor) {
   return digits.empty() ? "unknown" : std::string(digits);
 }
 
+Result<void> lock_file(const Descriptor& descriptor, const std::string& path, int kind) {
+  if (uninterrupted([&] { return ::flock(descriptor.number(), kind | LOCK_NB); }) == 0) return {};
+  if (errno != EWOULDBLOCK) return io_error("locking of", path, errno);
+  // A reader leaves the pid of the last writer in the file.
+  const bool is_read = ::flock(descriptor.number(), LOCK_SH | LOCK_NB) == 0;
+  return Error{ErrorCode::configuration,
+               path + " is locked: " +
+                   (is_read ? "a command such as `paxledger verify`"
+                            : "the process " + holder_of(descriptor.number())) +
+                   " uses this data directory"};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, Access access) {
@@ -238,20 +250,24 @@ Result<void> PosixDisk::sync_directory(const std::string& path) {
 Result<std::unique_ptr<FileLock>> PosixDisk::lock(const std::string& path) {
   Descriptor descriptor = open_descriptor(path, O_RDWR | O_CREAT);
   if (descriptor.number() < 0) return io_error("opening of", path, errno);
-  const auto locked =
-      uninterrupted([&] { return ::flock(descriptor.number(), LOCK_EX | LOCK_NB); });
-  if (locked != 0) {
-    if (errno != EWOULDBLOCK) return io_error("locking of", path, errno);
-    return Error{ErrorCode::configuration, path + " is locked: the process " +
-                                               holder_of(descriptor.number()) +
-                                               " uses this data directory"};
-  }
+  if (auto locked = lock_file(descriptor, path, LOCK_EX); !locked) return locked.error();
+  // Overwrite before truncating: on a full disk the file may not get its space back. Ignore errors,
+  // because the pid is only a hint.
   const std::string pid = std::to_string(::getpid()) + "\n";
-  if (::ftruncate(descriptor.number(), 0) != 0 ||
-      ::pwrite(descriptor.number(), pid.data(), pid.size(), 0) < 0) {
-    // Ignore errors, because the pid is only for messages.
+  if (::pwrite(descriptor.number(), pid.data(), pid.size(), 0) < 0 ||
+      ::ftruncate(descriptor.number(), static_cast<off_t>(pid.size())) != 0) {
     errno = 0;
   }
+  return std::unique_ptr<FileLock>(std::make_unique<PosixLock>(std::move(descriptor)));
+}
+
+Result<std::unique_ptr<FileLock>> PosixDisk::lock_to_read(const std::string& path) {
+  Descriptor descriptor = open_descriptor(path, O_RDONLY);
+  if (descriptor.number() < 0) {
+    if (errno != ENOENT) return io_error("opening of", path, errno);
+    return std::make_unique<FileLock>();  // a node that runs has made the file
+  }
+  if (auto locked = lock_file(descriptor, path, LOCK_SH); !locked) return locked.error();
   return std::unique_ptr<FileLock>(std::make_unique<PosixLock>(std::move(descriptor)));
 }
 

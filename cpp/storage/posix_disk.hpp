@@ -16,6 +16,7 @@ class PosixDisk final : public Disk {
   Result<void> make_directories(const std::string& path) override;
   Result<void> sync_directory(const std::string& path) override;
   Result<std::unique_ptr<FileLock>> lock(const std::string& path) override;
+  Result<std::unique_ptr<FileLock>> lock_to_read(const std::string& path) override;
 };
 
 }  // namespace paxledger::storage
