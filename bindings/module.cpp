@@ -8,6 +8,7 @@
 #include "base/result.hpp"
 #include "client_binding.hpp"
 #include "cluster_binding.hpp"
+#include "control/health.hpp"
 #include "sim_binding.hpp"
 #include "waiting.hpp"
 
@@ -44,6 +45,10 @@ PYBIND11_MODULE(_core, module) {
   }
   module.def("await_waiters", &paxledger::bindings::end_waits, py::arg("seconds"),
              "Forbids waits to other threads, and waits for theirs; whether none is left.");
+  module.def(
+      "assess",
+      [](std::string_view reports) { return to_json(paxledger::control::assess(reports)); },
+      py::arg("reports"), "The verdict on a cluster, as JSON, of the JSON reports of its nodes.");
   paxledger::bindings::define_client(module);
   paxledger::bindings::define_cluster(module);
   paxledger::bindings::define_sim(module);

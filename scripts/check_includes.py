@@ -60,7 +60,9 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "node/configuration.hpp",
             "node/quantities.hpp",
             "node/replace_file.hpp",
+            "storage/lost_blocks.hpp",
             "storage/posix_disk.hpp",
+            "storage/recovery.hpp",
             "storage/verify.hpp",
         }
     ),

@@ -65,7 +65,7 @@ paxledger_test(net LIBS paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(node LIBS paxledger::zmq paxledger::yaml paxledger::json
                LABELS threads)
 paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
-paxledger_test(control LIBS paxledger::zmq paxledger::msgpack LABELS threads)
+paxledger_test(control LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(console LABELS threads)
 paxledger_test(cli LIBS paxledger::json paxledger::cli11 paxledger::zmq)
 if(TARGET cli_test)

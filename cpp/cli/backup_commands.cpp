@@ -20,6 +20,7 @@ namespace {
 struct BackupArguments {
   std::string file;
   std::string keys;  // a cluster.pub, or empty
+  bool lower_revisions = false;
 };
 
 Result<BackupSummary> check_backup(const std::string& file, const std::string& keys_file) {
@@ -106,7 +107,7 @@ Result<void> check_unused(const control::LocalCluster& cluster) {
                              "nodes and move the folders {}/node-N away, or use another data_dir",
                              each.node.value(), configuration.data_dir.string())};
   }
-  return check_can_found(configuration);
+  return check_can_found(configuration, {});
 }
 
 // Sessions, nodes and invitations to join belong to the old cluster.
@@ -132,7 +133,9 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
     if (again->checkpoint == summary->checkpoint) return {};
     return Error{ErrorCode::unverified, arguments.file + " was replaced during the restore"};
   };
-  const auto name = found_cluster((*cluster)->configuration(), {summary->revision, copy});
+  const auto name = found_cluster(
+      (*cluster)->configuration(),
+      {.revision = summary->revision, .lower_revisions = arguments.lower_revisions, .copy = copy});
   if (!name) return name.error();
   Json json = backup_json(*summary, !arguments.keys.empty());
   json["cluster"] = *name;
@@ -162,6 +165,8 @@ void add_backup_commands(CommandLine& line) {
     app->add_option("--keys", arguments->keys, "cluster.pub: a majority must have signed the data")
         ->check(CLI::ExistingFile);
   }
+  line.app.get_subcommand("restore")->add_flag("--lower-revisions", arguments->lower_revisions,
+                                               kLowerRevisionsHelp);
 }
 
 }  // namespace paxledger::cli

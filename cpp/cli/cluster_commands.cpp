@@ -1,5 +1,4 @@
-// up, down, restart, status, queue and fault.
-#include <fmt/chrono.h>
+// up, down, restart, queue and fault.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,6 +14,7 @@
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
+#include "cli/status_command.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 
@@ -24,95 +24,6 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr auto kPollInterval = std::chrono::milliseconds(50);
-
-// The nodes that answer, but not this one. A majority may then be less than it seems.
-std::vector<std::uint32_t> unheard_by(const Json& node, const std::vector<Json>& nodes) {
-  std::vector<std::uint32_t> unheard;
-  for (const Json& peer : node.value("peers", Json::array())) {
-    const auto id = get_or(peer, "node", std::uint32_t{0});
-    const bool answers = std::any_of(nodes.begin(), nodes.end(), [&](const Json& each) {
-      return get_or(each, "reachable", false) && get_or(each, "node", std::uint32_t{0}) == id;
-    });
-    if (answers && !get_or(peer, "heard", false)) unheard.push_back(id);
-  }
-  return unheard;
-}
-
-// What `status -o json` prints of each node.
-std::vector<Json> node_status(Connection& connection) {
-  const auto endpoints = *connection.select(std::nullopt);
-  const auto answers = connection.ask("status", endpoints);
-  std::optional<control::LocalCluster> local;
-  if (connection.configuration) {
-    local.emplace(*connection.configuration, std::filesystem::path());
-  }
-  const auto is_here = [&](NodeId id) {
-    const auto here = connection.configuration->nodes_here();
-    return std::find(here.begin(), here.end(), id) != here.end();
-  };
-  std::vector<Json> nodes;
-  for (const std::size_t endpoint : endpoints) {
-    Json& node = nodes.emplace_back(connection.identity(endpoint));
-    if (local) {
-      const NodeId id = connection.configuration->nodes[endpoint].id;
-      if (is_here(id)) node["process"] = control::to_string(local->process(id).state);
-    }
-    node["reachable"] = answers[endpoint].ok();
-    if (answers[endpoint].ok()) {
-      node.update(parse(answers[endpoint].value.view()));
-    } else {
-      node["error"] = no_answer_reason(answers[endpoint].error());
-    }
-  }
-  for (Json& node : nodes) node["unheard"] = unheard_by(node, nodes);
-  return nodes;
-}
-
-bool is_ready(const Json& node) {
-  return get_or(node, "ready", false);
-}
-
-// Whether nothing runs there, not even as a service.
-bool is_stopped(const Json& node) {
-  return !get_or(node, "reachable", false) && get_or(node, "process", std::string()) == "stopped";
-}
-
-std::string state_text(const Json& node) {
-  if (!get_or(node, "reachable", false)) {
-    const auto process = get_or(node, "process", std::string("running"));
-    return process == "running" ? get_or(node, "error", std::string()) : process;
-  }
-  std::string text = is_ready(node) ? "ready" : get_or(node, "not_ready_reason", std::string("?"));
-  if (get_or(node, "non_voting", false)) text += ", non-voting";
-  const auto damage = get_or(node, "damage", std::string());
-  if (!damage.empty() && is_ready(node)) text += ", damage: " + damage;
-  for (const auto peer : node.value("unheard", std::vector<std::uint32_t>())) {
-    text += fmt::format(", does not hear node {}", peer);
-  }
-  return escape_message(text);
-}
-
-std::string status_table(const Connection& connection, const std::vector<Json>& nodes) {
-  std::uint64_t top = 0;
-  for (const Json& node : nodes) top = std::max(top, get_or(node, "height", std::uint64_t{0}));
-  Rows rows = {{"NODE", "ROLE", "BALLOT", "HEIGHT", "HEAD", "LAG", "KEYS", "UPTIME", "STATE"}};
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    const Json& node = nodes[i];
-    if (!get_or(node, "reachable", false)) {
-      rows.push_back({connection.name(i), "-", "-", "-", "-", "-", "-", "-", state_text(node)});
-      continue;
-    }
-    const auto height = get_or(node, "height", std::uint64_t{0});
-    const auto uptime = static_cast<std::int64_t>(get_or(node, "uptime_s", 0.0));
-    rows.push_back(
-        {fmt::format("node {}", get_or(node, "node", std::uint32_t{0})),
-         get_or(node, "role", std::string("?")), get_or(node, "ballot", std::string("?")),
-         std::to_string(height), get_or(node, "head", std::string()).substr(0, kHashDigits),
-         std::to_string(top - height), std::to_string(get_or(node, "keys", std::uint64_t{0})),
-         fmt::format("{}d {:%T}", uptime / 86400, std::chrono::seconds(uptime)), state_text(node)});
-  }
-  return format_table(rows);
-}
 
 // A node by its id, or the one that leads now. Errors: configuration, no_quorum.
 Result<NodeId> find_node(const CommonOptions& options, const std::string& name) {
@@ -168,19 +79,6 @@ Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
   if (auto restarted = (*cluster)->restart_all(wait); !restarted) return restarted.error();
   const std::size_t nodes = (*cluster)->processes().size();
   return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes", nodes));
-}
-
-Result<ExitCode> status(const CommonOptions& options) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto nodes = node_status(*connection);
-  print(options, {{"nodes", nodes}}, status_table(*connection, nodes));
-  for (const Json& node : nodes) {
-    if (!get_or(node, "reachable", false)) continue;
-    const auto fits = control::check_peer_protocol(NodeId(get_or(node, "node", 0U)), node.dump());
-    if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
-  }
-  return std::any_of(nodes.begin(), nodes.end(), is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 
 Result<ExitCode> queue(const CommonOptions& options, const std::optional<std::uint32_t>& node) {
@@ -374,7 +272,7 @@ void add_cluster_commands(CommandLine& line) {
       [=](const CommonOptions& options) { return restart(options, *wait); });
   restart_app->add_flag("--rolling")->description("One after another, which is the default");
   add_duration(*restart_app, "--wait", *wait, "How long to wait for each node");
-  line.add(line.app, "status", "Show the state of every node", status);
+  add_status_command(line);
   line.add(line.app, "queue", "Show the requests that wait to be decided",
            [=](const CommonOptions& options) { return queue(options, *node); })
       ->add_option("--node", *node, "Only this node");

@@ -10,7 +10,7 @@
 #include <random>
 
 #include "cli/connection.hpp"
-#include "node/replace_file.hpp"
+#include "cli/folder_change.hpp"
 #include "storage/posix_disk.hpp"
 
 namespace paxledger::cli {
@@ -21,6 +21,8 @@ constexpr std::size_t kWritesAtOnce = 1000;
 constexpr auto kFoundingTimeout = std::chrono::minutes(5);
 // The earlier cluster may have given out more revisions. This is three years at 10,000 a second.
 constexpr std::uint64_t kRevisionsSkipped = 1'000'000'000'000;
+constexpr std::uint64_t kFirstRevisionMax = std::uint64_t{1} << 56;  // of raise_revision
+constexpr std::size_t kNameStemMax = 64 - 9;  // leaves room for "-" and eight digits
 
 // Keeps a bounded number of commands under way.
 class WritePipeline {
@@ -72,25 +74,32 @@ Result<std::string> renamed(const std::filesystem::path& file, const std::string
   return Error{ErrorCode::configuration, file.string() + ": no line begins with cluster:"};
 }
 
-Result<void> replace_durably(const std::filesystem::path& path, std::string_view text) {
-  if (auto written = node::replace_file(path, text); !written) return written;
-  storage::PosixDisk disk;
-  const auto file = disk.open(path, storage::Disk::Access::write);
-  if (!file) return file.error();
-  if (auto synced = (*file)->sync(); !synced) return synced;
-  return disk.sync_directory(path.parent_path());
+std::string new_cluster_name(const std::string& old) {
+  return fmt::format("{}-{:08x}", old.substr(0, std::min(old.rfind('-'), kNameStemMax)),
+                     std::random_device()());
+}
+
+bool can_exceed(Revision revision) {
+  return revision.value() <= kFirstRevisionMax - kRevisionsSkipped;
+}
+
+// Moves the data of this machine's nodes away, with a copy of what describes them.
+Result<void> keep_old_data(const node::Configuration& old, FolderChange& change) {
+  const auto folder = old_data_folder(old);
+  auto done = change.make_folder(folder);
+  for (const auto& file : {old.file, old.nodes_file()}) {
+    if (done) done = change.copy(file, folder / file.filename());
+  }
+  for (const NodeId node : old.nodes_here()) {
+    const auto directory = old.node_directory(node);
+    if (done) done = change.move(directory, folder / directory.filename());
+  }
+  return done;
 }
 
 // Describes the new cluster: of this machine's nodes alone.
-Result<void> describe_cluster(const node::Configuration& old, const std::string& name) {
-  const auto text = renamed(old.file, name);
-  if (!text) return text.error();
-  if (auto made = storage::PosixDisk().make_directories(old.data_dir); !made) return made;
-  if (auto written = replace_durably(incomplete_file(old), *text); !written) return written;
-  // What the command line remembers would refuse the new cluster, but may be evidence.
-  if (const auto trust = old.data_dir / "client.trust"; std::filesystem::exists(trust)) {
-    std::filesystem::rename(trust, old.data_dir / ("old-" + old.cluster + ".trust"));
-  }
+Result<void> describe_cluster(const node::Configuration& old, const std::string& name,
+                              FolderChange& change) {
   if (!old.has_keys()) return {};
   node::Configuration next = old;
   next.cluster = name;
@@ -99,7 +108,27 @@ Result<void> describe_cluster(const node::Configuration& old, const std::string&
   std::erase_if(next.nodes, [&](const node::NodeEntry& node) {
     return std::find(here.begin(), here.end(), node.id) == here.end();
   });
-  return replace_durably(old.nodes_file(), next.nodes_text());
+  return change.write(old.nodes_file(), next.nodes_text());
+}
+
+// Everything up to the start of the new nodes.
+Result<void> prepare_folder(const node::Configuration& old, const std::string& name,
+                            const EarlierData& data, FolderChange& change) {
+  const auto text = renamed(old.file, name);
+  if (!text) return text.error();
+  auto done = change.write(incomplete_file(old), *text);
+  if (done) done = change.make_folder(old.data_dir);
+  if (done && data.is_in_place) done = keep_old_data(old, change);
+  if (done) done = describe_cluster(old, name, change);
+  if (!done) return done;
+  change.watch(old.data_dir / "control.lock");
+  for (const NodeId node : old.nodes_here()) {
+    for (const char* suffix : {"", ".log", ".pid", ".never-started", ".signing-key"}) {
+      change.watch(old.node_directory(node).string() + suffix);
+    }
+    if (const auto archive = old.archive_directory(node); !archive.empty()) change.watch(archive);
+  }
+  return {};
 }
 
 Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
@@ -109,7 +138,8 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   // The clock keeps two restores of one backup apart: no cluster writes once per microsecond.
   const auto now = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
                                               std::chrono::microseconds(1));
-  const std::uint64_t revision = std::max(data.revision.value() + kRevisionsSkipped, now);
+  const std::uint64_t revision =
+      can_exceed(data.revision) ? std::max(data.revision.value() + kRevisionsSkipped, now) : now;
   auto done = writes.add({.kind = kv::CommandKind::raise_revision, .argument = revision});
   if (done) done = writes.wait_until_left(0);
   if (!done) return done;
@@ -119,8 +149,8 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   return done ? writes.wait_until_left(0) : done;
 }
 
-// Starts the new nodes, writes the data, and stops them.
-Result<void> fill(const CommonOptions& options, const EarlierData& data) {
+// Starts the new nodes, writes the data, and stops them, unless `still_runs` says otherwise.
+Result<void> fill(const CommonOptions& options, const EarlierData& data, bool& still_runs) {
   const auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
   (*cluster)->die_with_this_process(true);
@@ -128,31 +158,52 @@ Result<void> fill(const CommonOptions& options, const EarlierData& data) {
   if (done) done = (*cluster)->up(kFoundingTimeout);
   if (done) done = write_data(options, data);
   const auto stopped = (*cluster)->down();
+  still_runs = !stopped;
   if (done && !stopped) return stopped.error();
   return done;
 }
 
-std::string how_to_start_over(const node::Configuration& old) {
-  std::string text = fmt::format("To start over, delete {} and the folders {}/node-N",
-                                 incomplete_file(old), old.data_dir.string());
-  if (std::filesystem::exists(old_data_folder(old))) {
-    text += fmt::format(", and move the content of {} back", old_data_folder(old).string());
+// A name that is free: a cluster.yaml may be restored into more than once.
+std::filesystem::path old_trust_file(const node::Configuration& old) {
+  auto file = old.data_dir / fmt::format("old-{}.trust", old.cluster);
+  for (int number = 2; std::filesystem::exists(file); ++number) {
+    file = old.data_dir / fmt::format("old-{}.{}.trust", old.cluster, number);
   }
-  return text;
+  return file;
+}
+
+std::string how_to_start_over(const node::Configuration& old) {
+  // After an interruption, a folder node-N may still be the old one.
+  return fmt::format(
+      "To start over, delete {}, and those folders {}/node-N whose file `identity` names another "
+      "cluster than {}{}",
+      incomplete_file(old), old.data_dir.string(), old.cluster,
+      std::filesystem::exists(old_data_folder(old))
+          ? fmt::format(", and move the content of {} back", old_data_folder(old).string())
+          : "");
 }
 
 }  // namespace
 
 Result<std::string> found_cluster(const node::Configuration& old, const EarlierData& data) {
-  std::string name = fmt::format("{}-{:08x}", old.cluster.substr(0, old.cluster.rfind('-')),
-                                 std::random_device()());
+  if (auto checked = check_can_found(old, data); !checked) return checked.error();
+  std::string name = new_cluster_name(old.cluster);
   storage::PosixDisk disk;
-  auto done = describe_cluster(old, name);
-  if (done) done = fill({.file = incomplete_file(old)}, data);
+  FolderChange change;
+  bool still_runs = false;
+  auto done = prepare_folder(old, name, data, change);
+  if (done) done = fill({.file = incomplete_file(old)}, data, still_runs);
+  // What the command line remembers would refuse the new cluster, but may be evidence.
+  if (done) done = change.move(old.data_dir / "client.trust", old_trust_file(old));
   if (done) done = disk.rename(incomplete_file(old), old.file);
   if (!done) {
-    return Error{done.error().code, fmt::format("the new cluster is INCOMPLETE: {}. {}",
-                                                done.error().message, how_to_start_over(old))};
+    const auto undone = still_runs ? Error{ErrorCode::io, "its nodes do not stop"} : change.undo();
+    const std::string& problem = done.error().message;
+    // After a timeout nothing is unknown: the writes went to a cluster that is gone.
+    return Error{done.error().code == ErrorCode::timeout ? ErrorCode::io : done.error().code,
+                 undone ? "no new cluster was made, and the files are as before: " + problem
+                        : fmt::format("the new cluster is INCOMPLETE: {}; {}. {}", problem,
+                                      undone.error().message, how_to_start_over(old))};
   }
   if (auto synced = disk.sync_directory(old.file.parent_path()); !synced) return synced.error();
   const auto cluster = local_cluster({.file = old.file});
@@ -164,9 +215,25 @@ Result<std::string> found_cluster(const node::Configuration& old, const EarlierD
   return name;
 }
 
-Result<void> check_can_found(const node::Configuration& configuration) {
-  const auto text = renamed(configuration.file, configuration.cluster);
+Result<void> check_can_found(const node::Configuration& configuration, const EarlierData& data) {
+  const auto text = renamed(configuration.file, new_cluster_name(configuration.cluster));
   if (!text) return text.error();
+  if (!node::parse_configuration(*text, configuration.file)) {
+    return Error{ErrorCode::configuration,
+                 configuration.file.string() + ": write the name on the line `cluster: NAME`"};
+  }
+  if (!can_exceed(data.revision) && !data.lower_revisions) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("the old cluster has reached revision {}, and a new one cannot begin "
+                             "above 2^56. If nothing relies on rising revisions, such as fencing "
+                             "tokens, add --lower-revisions",
+                             data.revision.value())};
+  }
+  const auto folder = old_data_folder(configuration);
+  if (data.is_in_place && std::filesystem::exists(folder) && !std::filesystem::is_empty(folder)) {
+    return Error{ErrorCode::configuration,
+                 folder.string() + " has the data of an earlier recovery; move the folder away"};
+  }
   for (const NodeId node : configuration.nodes_here()) {
     const auto archive = configuration.archive_directory(node);
     std::error_code missing;

@@ -1,30 +1,108 @@
 // recover: a new cluster with the data of one node, after a majority was lost.
+//
+// The data comes from the files of the node, because a node that does not vote or is being repaired
+// serves no reads, and one with damaged files may not start.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>
+#include <iostream>
 #include <memory>
+#include <tuple>
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/escape.hpp"
 #include "cli/new_cluster.hpp"
-#include "client/scan.hpp"
+#include "cli/status_command.hpp"
+#include "engine/snapshot.hpp"
+#include "kv/state_keys.hpp"
+#include "kv/user.hpp"
+#include "storage/posix_disk.hpp"
+#include "storage/recovery.hpp"
 
 namespace paxledger::cli {
 namespace {
 
-// A node of this machine, which has the longest history that is left.
-struct Survivor {
-  std::size_t endpoint = 0;
-  NodeId node;
-  std::uint64_t height = 0;
-  Revision revision;
+struct RecoverArguments {
+  bool confirmed = false;
+  bool lower_revisions = false;
 };
 
-// Errors: bad_request, if the cluster serves or will, or a node elsewhere has a longer history.
-Result<Survivor> find_survivor(Connection& connection) {
-  const auto& configuration = *connection.configuration;
-  const auto ready = connection.client
+// A node that is left.
+struct Survivor {
+  NodeId node;
+  bool is_here = false;
+  bool runs = false;
+  bool votes = false;  // if it does not run: as its blocks say
+  bool disk_full = false;
+  std::uint64_t height = 0;
+  Revision revision;
+  std::uint64_t epoch = 0;
+  std::size_t voters = 0;
+};
+
+// The state of a stopped node, up to the first damage. Changes nothing.
+Result<engine::AppliedState> read_state(const node::Configuration& configuration, NodeId node,
+                                        std::string& damage) {
+  const ClusterId cluster = configuration.cluster_id;
+  engine::AppliedState state(cluster);
+  const auto load = [&](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
+    engine::SnapshotDecoder decoder(cluster);
+    const auto read =
+        reader.read_all([&](const SharedBytes& piece) { return decoder.add(piece.view()); });
+    auto loaded = read ? decoder.finish() : read.error();
+    if (!loaded) return loaded.error();
+    state = std::move(*loaded);
+    return storage::ChainHead{state.height(), state.head().hash};
+  };
+  const auto apply = [&](const ledger::Block& block) -> Result<void> {
+    const auto applied = state.apply_block(block);
+    return applied ? Result<void>() : applied.error();
+  };
+  storage::PosixDisk disk;
+  auto read = storage::read_history(disk, configuration.node_directory(node), cluster, apply,
+                                    {load, [&] { state = engine::AppliedState(cluster); }});
+  if (!read) return read.error();
+  damage = std::move(*read);
+  return state;
+}
+
+Survivor running_survivor(NodeId node, const Json& status) {
+  return {.node = node,
+          .runs = true,
+          .votes = !get_or(status, "non_voting", true),
+          .disk_full = get_or(status, "disk_full", false),
+          .height = get_or(status, "height", std::uint64_t{0}),
+          .revision = Revision(get_or(status, "revision", std::uint64_t{0})),
+          .epoch = get_or(status, "epoch", std::uint64_t{0}),
+          .voters = status.value("voters", Json::array()).size()};
+}
+
+Result<Survivor> stopped_survivor(const node::Configuration& configuration, NodeId node) {
+  std::string damage;
+  const auto state = read_state(configuration, node, damage);
+  if (!state) return state.error();
+  if (!damage.empty()) {
+    std::cerr << fmt::format("warning: node {} is readable up to height {}: {}\n", node.value(),
+                             state->height().value(), escape_message(damage));
+  }
+  return Survivor{.node = node,
+                  .votes = state->membership().contains(node),
+                  .height = state->height().value(),
+                  .revision = state->store().revision(),
+                  .epoch = state->membership().epoch().value(),
+                  .voters = state->membership().voters().size()};
+}
+
+// The nodes that answer, and those of this machine that have files. Errors: bad_request, if the
+// cluster serves, or a node of this machine answers that this program cannot stop; io, since files
+// that cannot be read may hold the longest history.
+Result<std::vector<Survivor>> find_survivors(const CommonOptions& options) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const node::Configuration& configuration = *connection->configuration;
+  const auto ready = connection->client
                          ->get("paxledger/ready", client::ReadMode::linearizable,
                                {.deadline = std::chrono::seconds(2)})
                          .get();
@@ -32,99 +110,97 @@ Result<Survivor> find_survivor(Connection& connection) {
     return Error{ErrorCode::bad_request,
                  "the cluster serves; `paxledger member replace N` replaces a lost node"};
   }
-  const auto endpoints = *connection.select(std::nullopt);
-  const auto answers = connection.ask("status", endpoints);
-  const auto here = configuration.nodes_here();
-  Survivor best;
-  std::size_t able = 0;  // to vote
-  std::size_t voters = 0;
-  for (const std::size_t endpoint : endpoints) {
-    if (!answers[endpoint].ok()) continue;
-    const Json status = parse(answers[endpoint].value.view());
-    const auto height = get_or(status, "height", std::uint64_t{0});
-    able += !get_or(status, "non_voting", true) ? 1 : 0;
-    voters = std::max(voters, status.value("voters", std::vector<std::uint32_t>()).size());
-    const NodeId node = configuration.nodes[endpoint].id;
-    const bool is_here = std::find(here.begin(), here.end(), node) != here.end();
-    if (height > best.height || (height == best.height && is_here)) {
-      best = {endpoint, node, height, Revision(get_or(status, "revision", std::uint64_t{0}))};
+  const auto reports = node_status(*connection);
+  std::vector<Survivor> survivors;
+  for (std::size_t i = 0; i < reports.size(); ++i) {
+    const NodeId node = configuration.nodes[i].id;
+    const auto process = get_or(reports[i], "process", std::string());  // only of this machine
+    const bool answers = get_or(reports[i], "reachable", false);
+    if (answers && process == "stopped") {
+      return Error{ErrorCode::bad_request,
+                   fmt::format("a service runs node {}: stop it first. After the recovery, use "
+                               "`paxledger down`, and start the service",
+                               node.value())};
     }
+    if (!answers &&
+        (process.empty() || !std::filesystem::exists(configuration.node_directory(node)))) {
+      continue;
+    }
+    auto found =
+        answers ? running_survivor(node, reports[i]) : stopped_survivor(configuration, node);
+    if (!found) {
+      return Error{found.error().code,
+                   fmt::format("cannot read node {}: {}. Correct that, or move its folder away",
+                               node.value(), found.error().message)};
+    }
+    found->is_here = !process.empty();
+    survivors.push_back(*found);
   }
-  if (best.height == 0) {
-    return Error{ErrorCode::no_quorum, "no node with data answers; `paxledger status` shows them"};
+  return survivors;
+}
+
+bool is_majority(const std::vector<Survivor>& survivors, bool with_stopped) {
+  if (survivors.empty()) return false;
+  const auto able = std::ranges::count_if(
+      survivors, [&](const Survivor& each) { return each.votes && (each.runs || with_stopped); });
+  return static_cast<std::size_t>(able) >
+         std::ranges::max(survivors, {}, &Survivor::epoch).voters / 2;
+}
+
+// The node with the longest history. Starts nodes only if they could form a majority. Errors:
+// bad_request, if the cluster serves or will, or that node is elsewhere; no_quorum.
+Result<Survivor> choose_survivor(const CommonOptions& options, control::LocalCluster& cluster) {
+  auto survivors = find_survivors(options);
+  if (survivors && is_majority(*survivors, true) && !is_majority(*survivors, false)) {
+    for (const Survivor& each : *survivors) {
+      if (each.votes && !each.runs) (void)cluster.start(each.node);
+    }
+    survivors = find_survivors(options);
   }
-  if (able > voters / 2) {
+  if (!survivors) return survivors.error();
+  const auto best = std::ranges::max_element(
+      *survivors, {}, [](const Survivor& each) { return std::tuple(each.height, each.is_here); });
+  if (best == survivors->end() || best->height == 0) {
+    return Error{ErrorCode::no_quorum,
+                 "no node with data is here or answers; `paxledger status` shows them"};
+  }
+  if (is_majority(*survivors, false)) {
     return Error{ErrorCode::bad_request,
                  "a majority of the nodes runs; wait until they have a leader"};
   }
-  if (std::find(here.begin(), here.end(), best.node) != here.end()) return best;
-  return Error{ErrorCode::bad_request,
-               fmt::format("node {} has the longest history; run this command on its machine",
-                           best.node.value())};
-}
-
-// Moves the data of this machine's nodes away, with a copy of what describes them.
-Result<void> keep_old_data(const node::Configuration& old) {
-  const auto folder = old_data_folder(old);
-  std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  for (const auto& file : {old.file, old.nodes_file()}) {
-    if (error || !std::filesystem::exists(file)) continue;
-    std::filesystem::copy(file, folder / file.filename(), error);
-  }
-  for (const NodeId node : old.nodes_here()) {
-    const auto directory = old.node_directory(node);
-    if (error || !std::filesystem::exists(directory)) continue;
-    std::filesystem::rename(directory, folder / directory.filename(), error);
-  }
-  if (!error) return {};
-  return Error{ErrorCode::io,
-               fmt::format("cannot move the data to {}: {}", folder.string(), error.message())};
-}
-
-// Errors: bad_request, if a node of this machine answers that this program cannot stop.
-Result<void> check_no_service(const CommonOptions& options, const control::LocalCluster& cluster) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  for (const NodeId node : cluster.configuration().nodes_here()) {
-    const auto endpoint = connection->select(node.value());
-    if (!endpoint) return endpoint.error();
-    if (cluster.process(node).pid != 0 || !connection->ask("status", *endpoint).front().ok()) {
-      continue;
-    }
+  if (!best->is_here) {
     return Error{ErrorCode::bad_request,
-                 fmt::format("a service runs node {}: stop it first. After the recovery, use "
-                             "`paxledger down`, and start the service",
-                             node.value())};
+                 fmt::format("node {} has the longest history; run this command on its machine",
+                             best->node.value())};
+  }
+  if (!best->disk_full) return *best;
+  return Error{ErrorCode::bad_request,
+               fmt::format("the disk of node {} is full, so its newest blocks may be only in its "
+                           "memory; make room, and leave it running",
+                           best->node.value())};
+}
+
+Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::size_t& keys) {
+  auto cursor = tree.seek("");
+  while (const auto entry = cursor.next()) {
+    if (kv::is_system_key(entry->key)) continue;
+    if (auto written = put(entry->key, entry->value); !written) return written;
+    ++keys;
   }
   return {};
 }
 
-Result<void> copy_pages(client::Spool& pages, const EarlierData::Put& put, std::size_t& keys) {
-  while (!pages.empty()) {
-    const auto page = pages.pop();
-    if (!page) return page.error();
-    for (const auto& item : page->items) {
-      if (auto written = put(item.key.view(), item.value.view()); !written) return written;
-    }
-    keys += page->items.size();
-  }
-  return {};
-}
-
-Result<ExitCode> recover(const CommonOptions& options, bool confirmed) {
+Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& arguments) {
   auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
-  if (auto checked = check_no_service(options, **cluster); !checked) return checked.error();
-  for (const NodeId node : (*cluster)->configuration().nodes_here()) {
-    const auto directory = (*cluster)->configuration().node_directory(node);
-    if (std::filesystem::exists(directory)) (void)(*cluster)->start(node);
-  }
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto survivor = find_survivor(*connection);
+  const node::Configuration& old = (*cluster)->configuration();
+  const auto survivor = choose_survivor(options, **cluster);
   if (!survivor) return survivor.error();
-  if (!confirmed) {
+  EarlierData data{.revision = survivor->revision,
+                   .lower_revisions = arguments.lower_revisions,
+                   .is_in_place = true};
+  if (auto checked = check_can_found(old, data); !checked) return checked.error();
+  if (!arguments.confirmed) {
     return Error{ErrorCode::configuration,
                  fmt::format("this gives up the cluster, and makes a new one with the data of node "
                              "{}, which has {} blocks. THE LAST ACKNOWLEDGED WRITES MAY BE LOST. "
@@ -132,16 +208,23 @@ Result<ExitCode> recover(const CommonOptions& options, bool confirmed) {
                              "add --yes",
                              survivor->node.value(), survivor->height)};
   }
-  const node::Configuration& old = (*cluster)->configuration();
-  if (auto checked = check_can_found(old); !checked) return checked.error();
-  const auto scanned = client::scan(*connection->client, {.mode = client::ReadMode::local},
-                                    {.endpoint = survivor->endpoint});
-  if (!scanned) return scanned.error();
-  if (auto stopped = (*cluster)->down(); !stopped) return stopped.error();
-  if (auto kept = keep_old_data(old); !kept) return kept.error();
+  if ((*cluster)->is_running()) {
+    if (auto stopped = (*cluster)->down(); !stopped) return stopped.error();
+  }
+  std::string damage;
+  const auto state = read_state(old, survivor->node, damage);
+  if (!state) return state.error();
+  if (state->height().value() < survivor->height) {
+    return Error{ErrorCode::damaged,
+                 fmt::format("node {} had {} blocks, but its files end at {}{}{}. The nodes are "
+                             "stopped; repeat the command to use what is left",
+                             survivor->node.value(), survivor->height, state->height().value(),
+                             damage.empty() ? "" : ": ", damage)};
+  }
   std::size_t keys = 0;
-  const auto copy = [&](const auto& put) { return copy_pages(*scanned->pages, put, keys); };
-  const auto name = found_cluster(old, {survivor->revision, copy});
+  data.revision = state->store().revision();
+  data.copy = [&](const auto& put) { return copy_keys(state->store().tree(), put, keys); };
+  const auto name = found_cluster(old, data);
   if (!name) return name.error();
   const auto folder = old_data_folder(old);
   return print(options, {{"cluster", *name}, {"keys", keys}, {"old", folder.string()}},
@@ -154,10 +237,12 @@ Result<ExitCode> recover(const CommonOptions& options, bool confirmed) {
 }  // namespace
 
 void add_recover_command(CommandLine& line) {
-  const auto confirmed = std::make_shared<bool>(false);
-  line.add(line.app, "recover", "Make a new cluster of one node's data, after a majority was lost",
-           [=](const CommonOptions& options) { return recover(options, *confirmed); })
-      ->add_flag("--yes", *confirmed, "Give up the old cluster");
+  const auto arguments = std::make_shared<RecoverArguments>();
+  CLI::App* app = line.add(
+      line.app, "recover", "Make a new cluster of one node's data, after a majority was lost",
+      [=](const CommonOptions& options) { return recover(options, *arguments); });
+  app->add_flag("--yes", arguments->confirmed, "Give up the old cluster");
+  app->add_flag("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
 }
 
 }  // namespace paxledger::cli

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "control/health.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::console {
@@ -79,6 +80,7 @@ void Watcher::look() {
   if (faults) {
     add_nodes(*faults);
     add_voters();
+    add_health();
     add_links(*faults);
   }
   add_checkpoints();
@@ -188,6 +190,26 @@ void Watcher::add_voters() {
   if (voters.empty() || voters == voters_) return;
   voters_ = voters;
   events_.add("voters", {{"voters", std::move(voters)}}, Keep::history, "voters");
+}
+
+// The page sees stopped nodes and cut links sooner than the nodes do. This adds what it cannot see.
+void Watcher::add_health() {
+  Json reports = Json::array();
+  for (const Node& node : nodes_) {
+    const bool answers = !field(node.event, "role", std::string()).empty();
+    const Json silent = {{"node", node.event["node"]}, {"process", node.event["state"]}};
+    reports.push_back(answers ? node.status : silent);
+  }
+  const control::Health health = control::assess(reports.dump());
+  const bool is_unseen = std::ranges::any_of(health.attention, [](const auto& problem) {
+    return problem.kind == "lost_writes" || problem.kind == "history_differs" ||
+           problem.kind == "disk_full" || problem.kind.starts_with("data_");
+  });
+  Json event{{"survives", health.takes_writes == true ? Json(health.survives) : Json(nullptr)},
+             {"warning", is_unseen ? Json::array({health.verdict, health.advice}) : Json(nullptr)}};
+  if (event == health_) return;
+  health_ = event;
+  events_.add("health", std::move(event), Keep::latest, "health");
 }
 
 void Watcher::add_checkpoints() {

@@ -59,6 +59,7 @@ class Watcher {
   void ask();
   void add_nodes(const control::FaultRecord& faults);
   void add_voters();
+  void add_health();
   void add_checkpoints();
   void add_links(const control::FaultRecord& faults);
   void add_messages(std::size_t endpoint, Json& messages);
@@ -74,6 +75,7 @@ class Watcher {
   std::vector<Node> nodes_;
   Json heights_ = Json::object();
   Json voters_;
+  Json health_;
   Json checkpoints_ = Json::object();
   Json links_ = Json::array();
   std::shared_ptr<Answers> answers_ = std::make_shared<Answers>();

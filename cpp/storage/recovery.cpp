@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/height_files.hpp"
+#include "storage/pruning.hpp"
+#include "storage/snapshot_file.hpp"
 #include "storage/snapshot_recovery.hpp"
 
 namespace paxledger::storage {
@@ -38,6 +41,27 @@ Result<void> recover_log(Disk& disk, const LogPlace& place, const StorageOptions
   if (!log) return log.error();
   recovered.log = std::move(*log);
   return directory.mark_ready(disk);
+}
+
+// The newest snapshot that is intact, and where the blocks start.
+Result<BlockStart> read_newest_snapshot(Disk& disk, const DirectoryPaths& paths,
+                                        const SnapshotConsumer& consumer) {
+  const auto first = read_first_block(disk, paths.blocks());
+  if (!first) return first.error();
+  const auto there = disk.exists(paths.snapshots());
+  if (!there) return there.error();
+  const auto heights =
+      *there ? list_heights(disk, paths.snapshots(), kSnapshotSuffix) : std::vector<Height>();
+  if (!heights) return heights.error();
+  for (auto height = heights->rbegin(); height != heights->rend(); ++height) {
+    if (height->next() < *first) break;
+    const std::string path = paths.snapshots() + "/" + height_name(*height, kSnapshotSuffix);
+    const auto head = load_snapshot(disk, path, *height, consumer.load);
+    if (head) return BlockStart{*first, *head};
+    if (head.error().code != ErrorCode::damaged) return head.error();
+    consumer.reset();
+  }
+  return BlockStart{*first, std::nullopt};
 }
 
 }  // namespace
@@ -94,6 +118,39 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
   recovered.durable = std::move(report.state);
   recovered.durable.trim(slot_of(height));
   return recovered;
+}
+
+Result<std::string> read_history(Disk& disk, const std::string& root, ClusterId cluster,
+                                 const BlockConsumer& consume, const SnapshotConsumer& snapshot) {
+  const DirectoryPaths paths{root};
+  const auto lock = disk.lock_to_read(paths.lock());
+  if (!lock) return lock.error();
+  // The blocks name their cluster too, so a missing or damaged identity does not matter.
+  if (const auto text = read_file(disk, paths.identity())) {
+    const auto identity = decode_identity(*text);
+    if (!identity && identity.error().code != ErrorCode::damaged) return identity.error();
+    if (identity && identity->cluster != cluster) {
+      return Error{ErrorCode::configuration,
+                   root + " belongs to the cluster '" + identity->cluster_name + "'"};
+    }
+  }
+  const auto there = disk.exists(paths.blocks());
+  if (!there) return there.error();
+  if (!*there) return std::string();
+  const auto start = read_newest_snapshot(disk, paths, snapshot);
+  if (!start) return start.error();
+  if (!start->snapshot && start->first > Height(1)) {
+    return "blocks are pruned, and " + paths.snapshots() + " has no usable snapshot";
+  }
+  const auto found = recover_blocks(disk, {paths.blocks(), paths.quarantine(), cluster}, Height(0),
+                                    consume, {}, FrameIndex::kStrideBytes, *start);
+  if (!found) {
+    // The snapshot is a whole state, even if the blocks do not reach it.
+    if (start->snapshot && found.error().code == ErrorCode::io) return found.error().message;
+    return found.error();
+  }
+  if (found->unreadable) return Error{ErrorCode::io, found->text};
+  return found->rest == RecoveredBlocks::Rest::damaged ? found->text : std::string();
 }
 
 }  // namespace paxledger::storage

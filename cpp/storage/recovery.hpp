@@ -63,4 +63,12 @@ struct RecoveredStorage {
                                                        const Progress& progress,
                                                        const SnapshotConsumer& snapshot = {});
 
+// Passes the newest usable snapshot and the intact blocks after it to the consumers, as
+// recover_storage() does, but changes nothing and needs no log. Returns what damage ended the
+// blocks early; empty if none did. Errors: configuration (in use, of another cluster or format),
+// io.
+[[nodiscard]] Result<std::string> read_history(Disk& disk, const std::string& root,
+                                               ClusterId cluster, const BlockConsumer& consume,
+                                               const SnapshotConsumer& snapshot);
+
 }  // namespace paxledger::storage

@@ -286,6 +286,11 @@ class Simulation:
     def turns(self) -> list[typing.Any]: ...
     def view_events(self, everything: bool) -> list[str]: ...
 
+def assess(reports: str) -> str:
+    """
+    The verdict on a cluster, as JSON, of the JSON reports of its nodes.
+    """
+
 def await_waiters(seconds: float) -> bool:
     """
     Forbids waits to other threads, and waits for theirs; whether none is left.

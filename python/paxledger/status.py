@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import html
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
-from paxledger import display
+from paxledger import _core, display
 
 _COLUMNS = (
     "node",
@@ -70,7 +73,9 @@ class NodeStatus:
 
 
 class ClusterStatus(tuple[NodeStatus, ...]):
-    """The status of all nodes: a tuple that is shown as a table.
+    """The status of all nodes: a tuple that is shown as a table, with a verdict below it.
+
+    The verdict is that of `paxledger status`.
 
     Example:
         >>> print(cluster.status())
@@ -79,17 +84,18 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         [1, 2, 3]
     """
 
-    __slots__ = ()
+    _reports: Sequence[Mapping[str, Any]] = ()
 
     @classmethod
     def of(cls, reports: Iterable[Mapping[str, Any]]) -> ClusterStatus:
         """Create it from the fields of `NodeStatus` and of `/status` (docs/reference/http.md)."""
         reports = list(reports)
-        top = max((report.get("height") or 0 for report in reports), default=0)
         newest = max(reports, key=lambda report: report.get("epoch", 0), default={})
         voters = newest.get("voters")  # a node that is behind knows only earlier ones
+        rows = [*reports, *_unlisted_voters(reports, newest)]
+        top = max((report.get("height") or 0 for report in rows), default=0)
         names = NodeStatus.__dataclass_fields__.keys() - {"lag", "leader", "problem", "votes"}
-        return cls(
+        status = cls(
             NodeStatus(
                 **{name: report[name] for name in names if name in report},
                 leader=report.get("leader") or None,
@@ -97,8 +103,44 @@ class ClusterStatus(tuple[NodeStatus, ...]):
                 problem=_problem_of(report, voters),
                 votes=report["id"] in voters if voters else None,
             )
-            for report in reports
+            for report in rows
         )
+        status._reports = reports
+        return status
+
+    @cached_property
+    def _verdict(self) -> Mapping[str, Any]:
+        reports = [
+            {
+                **(report if report["state"] == "running" else {}),
+                "node": report["id"],
+                "process": report["state"],
+            }
+            for report in self._reports
+        ]
+        verdict: Mapping[str, Any] = json.loads(_core.assess(json.dumps(reports, default=str)))
+        return verdict
+
+    @property
+    def takes_writes(self) -> bool | None:
+        """Whether the cluster takes writes; None if the reports of the nodes do not tell."""
+        takes: bool | None = self._verdict["takes_writes"]
+        return takes
+
+    @property
+    def survives(self) -> int:
+        """How many more voters can fail before writes stop."""
+        return int(self._verdict["survives"])
+
+    @property
+    def attention(self) -> tuple[dict[str, Any], ...]:
+        """What needs attention, the worst first, each with `kind`, `node` and `text`."""
+        return tuple(self._verdict["attention"])
+
+    @property
+    def summary(self) -> str:
+        """The verdict in one line."""
+        return str(self._verdict["summary"])
 
     @property
     def voters(self) -> tuple[int, ...]:
@@ -140,14 +182,27 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         ]
 
     def __repr__(self) -> str:
-        return display.text_table(_COLUMNS, self._rows())
+        return f"{display.text_table(_COLUMNS, self._rows())}\n{self.summary}"
 
     def _repr_html_(self) -> str:
         return display.page("", self.to_html())
 
     def to_html(self) -> str:
-        """Return an HTML table."""
-        return display.html_table(_COLUMNS, self._rows())
+        """Return an HTML table, and the verdict."""
+        return f"{display.html_table(_COLUMNS, self._rows())}<p>{html.escape(self.summary)}</p>"
+
+
+def _unlisted_voters(
+    reports: Sequence[Mapping[str, Any]], witness: Mapping[str, Any]
+) -> Iterator[dict[str, Any]]:
+    """Reports of the voters that were not asked, from what `witness` hears of them."""
+    listed = {report["id"] for report in reports}
+    heard = {peer["node"]: peer for peer in witness.get("peers", ()) if peer.get("heard")}
+    for voter in witness.get("voters", ()):
+        if voter in listed:
+            continue
+        known = ("height", "head", "non_voting") if voter in heard else ()
+        yield {"id": voter, "state": "elsewhere", **{name: heard[voter][name] for name in known}}
 
 
 def _problem_of(report: Mapping[str, Any], voters: Sequence[int] | None) -> str:

@@ -138,6 +138,7 @@ export default {
 class Cluster {
   links = new Map();         // "1>2" → the fault of this direction
   #voters = new Set();       // empty until it is known
+  #health = {};              // as `paxledger status` judges a live cluster
   #ballot = "";              // of the latest leader
   #tops = [0, 0];            // the greatest height at the last two samples
 
@@ -153,6 +154,7 @@ class Cluster {
     let marks = [];
     if (event.type === "node") marks = this.#applyNode(event);
     if (event.type === "voters") marks = this.#applyVoters(event);
+    if (event.type === "health") this.#health = event;
     if (event.type === "links") marks = this.#applyLinks(event);
     if (event.type === "heights") for (const node of this.nodes.values()) node.height = event.heights[node.node] ?? 0;
     if (event.type === "sample") this.#tops = [this.#tops[1], this.top];
@@ -220,6 +222,7 @@ class Cluster {
 
   // What is going on, in two plain sentences.
   describe() {
+    if (this.#health.warning) return this.#health.warning;
     const all = this.voters, total = all.length, majority = this.majority, group = this.connected();
     const leader = all.find(({role, node}) => role === "leader" && group.includes(node)), apart = {};
     for (const {node, state, role} of all) {
@@ -231,7 +234,7 @@ class Cluster {
     if (group.length < majority)
       return ["No majority: writes wait.", `${causes} ${majority} of ${total} nodes must reach each other.`];
     if (!leader) return [causes || "No leader.", "Writes wait until a new leader is elected."];
-    const spare = group.length - majority;
+    const spare = Math.min(group.length - majority, this.#health.survives ?? Infinity);
     const reserve = !spare ? `${causes ? "One more" : "Any"} failure stops all writes.`
       : `${causes ? `${spare} more` : `Any ${spare}`} can fail: ${majority} are a majority.`;
     if (causes) return [causes, `The cluster continues with ${group.length} of ${total}. ${reserve}`];

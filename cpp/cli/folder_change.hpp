@@ -1,0 +1,34 @@
+// Changes of a cluster's folder that can be taken back.
+#pragma once
+
+#include <filesystem>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+
+namespace paxledger::cli {
+
+// Each step is durable when it returns. Errors: io.
+class FolderChange {
+ public:
+  [[nodiscard]] Result<void> make_folder(const std::filesystem::path& folder);
+  // Creates or replaces a small file.
+  [[nodiscard]] Result<void> write(const std::filesystem::path& file, std::string_view text);
+  // These two do nothing if `from` does not exist.
+  [[nodiscard]] Result<void> copy(const std::filesystem::path& from,
+                                  const std::filesystem::path& to);
+  [[nodiscard]] Result<void> move(const std::filesystem::path& from,
+                                  const std::filesystem::path& to);
+  // Another process will create files at or below `root`; undo() removes these.
+  void watch(const std::filesystem::path& root);
+
+  // Takes back all steps, the last one first. Stops at the first error.
+  [[nodiscard]] Result<void> undo();
+
+ private:
+  std::vector<std::function<Result<void>()>> undo_;
+};
+
+}  // namespace paxledger::cli

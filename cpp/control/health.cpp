@@ -1,0 +1,345 @@
+#include "control/health.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <tuple>
+#include <utility>
+
+namespace paxledger::control {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// In blocks. Heights that a node knows from heartbeats are a little old.
+constexpr std::uint64_t kHearsayLagMax = 1000;
+constexpr double kDataNearLimit = 0.8;
+
+// The worst first.
+constexpr std::array<std::string_view, 13> kProblemKinds = {
+    "lost_writes", "history_differs", "disk_full",  "data_full", "down",
+    "cut_off",     "repairing",       "non_voting", "behind",    "data_near_limit",
+    "unreachable", "unheard",         "old_version"};
+
+template <class Value>
+std::optional<Value> reported(const Json& json, const char* name) {
+  try {
+    return json.contains(name) ? std::optional(json.at(name).get<Value>()) : std::nullopt;
+  } catch (const Json::exception&) {
+    return std::nullopt;
+  }
+}
+
+bool says(const Json& json, const char* name) {
+  return reported<bool>(json, name).value_or(false);
+}
+
+std::uint64_t number_in(const Json& json, const char* name) {
+  return reported<std::uint64_t>(json, name).value_or(0);
+}
+
+std::uint32_t id_in(const Json& json, const char* name) {
+  return reported<std::uint32_t>(json, name).value_or(0);
+}
+
+std::string node_list(const std::vector<std::uint32_t>& nodes) {
+  return fmt::format("node{} {}", nodes.size() == 1 ? "" : "s", fmt::join(nodes, ", "));
+}
+
+// The witness is the node whose view of the others counts: the leader, or else a node that hears
+// it. Such a node vouches for a majority too, since a leader without one steps down (rule E3).
+class Assessment {
+ public:
+  explicit Assessment(const Json& reports) {
+    for (const Json& report : reports) {
+      const std::uint32_t node = id_in(report, "node");
+      if (node == 0) {
+        all_are_stopped_ = false;
+        continue;
+      }
+      listed_[node] = reported<std::string>(report, "process").value_or("");
+      all_are_stopped_ = all_are_stopped_ && listed_[node] == "stopped";
+      if (!report.contains("height")) continue;
+      answers_[node] = report;
+      for (const Json& peer : reported<std::vector<Json>>(report, "peers").value_or(kNoPeers)) {
+        if (peer.is_object()) views_[{node, id_in(peer, "node")}] = peer;
+      }
+    }
+  }
+
+  Health run() {
+    if (answers_.empty()) return without_answers();
+    choose_witness();
+    for (const auto& [node, answer] : answers_) check_answer(node, answer);
+    for (const std::uint32_t voter : health_.voters) check_voter(voter);
+    check_data();
+    judge();
+    advise();
+    return std::move(health_);
+  }
+
+ private:
+  static inline const std::vector<Json> kNoPeers;
+
+  [[nodiscard]] const Json& answer_of(std::uint32_t node) const {
+    const auto found = answers_.find(node);
+    return found == answers_.end() ? nothing_ : found->second;
+  }
+  [[nodiscard]] const Json& view(std::uint32_t of, std::uint32_t by) const {
+    const auto found = views_.find({by, of});
+    return found == views_.end() ? nothing_ : found->second;
+  }
+  // "stopped" or "paused" if that is why the node does not answer; otherwise empty.
+  [[nodiscard]] std::string halted(std::uint32_t node) const {
+    const auto found = listed_.find(node);
+    if (found == listed_.end() || answers_.contains(node)) return {};
+    return found->second == "stopped" || found->second == "paused" ? found->second : "";
+  }
+  [[nodiscard]] std::vector<std::uint32_t> contradicted_by(std::uint32_t node) const {
+    std::vector<std::uint32_t> others;
+    for (const auto& [pair, seen] : views_) {
+      if (pair.first == node && says(seen, "conflicting")) others.push_back(pair.second);
+    }
+    return others;
+  }
+  [[nodiscard]] bool is_disputed(std::uint32_t node) const {
+    return says(answer_of(node), "repairing") && !contradicted_by(node).empty();
+  }
+  // The leader that a node vouches for; 0 if there is none.
+  [[nodiscard]] std::uint32_t leader_of(std::uint32_t node) const {
+    const Json& answer = answer_of(node);
+    if (reported<std::string>(answer, "role") == "leader") {
+      return says(answer, "hears_quorum") ? node : 0;
+    }
+    const std::uint32_t leader = id_in(answer, "leader");
+    return answers_.contains(leader) || !halted(leader).empty() ? 0 : leader;
+  }
+  [[nodiscard]] std::optional<bool> has_full_disk(std::uint32_t node) const {
+    if (const auto own = reported<bool>(answer_of(node), "disk_full")) return own;
+    for (const auto& [pair, seen] : views_) {
+      if (pair.second != node || !says(seen, "heard")) continue;
+      if (const auto full = reported<bool>(seen, "disk_full")) return full;
+    }
+    return std::nullopt;
+  }
+
+  void add(const char* kind, std::uint32_t node, std::string text) {
+    health_.attention.push_back({kind, node, std::move(text)});
+  }
+
+  Health without_answers() {
+    for (const auto& [node, process] : listed_) {
+      add("down", node, halted(node).empty() ? "no answer" : process);
+    }
+    health_.verdict = "No node answers, so it is unknown whether the cluster takes writes.";
+    if (all_are_stopped_ && !listed_.empty()) refuse("no node runs");
+    advise();
+    return std::move(health_);
+  }
+
+  void choose_witness() {
+    const auto rank = [this](std::uint32_t node) {
+      const Json& answer = answer_of(node);
+      return std::tuple(leader_of(node) != 0, number_in(answer, "epoch"), leader_of(node) == node,
+                        number_in(answer, "height"));
+    };
+    witness_ = answers_.begin()->first;
+    for (const auto& [node, answer] : answers_) {
+      if (rank(node) > rank(witness_)) witness_ = node;
+    }
+    leader_ = leader_of(witness_);
+    if (auto voters = reported<std::vector<std::uint32_t>>(answer_of(witness_), "voters")) {
+      health_.voters = std::move(*voters);
+    }
+  }
+
+  // What matters of any node, voter or not.
+  void check_answer(std::uint32_t node, const Json& answer) {
+    if (answer.contains("lost_writes") && !answer.at("lost_writes").is_null()) {
+      add("lost_writes", node, "writes may have been lost, see `paxledger lost show`");
+    }
+    if (const auto others = contradicted_by(node); !others.empty()) {
+      add("history_differs", node, "another history than " + node_list(others));
+    }
+    const bool votes = std::ranges::find(health_.voters, node) != health_.voters.end();
+    if (!votes && says(answer, "disk_full")) add("disk_full", node, "disk full");
+    if (answer.contains("version") && !answer.contains("lost_writes")) {
+      add("old_version", node, "an older version, which reports fewer problems");
+    }
+  }
+
+  // Whether a voter is in touch with the leader, or with the witness if there is no leader.
+  bool check_contact(std::uint32_t node) {
+    const Json& seen = view(node, witness_);
+    if (!answers_.contains(node)) {
+      const bool heard = says(seen, "heard") && halted(node).empty();
+      if (!listed_.contains(node)) {
+        health_.unlisted.push_back({node, node == leader_, heard, number_in(seen, "height"),
+                                    reported<std::string>(seen, "head").value_or("")});
+      } else if (heard) {
+        add("unreachable", node, fmt::format("no answer here, but node {} hears it", witness_));
+      }
+      if (!heard) add("down", node, halted(node).empty() ? "down or cut off" : halted(node));
+      return heard;
+    }
+    const bool follows = node == leader_ || id_in(answer_of(node), "leader") == leader_;
+    // A node that reads its directory again ignores its peers.
+    if (leader_ != 0 && !(follows && reported<bool>(seen, "heard").value_or(true))) {
+      const bool repairs = says(answer_of(node), "repairing");
+      add(repairs ? "repairing" : "cut_off", node, repairs ? "repairing" : "cut off");
+      return false;
+    }
+    for (const std::uint32_t other : health_.voters) {
+      if (!answers_.contains(other) || view(other, node).value("heard", Json()) != false) continue;
+      add("unheard", node, fmt::format("no messages from node {}", other));
+    }
+    return true;
+  }
+
+  void check_voter(std::uint32_t node) {
+    if (!check_contact(node)) return;
+    const Json& seen = view(node, witness_);
+    const Json& best = answers_.contains(node) ? answer_of(node) : seen;
+    const std::uint64_t top = number_in(answer_of(witness_), "height");
+    const std::uint64_t lag = top - std::min(top, number_in(best, "height"));
+    const auto full = has_full_disk(node);
+    const bool votes = !says(best, "non_voting");
+    bool works = false;
+    if (says(best, "repairing")) {
+      if (!is_disputed(node)) add("repairing", node, "repairing");
+    } else if (!votes) {
+      add("non_voting", node, "not voting yet");
+    } else if (lag > kHearsayLagMax || (leader_ != 0 && best.value("ready", Json()) == false)) {
+      add("behind", node, fmt::format("{} blocks behind", lag));
+    } else {
+      works = !says(seen, "conflicting") && full != true;
+    }
+    if (leader_ != 0 && says(seen, "conflicting") && best.value("lost_writes", Json()).is_null()) {
+      add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
+    }
+    if (full == true) add("disk_full", node, "disk full");
+    voting_ += votes ? 1 : 0;
+    full_ += full == true ? 1 : 0;
+    with_room_ += votes && full != true ? 1 : 0;
+    with_known_room_ += votes && full == false ? 1 : 0;
+    working_ += works ? 1 : 0;
+  }
+
+  void check_data() {
+    const Json& answer = answer_of(witness_);
+    const auto limit = static_cast<double>(number_in(answer, "data_bytes_max"));
+    const auto used = static_cast<double>(number_in(answer, "data_bytes"));
+    const std::uint32_t node =
+        reported<std::uint32_t>(answer, "data_limit_node").value_or(witness_);
+    const std::string size = fmt::format("{:.0f} MiB", limit / (1 << 20));
+    if (says(answer, "data_full")) {
+      add("data_full", node, "data at the limit of " + size + ", delete keys or add memory");
+    } else if (limit > 0 && used > kDataNearLimit * limit) {
+      add("data_near_limit", node,
+          fmt::format("data at {:.0f} % of the limit of {}", 100 * used / limit, size));
+    }
+  }
+
+  void refuse(const std::string& reason) {
+    health_.takes_writes = false;
+    health_.verdict = "The cluster takes NO writes: " + reason + ".";
+  }
+
+  void judge() {
+    const std::size_t voters = health_.voters.size();
+    const std::size_t quorum = voters / 2 + 1;
+    if (voting_ < quorum && (leader_ == 0 || leader_ == witness_)) {
+      return refuse(
+          fmt::format("{} of {} voters can vote, and it needs {}", voting_, voters, quorum));
+    }
+    if (full_ > 0 && voters - full_ < quorum) {
+      return refuse(fmt::format("the disks of {} of {} voters are full", full_, voters));
+    }
+    if (is_disputed(witness_)) return refuse("no majority confirms one history");
+    if (leader_ == 0) return refuse("it has no leader");
+    if (full_ > 0 && with_room_ < quorum) {
+      health_.verdict = "Writes can stop at any time: the majority needs a voter with a full disk.";
+      return;
+    }
+    health_.survives = working_ - std::min(working_, quorum);
+    const std::string reserve = health_.survives == 0
+                                    ? "survives no further failure"
+                                    : fmt::format("survives {} more failure{}", health_.survives,
+                                                  health_.survives == 1 ? "" : "s");
+    if (says(answer_of(witness_), "data_full")) {
+      health_.takes_writes = false;
+      health_.verdict = "The cluster takes NO writes that grow the data, and " + reserve + ".";
+    } else if (with_known_room_ < std::min(quorum, with_room_)) {
+      health_.verdict = "The cluster takes writes and " + reserve +
+                        ", unless disks are full, which the nodes do not report.";
+    } else {
+      health_.takes_writes = true;
+      health_.verdict = "The cluster takes writes and " + reserve + ".";
+    }
+  }
+
+  void advise() {
+    std::ranges::stable_sort(health_.attention, {}, [](const Health::Problem& problem) {
+      return std::ranges::find(kProblemKinds, problem.kind);
+    });
+    std::vector<std::pair<std::string, std::vector<std::uint32_t>>> groups;
+    for (const Health::Problem& problem : health_.attention) {
+      auto group = std::ranges::find(groups, problem.text, [](auto& each) { return each.first; });
+      if (group == groups.end()) group = groups.insert(group, {problem.text, {}});
+      group->second.push_back(problem.node);
+    }
+    std::vector<std::string> parts;
+    parts.reserve(groups.size());
+    for (const auto& [text, nodes] : groups) parts.push_back(node_list(nodes) + ": " + text);
+    if (!parts.empty()) {
+      health_.advice = fmt::format("Needs attention: {}.", fmt::join(parts, "; "));
+    } else if (answers_.empty()) {
+      health_.advice = "Check the addresses.";
+    } else {
+      health_.advice = health_.unlisted.empty()
+                           ? "Nothing needs attention."
+                           : "Nothing needs attention on the nodes that answered.";
+    }
+  }
+
+  const Json nothing_ = Json::object();
+  std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
+  std::map<std::uint32_t, Json> answers_;
+  std::map<std::pair<std::uint32_t, std::uint32_t>, Json> views_;  // of a node on a peer
+  bool all_are_stopped_ = true;
+  std::uint32_t witness_ = 0;
+  std::uint32_t leader_ = 0;
+  // Numbers of voters that are in touch.
+  std::size_t voting_ = 0;
+  std::size_t full_ = 0;
+  std::size_t with_room_ = 0;        // voting, and not known to be full
+  std::size_t with_known_room_ = 0;  // voting, and known not to be
+  std::size_t working_ = 0;          // could be part of the majority at once
+  Health health_;
+};
+
+}  // namespace
+
+Health assess(std::string_view reports) {
+  const Json parsed = Json::parse(reports, nullptr, false);
+  return Assessment(parsed.is_array() ? parsed : Json::array()).run();
+}
+
+std::string to_json(const Health& health) {
+  Json json;
+  json["takes_writes"] = health.takes_writes ? Json(*health.takes_writes) : Json(nullptr);
+  json["survives"] = health.survives;
+  json["voters"] = health.voters;
+  json["attention"] = Json::array();
+  for (const auto& [kind, node, text] : health.attention) {
+    json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});
+  }
+  json["summary"] = health.summary();
+  return json.dump();
+}
+
+}  // namespace paxledger::control

@@ -1,0 +1,46 @@
+"""The verdict of `ClusterStatus` is that of `paxledger status`."""
+
+from __future__ import annotations
+
+from cluster_fixtures import MakeCluster
+from paxledger import sim
+from paxledger.cluster import Cluster
+from paxledger.status import ClusterStatus
+from waiting import wait_until
+
+
+def test_python_and_the_command_line_agree(make_cluster: MakeCluster) -> None:
+    nodes = make_cluster()
+    nodes.json("up")
+    with Cluster(nodes.config) as cluster:
+        wait_until("it has a reserve", lambda: cluster.status().survives == 1)
+        cluster.stop(3)
+
+        def agree() -> bool:
+            status, said = cluster.status(), nodes.json("status")
+            assert [(each["kind"], each["node"]) for each in status.attention] == [("down", 3)]
+            assert (status.takes_writes, status.survives) == (True, 0)
+            return repr(status).splitlines()[-1] == status.summary == said["summary"]
+
+        wait_until("both give the same verdict", agree)
+
+
+def test_a_simulated_cluster_has_a_verdict_too() -> None:
+    world = sim.World()
+    world.wait_for_leader()
+    world.run(1.0)
+    assert (world.status().takes_writes, world.status().survives) == (True, 1)
+    world.kill(1)
+    world.kill(2)
+    assert world.status().takes_writes is False
+
+
+def test_a_voter_that_was_not_asked_has_a_row() -> None:
+    peer = {"node": 2, "heard": True, "height": 3, "head": "ab", "non_voting": False}
+    report = {"id": 1, "state": "running", "height": 5, "voters": [1, 2, 3]}
+    status = ClusterStatus.of([{**report, "peers": [{**peer, "conflicting": False}]}])
+    assert [(node.id, node.state, node.lag) for node in status[1:]] == [
+        (2, "elsewhere", 2),
+        (3, "elsewhere", None),
+    ]
+    assert status.voters == (1, 2, 3)
