@@ -79,6 +79,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_user_commands(line);
   add_key_commands(line);
   add_log_commands(line);
+  add_lost_commands(line);
   add_verify_command(line);
   add_fault_commands(line);
   add_console_command(line);

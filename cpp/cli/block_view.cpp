@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
 #include "engine/membership_change.hpp"
@@ -132,6 +134,25 @@ Json block_json(const ledger::Block& block) {
     json["operations"].push_back(operation_json(command));
   }
   return json;
+}
+
+void add_block(Rows& rows, const ledger::Block& block, bool full) {
+  constexpr std::size_t kOperationsShown = 4;
+  if (rows.empty()) rows.push_back({"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"});
+  const std::size_t digits = full ? std::string::npos : kHashDigits;
+  const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
+  const std::size_t shown = full ? commands.size() : std::min(commands.size(), kOperationsShown);
+  rows.push_back({std::to_string(block.header.height.value()),
+                  format_time(block.header.proposal.timestamp.microseconds()),
+                  block.hash.hex().substr(0, digits), block.header.previous.hex().substr(0, digits),
+                  std::to_string(block.header.nonce),
+                  commands.empty() ? "no-op" : operation_text(commands.front(), full)});
+  for (std::size_t i = 1; i < shown; ++i) {
+    rows.push_back({"", "", "", "", "", operation_text(commands[i], full)});
+  }
+  if (shown < commands.size()) {
+    rows.push_back({"", "", "", "", "", fmt::format("… {} more", commands.size() - shown)});
+  }
 }
 
 }  // namespace paxledger::cli

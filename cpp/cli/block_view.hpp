@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "cli/format.hpp"
 #include "cli/json.hpp"
 #include "ledger/block.hpp"
 
@@ -16,6 +17,9 @@ namespace paxledger::cli {
 
 // E.g. `put alice "555-0100"`. Long keys and values are cut unless `full`.
 [[nodiscard]] std::string operation_text(std::string_view command, bool full);
+
+// Adds a row for each operation; the first one has the block too. Begins with the titles.
+void add_block(Rows& rows, const ledger::Block& block, bool full);
 
 [[nodiscard]] Json operation_json(std::string_view command);
 [[nodiscard]] Json block_json(const ledger::Block& block);

@@ -34,6 +34,7 @@ void add_member_commands(CommandLine& line);  // member list, add, replace and r
 void add_user_commands(CommandLine& line);    // keygen; user list, add and remove
 void add_key_commands(CommandLine& line);     // put, get, delete and scan
 void add_log_commands(CommandLine& line);     // log and export
+void add_lost_commands(CommandLine& line);    // lost show and dismiss
 void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);

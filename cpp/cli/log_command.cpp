@@ -1,5 +1,7 @@
 // log and export.
 #include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
@@ -18,8 +20,6 @@
 namespace paxledger::cli {
 namespace {
 
-constexpr std::size_t kOperationsShown = 4;
-
 struct LogArguments {
   std::optional<std::uint32_t> node;
   std::optional<std::uint64_t> from;  // heights, both included
@@ -27,24 +27,6 @@ struct LogArguments {
   std::uint64_t last = 10;  // without `from`
   bool full = false;
 };
-
-// A row for each operation; the first one has the block too.
-void add_block(Rows& rows, const ledger::Block& block, bool full) {
-  const std::size_t digits = full ? std::string::npos : kHashDigits;
-  const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
-  const std::size_t shown = full ? commands.size() : std::min(commands.size(), kOperationsShown);
-  rows.push_back({std::to_string(block.header.height.value()),
-                  format_time(block.header.proposal.timestamp.microseconds()),
-                  block.hash.hex().substr(0, digits), block.header.previous.hex().substr(0, digits),
-                  std::to_string(block.header.nonce),
-                  commands.empty() ? "no-op" : operation_text(commands.front(), full)});
-  for (std::size_t i = 1; i < shown; ++i) {
-    rows.push_back({"", "", "", "", "", operation_text(commands[i], full)});
-  }
-  if (shown < commands.size()) {
-    rows.push_back({"", "", "", "", "", fmt::format("… {} more", commands.size() - shown)});
-  }
-}
 
 Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
   auto connection = connect(options);
@@ -62,7 +44,7 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   const std::uint64_t first =
       arguments.from.value_or(std::max(lowest, last - std::min(last, arguments.last) + 1));
   Json blocks = Json::array();
-  Rows rows = {{"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"}};
+  Rows rows;
   const auto read = read_blocks(client, *call, Height(first), Height(last),
                                 [&](const ledger::Block& block) -> Result<void> {
                                   if (options.json()) {
@@ -74,8 +56,15 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
                                 });
   if (!read) return read.error();
   return print(options, {{"head", head->value()}, {"blocks", std::move(blocks)}},
-               rows.size() == 1 ? fmt::format("no blocks; the height is {}", head->value())
-                                : format_table(rows));
+               rows.empty() ? fmt::format("no blocks; the height is {}", head->value())
+                            : format_table(rows));
+}
+
+bool is_standard_output(const std::string& file) {
+  struct stat named {};
+  struct stat output {};
+  return ::stat(file.c_str(), &named) == 0 && ::fstat(STDOUT_FILENO, &output) == 0 &&
+         named.st_dev == output.st_dev && named.st_ino == output.st_ino;
 }
 
 Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
@@ -113,6 +102,7 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
   if (!read) return read.error();
   out.flush();
   if (!out) return Error{ErrorCode::io, "cannot write " + file};
+  if (is_standard_output(file)) return ExitCode::ok;  // a summary would spoil the export
   const std::string pruned =
       *first > Height(1) ? fmt::format("; those below {} are pruned", first->value()) : "";
   return print(options,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <future>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -68,13 +69,20 @@ struct StateSigned {
   engine::StateHashed result;
 };
 
+// The lost files were listed: at the start, after one was written, or after a dismissal.
+struct LostWritesChanged {
+  Height through;                       // the highest block in them; 0 if there is none
+  std::optional<RequestKey> dismissal;  // of a client
+  Result<void> dismissed;
+};
+
 // The HTTP server waits for a report.
 struct ReportWanted {
   std::promise<Report> answer;
 };
 
 using Event = std::variant<BlocksRead, BlocksDurable, ChainVerified, SnapshotEvent, StateSigned,
-                           ReportWanted>;
+                           LostWritesChanged, ReportWanted>;
 using EventMailbox = net::Mailbox<Event>;
 
 }  // namespace paxledger::node

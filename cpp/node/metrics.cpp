@@ -121,6 +121,11 @@ void write_state(MetricsText& text, const Report& report) {
   text.gauge("revision", "Changes of the key-value map so far.", status.revision.value());
   text.gauge("keys", "Keys in the map.", status.keys);
   text.gauge("sessions", "Open client sessions.", status.sessions);
+  text.gauge("data_bytes", "Memory that keys and values take.", status.data_bytes);
+  text.gauge("data_limit_bytes", "Limit for the data: the lowest of this node and the voters.",
+             status.data_bytes_max);
+  text.gauge("data_full", "1 if writes that grow the data are refused.",
+             as_number(status.data_full));
   text.gauge("queue_commands", "Commands that wait to be proposed.", status.queued_commands);
   text.gauge("queue_bytes", "Bytes of these commands.", status.queued_bytes);
   text.gauge("slots_in_flight", "Slots proposed and not yet applied.", status.slots_in_flight);
@@ -171,6 +176,10 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("log_records_total", "Records written to the log.", log.records);
   text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
+  text.gauge("disk_full", "1 if the node has no room for writes.",
+             as_number(report.status.disk_full));
+  text.gauge("lost_writes", "1 if the node keeps blocks that the majority lacks.",
+             as_number(report.lost_writes.through > Height(0)));
   const auto& checkpoint = report.status.checkpoint;
   text.gauge("checkpoint_height", "Newest checkpoint that matches this node's state.",
              checkpoint ? checkpoint->checkpoint.height.value() : 0);

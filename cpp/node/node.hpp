@@ -83,6 +83,7 @@ class Node {
       state,    // it is built again from the blocks; `first` applies to snapshots only
       install,  // a peer's snapshot is complete
     } kind = Kind::blocks;
+    bool starts_over = false;  // as a new incarnation, with an empty log
   };
 
   // node.cpp: start, the loop, stop
@@ -131,7 +132,7 @@ class Node {
   // Quarantines damaged history and reads the directory again, in another thread. Until that is
   // done there is no storage_: the node refuses requests, answers HTTP, and ignores its peers. The
   // new replica does not vote until its peers sent what is missing.
-  void repair(const RepairRequest& request);
+  void repair(RepairRequest request);
   std::variant<NodeStorage::Opened, StartFailure> reopen(std::unique_ptr<NodeStorage> old,
                                                          const RepairRequest& request,
                                                          Height known);
@@ -140,6 +141,8 @@ class Node {
   void finish_reopening();
   // The first block to quarantine after a divergence at or below `at`.
   [[nodiscard]] Height repair_from(Height at);
+  void dismiss_lost_writes(net::ConnectionId connection, const wire::AdminRequest& request);
+  void take(LostWritesChanged& event);
 
   // node_snapshots.cpp
   void carry_out_snapshots(engine::Output& out);
@@ -238,6 +241,7 @@ class Node {
   std::size_t verifications_under_way_ = 0;
   std::optional<RepairRequest> repair_wanted_;
   std::uint64_t repairs_in_a_row_ = 0;
+  LostWrites lost_writes_;
   std::optional<Instant> last_repair_;
   std::optional<Instant> stop_by_;
   bool hands_over_ = false;  // it led when it was told to stop

@@ -134,7 +134,8 @@ void Node::take_request(net::ConnectionId connection, std::string_view key,
            Error{ErrorCode::shutting_down, "the node is stopping; try another one"});
     return;
   }
-  if (is_reopening()) {
+  const auto* const admin = std::get_if<wire::AdminRequest>(&request);
+  if (is_reopening() && (admin == nullptr || admin->action != "status")) {
     refuse(connection, wire::id_of(request),
            Error{ErrorCode::repairing, "the node is repairing its history; try another one"});
     return;
@@ -254,11 +255,13 @@ void Node::take_one(net::ConnectionId connection, wire::AdminRequest& request) {
     answer_json(connection, request.id, faults_json(peers_->faults().faults()));
   } else if (request.action == "voters") {
     change_voters(connection, request);
+  } else if (request.action == "dismiss") {
+    dismiss_lost_writes(connection, request);
   } else {
     refuse(connection, request.id,
            Error{ErrorCode::bad_request,
                  "unknown action \"" + printable(request.action) +
-                     "\", expected status, queue, verify, fault, faults or voters"});
+                     "\", expected status, queue, verify, fault, faults, voters or dismiss"});
   }
 }
 

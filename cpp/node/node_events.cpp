@@ -40,6 +40,8 @@ void Node::take_events(engine::Output& out) {
       std::visit([&](auto& one) { take(one, out); }, *snapshot);
     } else if (auto* state = std::get_if<StateSigned>(&event)) {
       if (state->replica == replicas_started_) replica_->step(std::move(state->result), now_, out);
+    } else if (auto* lost = std::get_if<LostWritesChanged>(&event)) {
+      take(*lost);
     } else {
       take(std::get<ReportWanted>(event));
     }
@@ -186,8 +188,13 @@ Report Node::report() const {
     report.status.role = engine::Role::follower;
     report.status.leader = kNobody;
     report.status.repairing = true;
-    report.status.repair_reason = "reading the data directory again";
+    report.status.non_voting = true;
+    report.status.repair_reason =
+        lost_writes_.is_copying
+            ? "copying the blocks that the majority lacks, which needs room on the disk"
+            : "reading the data directory again";
   }
+  report.lost_writes = lost_writes_;
   if (report.status.repairing) report.damage = damage_;
   report.counters = counters_;
   const net::PeerTransport& peers = *peers_;

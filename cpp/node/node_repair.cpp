@@ -19,6 +19,18 @@ using std::chrono::seconds;
 // A repair that follows another within this time was not enough.
 constexpr Duration kRepairsInARow = seconds(60);
 
+// Whether a majority of the voters has another history that is shorter than this node's. The node
+// would wait for blocks that do not exist, and its log would offer the lost writes to the next
+// leader. As a new incarnation it has neither, and that majority can make it a voter again.
+bool is_ahead_of_majority(const engine::Status& status) {
+  const auto shorter = std::ranges::count_if(status.peers, [&](const engine::PeerStatus& peer) {
+    return peer.heard && peer.conflicting && !peer.non_voting &&
+           peer.head.height < status.head.height &&
+           std::ranges::count(status.voters, peer.node) > 0;
+  });
+  return 2 * shorter > std::ssize(status.voters);
+}
+
 }  // namespace
 
 Height Node::repair_from(Height at) {
@@ -33,7 +45,7 @@ Height Node::repair_from(Height at) {
   return Height(newest > back ? std::max<std::uint64_t>(newest - back, 1) : 1);
 }
 
-void Node::repair(const RepairRequest& request) {
+void Node::repair(RepairRequest request) {
   if (request.kind == RepairRequest::Kind::install) {
     spdlog::info("{}", request.reason);
   } else if (request.kind == RepairRequest::Kind::state) {
@@ -43,6 +55,11 @@ void Node::repair(const RepairRequest& request) {
   } else {
     spdlog::error("repairing history from peers: {}{}", request.reason, request.place);
     last_repair_ = now_;
+    if (request.first) {
+      lost_writes_.through = std::max(lost_writes_.through, height());
+      lost_writes_.is_copying = true;
+      request.starts_over = is_ahead_of_majority(replica_->status(now_));
+    }
   }
   block_reads_ = BlockReads();
   local_reads_ = ReadQueue(kLocalReadBytes);
@@ -54,8 +71,8 @@ void Node::repair(const RepairRequest& request) {
   Height known = height();
   if (request.kind == RepairRequest::Kind::install)
     known = std::max(known, replica_->status(now_).repair_through);
-  reopened_ =
-      std::async(std::launch::async, &Node::reopen, this, std::move(storage_), request, known);
+  reopened_ = std::async(std::launch::async, &Node::reopen, this, std::move(storage_),
+                         std::move(request), known);
 }
 
 // Runs in its own thread. The node had the blocks up to `known`.
@@ -63,8 +80,15 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
                                                              const RepairRequest& request,
                                                              Height known) {
   const bool of_blocks = request.kind == RepairRequest::Kind::blocks;
+  // First, so that no crash leaves the blocks in the quarantine alone, which has a limit.
+  if (of_blocks && request.first) old->keep_as_lost(*request.first);
   if (request.first) old->snapshots().quarantine_from(*request.first);
   if (of_blocks && request.first && *request.first <= known) old->quarantine_from(*request.first);
+  if (request.starts_over) {
+    spdlog::warn("the majority has fewer blocks; votes once the leader has made it a voter again");
+    old->start_over();
+    known = Height(0);
+  }
   old.reset();
   auto opened = NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open,
                                   log_durable_event_, *events_, of_blocks && !request.first);
@@ -86,6 +110,7 @@ void Node::poll_while_reopening(const Ready& ready) {
   // Drop the other events: they are about the old history.
   for (Event& event : events_->take_all()) {
     if (auto* wanted = std::get_if<ReportWanted>(&event)) take(*wanted);
+    if (auto* lost = std::get_if<LostWritesChanged>(&event)) take(*lost);
   }
   engine::Output none;
   if (ready.peers) drain_peers(none);
@@ -102,6 +127,39 @@ void Node::finish_reopening() {
     ::_exit(failure->exit_code);
   }
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
+}
+
+void Node::dismiss_lost_writes(net::ConnectionId connection, const wire::AdminRequest& request) {
+  if (lost_writes_.is_dismissing) {
+    return refuse(connection, request.id, {ErrorCode::overloaded, "a dismissal is under way"});
+  }
+  if (const auto key = register_request({connection, request.id, true})) {
+    lost_writes_.is_dismissing = true;
+    storage_->dismiss_lost(*key);
+  }
+}
+
+void Node::take(LostWritesChanged& event) {
+  const Height before = std::exchange(lost_writes_.through, event.through);
+  if (!event.dismissal) {
+    if (!std::exchange(lost_writes_.is_copying, false) && event.through == before) return;
+    return spdlog::error(
+        "writes may have been lost: this node had blocks up to height {} that the majority lacks. "
+        "Either other nodes were put back to an older state, or the blocks of this node were "
+        "forged. `paxledger lost show` lists them",
+        event.through.value());
+  }
+  lost_writes_.is_dismissing = false;
+  const bool had_any = before > Height(0);
+  if (event.dismissed && had_any) spdlog::warn("dismissed the blocks that the majority lacks");
+  const auto request = pending_requests_.take(*event.dismissal);
+  if (!request) return;
+  if (!event.dismissed) {
+    return refuse(request->connection, request->id,
+                  {ErrorCode::bad_request, "cannot dismiss: " + event.dismissed.error().message});
+  }
+  answer_json(request->connection, request->id,
+              had_any ? R"({"dismissed":true})" : R"({"dismissed":false})");
 }
 
 }  // namespace paxledger::node

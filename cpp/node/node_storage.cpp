@@ -4,6 +4,7 @@
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "storage/fatal.hpp"
+#include "storage/lost_blocks.hpp"
 #include "storage/quarantine.hpp"
 #include "storage/recovery.hpp"
 
@@ -23,6 +25,8 @@ using std::chrono::seconds;
 
 // Above this, the replica stops producing blocks.
 constexpr std::size_t kQueuedBlockBytesMax = std::size_t{64} << 20;
+
+constexpr std::size_t kLostPieceBytes = std::size_t{1} << 20;
 
 constexpr auto kInThreadIfPossible = std::launch::async | std::launch::deferred;
 
@@ -157,6 +161,12 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   std::unique_ptr<NodeStorage> opened(new NodeStorage(disk, std::move(found->directory),
                                                       log_durable_event,
                                                       events));  // NOLINT: private constructor
+  opened->logged_ =
+      LoggedBlocks(recovered.applied.head(), recovered.durable,
+                   std::max(configuration.limits.window_slots, engine::Limits().window_slots));
+  opened->queued_block_bytes_max_ =
+      std::min(kQueuedBlockBytesMax, configuration.limits.undurable_bytes_max());
+  if (auto listed = opened->announce_lost(); !listed) return start_failure(listed.error());
   opened->start(*found, configuration.archive_directory(self).string());
   return Opened{std::move(opened), std::move(recovered), std::move(found->notices)};
 }
@@ -193,12 +203,13 @@ void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> record
 }
 
 void NodeStorage::append(std::vector<ledger::Block> blocks) {
+  keep_as_lost(logged_.replaced_by(blocks));
   snapshots_->count(blocks);
   blocks_->append(std::move(blocks));
 }
 
 engine::DiskChanged NodeStorage::disk_state() const {
-  return {.backlogged = blocks_->queued_bytes() > kQueuedBlockBytesMax,
+  return {.backlogged = blocks_->queued_bytes() > queued_block_bytes_max_,
           .full = log_->is_disk_full() || blocks_->is_disk_full()};
 }
 
@@ -233,11 +244,63 @@ void NodeStorage::verify(RequestKey request, bool while_repairing) {
   snapshots_->verify(request, while_repairing);
 }
 
+void NodeStorage::keep_as_lost(Height first) {
+  keep_as_lost(logged_.take());
+  const auto done = std::make_shared<std::promise<void>>();
+  auto finished = done->get_future();
+  blocks_->write([this, first, done](storage::BlockStore& store) {
+    const auto read = [&](Height height) { return store.read(height, kLostPieceBytes); };
+    auto kept = storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster,
+                                          std::max(first, store.first()), store.height(), read);
+    if (kept) kept = announce_lost();
+    if (kept) done->set_value();
+    return kept;
+  });
+  finished.wait();
+}
+
+void NodeStorage::keep_as_lost(std::vector<ledger::Block> blocks) {
+  if (blocks.empty()) return;
+  blocks_->write([this, blocks = std::move(blocks)](storage::BlockStore& /*store*/) {
+    const Height first = blocks.front().header.height;
+    const auto read = [&](Height height) -> Result<std::vector<SharedBytes>> {
+      const std::size_t index = height.value() - first.value();
+      if (index >= blocks.size()) return std::vector<SharedBytes>();
+      return std::vector{SharedBytes(ledger::encode_block(blocks[index]))};
+    };
+    const auto kept = storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster,
+                                                first, blocks.back().header.height, read);
+    return kept ? announce_lost() : kept;
+  });
+}
+
+void NodeStorage::dismiss_lost(RequestKey request) {
+  blocks_->call([this, request](storage::BlockStore& /*store*/) {
+    return announce_lost({{}, request, storage::dismiss_lost_blocks(disk_, directory_.paths())});
+  });
+}
+
+Result<void> NodeStorage::announce_lost(LostWritesChanged event) {
+  const auto files = storage::list_lost_blocks(disk_, directory_.paths());
+  if (!files) return files.error();
+  if (files->empty() && !event.dismissal) return {};
+  for (const storage::LostFile& file : *files) event.through = std::max(event.through, file.last);
+  const bool taken = events_.push(std::move(event));
+  invariant(taken, "a repair keeps few files, and one dismissal runs at a time");
+  return {};
+}
+
 void NodeStorage::quarantine_from(Height first) {
   std::promise<void> done;
   auto finished = done.get_future();
   blocks_->quarantine_from(first, [&done] { done.set_value(); });
   finished.wait();
+}
+
+void NodeStorage::start_over() {
+  stop();
+  const auto renewed = directory_.renew(disk_, Incarnation(random_number()));
+  if (!renewed) end_the_node(renewed.error());
 }
 
 void NodeStorage::stop() {

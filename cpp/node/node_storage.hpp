@@ -18,6 +18,7 @@
 #include "net/wakeup.hpp"
 #include "node/configuration.hpp"
 #include "node/events.hpp"
+#include "node/logged_blocks.hpp"
 #include "node/snapshot_tasks.hpp"
 #include "storage/block_thread.hpp"
 #include "storage/directory.hpp"
@@ -82,8 +83,17 @@ class NodeStorage {
 
   [[nodiscard]] SnapshotTasks& snapshots() const { return *snapshots_; }
 
+  // Copies the blocks from `first` on to a lost file, and waits for it, on a full disk until there
+  // is room. A LostWritesChanged event reports it; so does one after open() if there are such
+  // files.
+  void keep_as_lost(Height first);
+  // Answers by a LostWritesChanged event.
+  void dismiss_lost(RequestKey request);
+
   // Moves the blocks from `first` on out of the way, durably, and waits for it.
   void quarantine_from(Height first);
+  // Stops. The next open() finds a new incarnation, which has the blocks but an empty log.
+  void start_over();
   // Makes everything durable that was handed over, and ends the threads. Idempotent.
   void stop();
 
@@ -95,12 +105,17 @@ class NodeStorage {
   NodeStorage(storage::Disk& disk, storage::DataDirectory directory,
               const net::Wakeup& log_durable_event, EventMailbox& events);
   void start(storage::RecoveredStorage& found, std::string archive);
+  void keep_as_lost(std::vector<ledger::Block> blocks);
+  // Lists the lost files, and sends the event.
+  Result<void> announce_lost(LostWritesChanged event = {});
 
   storage::Disk& disk_;
   storage::DataDirectory directory_;
   const net::Wakeup& log_durable_event_;
   EventMailbox& events_;
   std::atomic<std::uint64_t> durable_ = 0;
+  LoggedBlocks logged_;
+  std::size_t queued_block_bytes_max_ = 0;
   std::unique_ptr<storage::LogThread> log_;  // outlives blocks_, whose thread trims it
   std::unique_ptr<storage::BlockThread> blocks_;
   std::unique_ptr<SnapshotTasks> snapshots_;

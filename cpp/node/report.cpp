@@ -45,6 +45,7 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   json["lag"] = ours > theirs ? ours - theirs : 0;
   json["conflicting"] = peer.conflicting;
   json["non_voting"] = peer.non_voting;
+  json["disk_full"] = peer.disk_full;
   json["sent"] = sent_json(report, peer.node);
   return json;
 }
@@ -149,12 +150,21 @@ std::string status_json(const Report& report) {
   json["repairing"] = status.repairing;
   json["repair_reason"] = status.repair_reason;
   json["damage"] = report.damage;
+  json["disk_full"] = status.disk_full;
+  json["lost_writes"] = nullptr;
+  if (const Height through = report.lost_writes.through; through > Height(0)) {
+    json["lost_writes"] = {{"height", through.value()}};
+  }
   json["checkpoint"] = status.checkpoint ? checkpoint_json(*status.checkpoint) : Json(nullptr);
   json["snapshot"] = status.snapshot.value();
   json["signing_key"] = report.signing_key;
   json["revision"] = status.revision.value();
   json["keys"] = status.keys;
   json["sessions"] = status.sessions;
+  json["data_bytes"] = status.data_bytes;
+  json["data_bytes_max"] = status.data_bytes_max;
+  json["data_limit_node"] = status.data_limit_node.value();
+  json["data_full"] = status.data_full;
   json["queue"] = {{"commands", status.queued_commands},
                    {"bytes", status.queued_bytes},
                    {"in_flight", status.slots_in_flight},

@@ -29,6 +29,13 @@ struct LogReport {
   std::vector<LatencyBucket> latencies;  // rising bounds; slower ones are syncs minus their sum
 };
 
+// Blocks that this node had and the majority lacks (storage/lost_blocks.hpp).
+struct LostWrites {
+  Height through;           // the highest of them; 0 if there is none
+  bool is_copying = false;  // they are not all in lost files yet
+  bool is_dismissing = false;
+};
+
 struct Report {
   std::string cluster;
   std::string version;
@@ -38,6 +45,7 @@ struct Report {
   ClusterTime cluster_time;
   engine::Status status;
   std::string damage;  // found on disk and not repaired yet
+  LostWrites lost_writes;
   Counters counters;
   LogReport log;
   Height first_block;                              // on disk; 0 while the directory is read again

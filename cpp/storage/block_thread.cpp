@@ -95,6 +95,10 @@ void BlockThread::call(std::function<Result<void>(BlockStore&)> work) {
   enqueue(Call{std::move(work)});
 }
 
+void BlockThread::write(std::function<Result<void>(BlockStore&)> work) {
+  enqueue(Call{std::move(work), true});
+}
+
 void BlockThread::verify(Verified verified) {
   enqueue(Verify{std::move(verified)});
 }
@@ -139,8 +143,10 @@ void BlockThread::run_tasks() {
       task = tasks_.erase(tasks_.begin(), task);
       full = false;
     }
-    const bool needs_room =
-        std::holds_alternative<Append>(*task) || std::holds_alternative<Sync>(*task);
+    const auto* const called = std::get_if<Call>(&*task);
+    const bool needs_room = std::holds_alternative<Append>(*task) ||
+                            std::holds_alternative<Sync>(*task) ||
+                            (called != nullptr && called->needs_room);
     const bool done =
         !(full && needs_room) && std::visit([this](auto& one) { return run_task(one); }, *task);
     full = full || !done;
@@ -201,7 +207,9 @@ bool BlockThread::run_task(Append& task) {
 
 bool BlockThread::run_task(Call& task) {
   const auto done = task.work(*store_);
-  if (!done && done.error().code != ErrorCode::disk_full) fail(done.error());
+  if (done) return true;
+  if (done.error().code == ErrorCode::disk_full) return !task.needs_room;
+  fail(done.error());
   return true;
 }
 

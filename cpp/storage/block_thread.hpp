@@ -68,6 +68,8 @@ class BlockThread {
   void quarantine_from(Height first, std::function<void()> done);
   // Runs `work` with the store, also while the disk is full. An error is fatal, except disk_full.
   void call(std::function<Result<void>(BlockStore&)> work);
+  // As call(), but waits for earlier appends, and repeats `work` while it returns disk_full.
+  void write(std::function<Result<void>(BlockStore&)> work);
   // Completes all operations, except writes to a full disk, syncs, and ends the threads. Call
   // nothing else afterwards. Idempotent.
   void stop();
@@ -94,6 +96,7 @@ class BlockThread {
   };
   struct Call {
     std::function<Result<void>(BlockStore&)> work;
+    bool needs_room = false;
   };
   using Task = std::variant<Append, Call, Verify, Sync, Quarantine>;
 

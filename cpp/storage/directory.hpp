@@ -6,6 +6,7 @@
 //   <dir>/blocks/      the chain (storage/block_file.hpp)
 //   <dir>/snapshots/   the state at recent checkpoints (storage/snapshot_file.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
+//   <dir>/lost/        blocks that the majority lacks, if there are any (storage/lost_blocks.hpp)
 //
 //   identity := "paxledger-data-directory 3" LF      format version
 //               "cluster-id " hex[16] LF
@@ -57,6 +58,7 @@ struct DirectoryPaths {
   [[nodiscard]] std::string blocks() const { return root + "/blocks"; }
   [[nodiscard]] std::string snapshots() const { return root + "/snapshots"; }
   [[nodiscard]] std::string quarantine() const { return root + "/quarantine"; }
+  [[nodiscard]] std::string lost() const { return root + "/lost"; }
   [[nodiscard]] std::string never_started() const { return root + ".never-started"; }
 };
 

@@ -47,6 +47,37 @@ groups:
           summary: "{{ $labels.instance }} and node {{ $labels.peer }} have different histories"
           description: Data may have been changed outside of Paxledger. `paxledger verify` names the first block that differs.
 
+      - alert: PaxledgerLostWrites
+        expr: paxledger_lost_writes == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes may have been lost: {{ $labels.instance }} had blocks that the majority lacks"
+          description: "`paxledger lost show` on its machine lists them, and `paxledger lost dismiss` ends this alert."
+
+      - alert: PaxledgerDiskFull
+        expr: paxledger_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: Make room, and the node continues. While a majority is full, the cluster takes no writes.
+
+      - alert: PaxledgerDataNearLimit
+        expr: paxledger_data_bytes / (paxledger_data_limit_bytes > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit"
+          description: Delete keys, or give the nodes more memory or a higher limits.data_bytes.
+
+      - alert: PaxledgerDataFull
+        expr: paxledger_data_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes that grow the data"
+          description: Delete keys, or give the nodes more memory or a higher limits.data_bytes.
+
       - alert: PaxledgerSlowDisk
         expr: histogram_quantile(0.99, rate(paxledger_log_sync_seconds_bucket[5m])) > 0.1
         for: 10m

@@ -25,6 +25,13 @@ tests:
       - {series: 'paxledger_open_descriptors{job="paxledger", instance="a"}', values: 100x30}
       - {series: 'paxledger_descriptors_max{job="paxledger", instance="a"}', values: 1000x30}
       - {series: 'paxledger_disk_free_bytes{job="paxledger", instance="a"}', values: 11000000000x30}
+      - {series: 'paxledger_disk_full{job="paxledger", instance="a"}', values: 0x30}
+      - {series: 'paxledger_lost_writes{job="paxledger", instance="a"}', values: 0x30}
+      - {series: 'paxledger_data_full{job="paxledger", instance="a"}', values: 0x30}
+      - {series: 'paxledger_data_bytes{job="paxledger", instance="a"}', values: 79x30}
+      - {series: 'paxledger_data_limit_bytes{job="paxledger", instance="a"}', values: 100x30}
+      - {series: 'paxledger_data_bytes{job="paxledger", instance="b"}', values: 79x30}
+      - {series: 'paxledger_data_limit_bytes{job="paxledger", instance="b"}', values: 0x30}  # no limit
     promql_expr_test:
       - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
 
@@ -98,3 +105,20 @@ tests:
           - {labels: '{alertname="PaxledgerFewDescriptors"}', value: 1}
           - {labels: '{alertname="PaxledgerLittleDiskSpace"}', value: 1}
           - {labels: '{alertname="PaxledgerCannotPrune"}', value: 1}
+
+  - name: lost writes, a full disk, and data at its limit
+    interval: 1m
+    input_series:
+      - {series: 'paxledger_lost_writes{job="paxledger", instance="a"}', values: 1x10}
+      - {series: 'paxledger_disk_full{job="paxledger", instance="a"}', values: 1x10}
+      - {series: 'paxledger_data_full{job="paxledger", instance="a"}', values: 1x10}
+      - {series: 'paxledger_data_bytes{job="paxledger", instance="a"}', values: 99x10}
+      - {series: 'paxledger_data_limit_bytes{job="paxledger", instance="a"}', values: 100x10}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerLostWrites"}', value: 1}
+          - {labels: '{alertname="PaxledgerDiskFull"}', value: 1}
+          - {labels: '{alertname="PaxledgerDataNearLimit"}', value: 1}
+          - {labels: '{alertname="PaxledgerDataFull"}', value: 1}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -10,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
-from cluster import Cluster, Node, wait_log
+from cluster import COMMAND, Cluster, Node, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, check_kept
 from namespaces import require_namespaces
 from plain_client import OVERLOADED, REPAIRING
-from waiting import wait_until
+from waiting import scaled, wait_until
 
 REFUSED = 65
 UNAVAILABLE = 69
@@ -121,6 +122,20 @@ class SmallDisk:
         self.run("mkdir", str(directory))
         node.directory.symlink_to(directory)
 
+    def fill(self) -> None:
+        self.run("sh", "-c", 'yes > "$0"/filler 2> /dev/null; true', str(self.folder))
+
+    def make_read_only(self) -> None:
+        self.run("mount", "--options-mode", "ignore", "-o", "remount,ro", str(self.folder))
+
+    def command(self, cluster: Cluster, *arguments: object) -> subprocess.CompletedProcess[str]:
+        """Runs the command line, with its home and its temporary files on this disk."""
+        places = [f"{name}={self.folder}" for name in ("HOME", "TMPDIR", "XDG_STATE_HOME")]
+        command = [*self.inside, "env", *places, COMMAND, *map(str, arguments)]
+        return subprocess.run(
+            [*command, "-f", cluster.config], capture_output=True, text=True, timeout=scaled(60)
+        )
+
     def grow(self) -> None:
         # Its other options name a user whom the namespace does not know; they stay as they are.
         keep = ["--options-mode", "ignore"]
@@ -170,6 +185,84 @@ def test_a_node_with_a_full_disk_serves_on_and_recovers_by_itself(
         wait_log(node, "the disk has room again")
     check_kept(cluster, load.promise)
     cluster.stop()
+
+
+@pytest.fixture
+def on_small_disk(make_cluster: MakeCluster, small_disk: SmallDisk) -> Iterator[Cluster]:
+    """One node that `up` has started, with the whole data directory on the small disk."""
+    cluster = make_cluster(1)
+    cluster.data_dir.symlink_to(small_disk.folder)
+    try:
+        for command in ("up", "put colour blue", "get colour --verify", "put shape round"):
+            run = small_disk.command(cluster, *command.split())
+            assert run.returncode == 0, run.stderr
+        yield cluster
+    finally:
+        assert small_disk.command(cluster, "down").returncode == 0
+
+
+def test_up_restart_and_down_manage_a_node_on_a_full_disk(
+    on_small_disk: Cluster, small_disk: SmallDisk
+) -> None:
+    def said(*arguments: str) -> str:
+        run = small_disk.command(on_small_disk, *arguments)
+        assert run.returncode == 0, run.stderr
+        return run.stdout
+
+    def process() -> tuple[str, int | None]:
+        node = json.loads(small_disk.command(on_small_disk, "status", "-o", "json").stdout)
+        return node["nodes"][0]["process"], node["nodes"][0].get("pid")
+
+    said("down")
+    small_disk.run("rm", "-f", str(small_disk.folder / "node-1/log/spare.new"))
+    small_disk.fill()
+    said("up")
+    first = process()
+    assert first[0] == "running" and said("get", "colour") == "blue\n"
+    verdict = wait_until("status tells", lambda: "NO writes" in (text := said("status")) and text)
+    assert "node 1: disk full" in verdict.splitlines()[-1]
+    assert json.loads(said("status", "-o", "json"))["takes_writes"] is False
+    assert on_small_disk.node(1).metric("disk_full") == 1
+    said("up")
+    assert process() == first
+    said("restart")
+    assert process()[0] == "running" and process() != first
+    assert said("down") == "stopped 1 nodes\n"
+    assert process() == ("stopped", None)
+
+
+@pytest.mark.parametrize("trouble", [SmallDisk.fill, SmallDisk.make_read_only])
+def test_commands_that_only_read_need_no_writable_disk(
+    make_cluster: MakeCluster, small_disk: SmallDisk, trouble
+) -> None:
+    # The node has room, but the commands see the data directory on the small disk.
+    cluster = make_cluster(1).start()
+    client = cluster.client()
+    assert client.put(b"colour", b"blue").ok
+    cluster.json("get", "colour", "--verify")
+    small_disk.run("cp", "-a", f"{cluster.data_dir}/.", str(small_disk.folder))
+    for number in range(18):  # more than a scan keeps in memory if it has the choice
+        assert client.put(b"large/%d" % number, b"v" * 1_000_000).ok
+    trouble(small_disk)
+    small_disk.run("mount", "--bind", str(small_disk.folder), str(cluster.data_dir))
+
+    def said(command: str) -> subprocess.CompletedProcess[str]:
+        run = small_disk.command(cluster, *command.split())
+        assert run.returncode == 0, f"{command}: {run.stderr}"
+        return run
+
+    for command in ("status", "get colour", "log", "queue", "verify", "fault list", "lost show"):
+        said(command)
+    for command in ("member list", "member keys", f"verify --data-dir {cluster.data_dir}"):
+        said(command)
+    for command in ("scan large/ -o json", "scan large/ -o json --verify"):
+        keys = [item["key"] for item in json.loads(said(command).stdout)["items"]]
+        assert keys == sorted(f"large/{number}" for number in range(18))
+    verified = said("get large/0 --verify")
+    assert "client.trust" in verified.stderr and len(verified.stdout) == 1_000_001
+    exported = cluster.root / "history.jsonl"
+    exported.write_text(said("export /dev/stdout").stdout)
+    said(f"verify --history {exported}")
 
 
 def test_nodes_with_full_disks_refuse_writes_and_serve_reads(

@@ -6,9 +6,12 @@
 
 #include <filesystem>
 
+#include "engine/batch.hpp"
 #include "ledger/chain.hpp"
 #include "node/exit_codes.hpp"
+#include "storage/lost_blocks.hpp"
 #include "storage/posix_disk.hpp"
+#include "storage/quarantine.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -84,6 +87,40 @@ class NodeStorageTest : public testing::Test {
       blocks.push_back(chain_.extend(SharedBytes(std::move(ops)), {"cmd"}, {Timestamp(1)}, 0, 0));
     }
     return blocks;
+  }
+
+  [[nodiscard]] storage::DirectoryPaths paths() const { return {folder_ / "node-1"}; }
+  std::vector<std::uint64_t> lost_heights() {
+    std::vector<std::uint64_t> heights;
+    const auto files = storage::list_lost_blocks(disk_, paths());
+    for (const storage::LostFile& file : *files) {
+      EXPECT_TRUE(storage::read_lost_blocks(disk_, file, [&](const ledger::Block& block) {
+        heights.push_back(block.header.height.value());
+        return Result<void>();
+      }));
+    }
+    return heights;
+  }
+
+  // Leaves a log with `slots` acceptances of one ballot, and no block. Then applies the first
+  // `same` of them, and one other value.
+  void replace_logged(std::uint64_t slots, std::uint64_t same) {
+    const auto value = [](std::uint64_t time) {
+      return engine::encode_batch({Timestamp(time)}, 0, {});
+    };
+    {
+      std::vector<paxos::DurableRecord> records;
+      for (std::uint64_t slot = 1; slot <= slots; ++slot) {
+        records.emplace_back(
+            paxos::AcceptRecord{{Epoch(0), Round(1), NodeId(1)}, Slot(slot), value(slot)});
+      }
+      must_open(OpenMode::initialise).node_storage->submit(Ticket(1), std::move(records));
+    }
+    auto opened = must_open(OpenMode::open);
+    for (std::uint64_t slot = 1; slot <= same + 1; ++slot) {
+      const auto batch = engine::decode_batch(value(slot <= same ? slot : 0));
+      opened.node_storage->append({opened.recovered.applied.apply_batch(*batch).block});
+    }
   }
 
   std::filesystem::path folder_;
@@ -166,6 +203,40 @@ TEST_F(NodeStorageTest, QuarantinedBlocksAreGoneAfterARestart) {
       << "nothing is deleted, only quarantined";
   const auto again = must_open(OpenMode::open);
   EXPECT_EQ(again.recovered.applied.height(), Height(3));
+}
+
+TEST_F(NodeStorageTest, LostBlocksOutliveTheQuarantineAndARestartUntilTheyAreDismissed) {
+  {
+    const auto opened = must_open(OpenMode::initialise);
+    opened.node_storage->append(next_blocks(5));  // not written yet
+    for (const Height first : {Height(4), Height(2)}) {
+      opened.node_storage->keep_as_lost(first);
+      EXPECT_EQ(wait_event<LostWritesChanged>().through, Height(5));
+      opened.node_storage->quarantine_from(first);
+    }
+  }
+  ASSERT_TRUE(storage::clean_quarantine(disk_, paths().quarantine(), 0));
+  const auto again = must_open(OpenMode::open);
+  EXPECT_EQ(wait_event<LostWritesChanged>().through, Height(5));
+  EXPECT_EQ(lost_heights(), (std::vector<std::uint64_t>{2, 3, 4, 5}));
+  again.node_storage->dismiss_lost(RequestKey(8));
+  const auto dismissed = wait_event<LostWritesChanged>();
+  EXPECT_EQ(dismissed.dismissal, RequestKey(8));
+  EXPECT_EQ(dismissed.through, Height(0));
+  EXPECT_TRUE(lost_heights().empty());
+}
+
+TEST_F(NodeStorageTest, KeepsBlocksThatOnlyTheLogHasIfItShowsThatTheyWereChosen) {
+  replace_logged(engine::Limits().window_slots + 3, 2);
+  EXPECT_EQ(wait_event<LostWritesChanged>().through, Height(engine::Limits().window_slots + 3));
+  EXPECT_EQ(lost_heights().size(), engine::Limits().window_slots + 1);
+  EXPECT_EQ(lost_heights().at(0), 3U);
+}
+
+TEST_F(NodeStorageTest, AnotherLeaderMayReplaceTheLastWindowOfTheLog) {
+  replace_logged(engine::Limits().window_slots + 3, 3);
+  EXPECT_TRUE(events_->take_all().empty());
+  EXPECT_TRUE(lost_heights().empty());
 }
 
 }  // namespace

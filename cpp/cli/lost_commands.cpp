@@ -1,0 +1,138 @@
+// lost show and lost dismiss: the blocks that a node had, and the majority lacks.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iostream>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "cli/block_view.hpp"
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/escape.hpp"
+#include "cli/status_command.hpp"
+#include "client/block_reader.hpp"
+#include "storage/lost_blocks.hpp"
+#include "storage/posix_disk.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// Adds the hashes that the cluster has at the heights of a file. False if it does not tell all.
+bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
+                       const storage::LostFile& file, std::set<Digest>& hashes) {
+  const auto leader = std::ranges::find_if(nodes, [](const Json& node) {
+    return is_ready(node) && get_or(node, "role", std::string()) == "leader";
+  });
+  if (leader == nodes.end()) return false;
+  const Height oldest(get_or(*leader, "first_block", std::uint64_t{1}));
+  const Height newest(get_or(*leader, "height", std::uint64_t{0}));
+  const auto read = client::read_blocks(
+      *connection.client, {.endpoint = static_cast<std::size_t>(leader - nodes.begin())},
+      std::max(file.first, oldest), std::min(file.last, newest),
+      [&](const ledger::Block& block) -> Result<void> {
+        hashes.insert(block.hash);
+        return {};
+      });
+  return read.ok() && oldest <= file.first;
+}
+
+// {"node": …, "files": […], "blocks": […]}, and the same blocks as rows.
+Result<Json> lost_blocks_of(Connection& connection, const std::vector<Json>& nodes, NodeId node,
+                            Rows* rows) {
+  storage::PosixDisk disk;
+  const auto files =
+      storage::list_lost_blocks(disk, {connection.configuration->node_directory(node).string()});
+  if (!files) return files.error();
+  Json json{{"node", node.value()}, {"files", Json::array()}, {"blocks", Json::array()}};
+  std::set<Digest> left_out;
+  for (const storage::LostFile& file : *files) {
+    json["files"].push_back(file.path);
+    if (!add_agreed_hashes(connection, nodes, file, left_out)) {
+      std::cerr << "warning: cannot compare " << escape(file.path)
+                << " with the history of the leader; the cluster may have its first blocks\n";
+    }
+    const auto read = storage::read_lost_blocks(disk, file, [&](const ledger::Block& block) {
+      if (!left_out.insert(block.hash).second) return Result<void>();
+      if (rows != nullptr) {
+        add_block(*rows, block, true);
+      } else {
+        json["blocks"].push_back(block_json(block));
+      }
+      return Result<void>();
+    });
+    if (!read) return read.error();
+  }
+  return json;
+}
+
+Result<ExitCode> show_lost(const CommonOptions& options) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  if (!connection->configuration || connection->data_dir.empty()) {
+    return Error{ErrorCode::configuration,
+                 "this command reads the files of a node; run it on that machine, with its "
+                 "cluster.yaml"};
+  }
+  const auto nodes = node_status(*connection);
+  const auto here = connection->configuration->nodes_here();
+  Json list = Json::array();
+  std::string text;
+  for (const NodeId node : here) {
+    Rows rows;
+    auto found = lost_blocks_of(*connection, nodes, node, options.json() ? nullptr : &rows);
+    if (!found) return found.error();
+    if ((*found)["files"].empty()) continue;
+    list.push_back(std::move(*found));
+    text += fmt::format(
+        "Node {0} had blocks that the majority lacks. Either other nodes were put back to an older "
+        "state, and these writes are lost; or the blocks were forged.\n\n{1}\nRepeat the writes "
+        "that you need, then run `paxledger lost dismiss {0}`.\n",
+        node.value(), rows.empty() ? "None of them could be kept.\n" : format_table(rows));
+  }
+  for (const Json& node : nodes) {
+    const NodeId id(get_or(node, "node", std::uint32_t{0}));
+    if (node.value("lost_writes", Json()).is_null() || std::ranges::count(here, id) > 0) continue;
+    text +=
+        fmt::format("Node {} keeps such blocks; run this command on its machine.\n", id.value());
+  }
+  return print(
+      options, {{"nodes", std::move(list)}},
+      text.empty() ? "no node of this machine keeps blocks that the majority lacks" : text);
+}
+
+Result<ExitCode> dismiss_lost(const CommonOptions& options, std::uint32_t node) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto nodes = node_status(*connection);
+  const auto found = std::ranges::find(
+      nodes, node, [](const Json& each) { return get_or(each, "node", std::uint32_t{0}); });
+  if (found == nodes.end()) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("unknown node {}; `paxledger status` shows the nodes", node)};
+  }
+  const client::CallOptions call{.endpoint = static_cast<std::size_t>(found - nodes.begin())};
+  const auto answer = connection->client->admin("dismiss", {}, call).get();
+  if (!answer.ok()) return answer.error();
+  const bool dismissed = get_or(parse(answer.value.view()), "dismissed", false);
+  return print(options, {{"node", node}, {"dismissed", dismissed}},
+               dismissed ? fmt::format("dismissed the blocks of node {}", node)
+                         : fmt::format("node {} has nothing to dismiss", node));
+}
+
+}  // namespace
+
+void add_lost_commands(CommandLine& line) {
+  CLI::App& lost = *line.app.add_subcommand("lost", "Show and dismiss writes that may be lost");
+  lost.require_subcommand(1);
+  line.add(lost, "show", "Show the blocks that this machine's nodes had and the majority lacks",
+           show_lost);
+  const auto node = std::make_shared<std::uint32_t>();
+  line.add(lost, "dismiss", "End the warning of a node, and give up its blocks",
+           [=](const CommonOptions& options) { return dismiss_lost(options, *node); })
+      ->add_option("node", *node, "Its id")
+      ->required();
+}
+
+}  // namespace paxledger::cli
