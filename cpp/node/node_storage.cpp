@@ -90,12 +90,16 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
 // This thread reads and verifies blocks while another one applies them.
 Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                           const storage::StorageOptions& options,
-                                          engine::AppliedState& state) {
+                                          engine::AppliedState& state,
+                                          const engine::Limits& limits) {
   std::future<void> applying;
-  engine::Replay replay(state, [&applying](const std::function<void()>& task) {
-    if (applying.valid()) applying.get();
-    applying = std::async(kInThreadIfPossible, task);
-  });
+  engine::Replay replay(
+      state,
+      [&applying](const std::function<void()>& task) {
+        if (applying.valid()) applying.get();
+        applying = std::async(kInThreadIfPossible, task);
+      },
+      limits);
   const auto add = [&replay](const ledger::Block& block) -> Result<void> {
     replay.add(block);
     return {};
@@ -145,7 +149,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   options.checks_all_blocks = checks_all_blocks;
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
-  auto found = recover(disk, options, recovered.applied);
+  auto found = recover(disk, options, recovered.applied, configuration.limits);
   if (!found.ok()) return start_failure(found.error());
   recovered.snapshot = found->snapshots->newest();
   spdlog::info(
