@@ -208,6 +208,7 @@ class Assessment {
     const std::uint64_t lag = top - std::min(top, number_in(best, "height"));
     const auto full = has_full_disk(node);
     const bool votes = !says(best, "non_voting");
+    const bool differs = says(seen, "conflicting") || says(view(witness_, node), "conflicting");
     bool works = false;
     if (says(best, "repairing")) {
       if (!is_disputed(node)) add("repairing", node, "repairing");
@@ -216,9 +217,9 @@ class Assessment {
     } else if (lag > kHearsayLagMax || (leader_ != 0 && best.value("ready", Json()) == false)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
     } else {
-      works = !says(seen, "conflicting") && full != true;
+      works = !differs && full != true;
     }
-    if (leader_ != 0 && says(seen, "conflicting") && best.value("lost_writes", Json()).is_null()) {
+    if (leader_ != 0 && differs && best.value("lost_writes", Json()).is_null()) {
       add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
     }
     if (full == true) add("disk_full", node, "disk full");

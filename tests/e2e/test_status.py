@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from cluster import Cluster
+from cluster import Cluster, Node
 from console import OpenConsole
 from waiting import wait_until
 
@@ -48,28 +48,58 @@ def test_the_verdict_follows_failures_and_every_voter_has_a_row(cluster: Cluster
     assert cluster.json("status", code=NO_QUORUM)["takes_writes"] is False
 
 
-@pytest.mark.parametrize("later", [0, 2, 40])
-def test_writes_that_a_rollback_took_are_reported_and_kept_until_dismissed(
-    cluster: Cluster, open_console: OpenConsole, later: int
-) -> None:
+LOST = [f"lost/{number}" for number in range(20)]
+
+
+def roll_back(cluster: Cluster, *, lagging: bool = False) -> None:
+    """Nodes 1 and 2 acknowledge LOST. Then node 1 is down, and 2 and 3 serve without these keys."""
     witness, rolled_back, absent = cluster.nodes
-    assert cluster.client().put(b"kept", b"by all").ok
     cluster.wait_same_heads()
-    assert absent.stop() == 0 and rolled_back.stop() == 0
+    assert absent.stop() == 0
+    if lagging:
+        assert witness.client().put(b"missed", b"by node 3").ok
+        cluster.wait_same_heads([witness, rolled_back])
+    assert rolled_back.stop() == 0
     copy = shutil.copytree(rolled_back.directory, cluster.root / "copy")
     rolled_back.start()
     cluster.wait_serving([witness, rolled_back])
     client = witness.client()
-    lost = [f"lost/{number}" for number in range(20)]
-    assert all(client.put(key.encode(), b"acknowledged").ok for key in lost)
+    assert all(client.put(key.encode(), b"acknowledged").ok for key in LOST)
+    cluster.wait_same_heads([witness, rolled_back])
     assert witness.stop() == 0 and rolled_back.stop() == 0
     rolled_back.wipe()
     copy.rename(rolled_back.directory)
-    rolled_back.start()
-    absent.start()
-    cluster.wait_serving([rolled_back, absent])
-    client = absent.client()
+    cluster.wait_serving([rolled_back.start(), absent.start()])
+
+
+def confirm_history(cluster: Cluster, nodes: list[Node]) -> bool:
+    """Restarts a node that has fetched blocks, since it does not vouch for them before."""
+    cluster.wait_serving(nodes)
+    cluster.wait_same_heads(nodes)
+    for node in nodes:
+        if node.metric("catch_up_blocks_received_total"):
+            assert node.stop() == 0
+            node.start()
+            return False
+    return True
+
+
+def test_a_rollback_is_reported_while_no_majority_confirms_it(cluster: Cluster) -> None:
+    roll_back(cluster, lagging=True)
+    witness = cluster.node(1).start()
+    wait_verdict(cluster, "node 1: blocks that the leader lacks, so writes may have been lost")
+    assert witness.status()["keys"] == len(LOST) + 1
+
+
+@pytest.mark.parametrize("later", [0, 2, 40])
+def test_writes_that_a_rollback_took_are_reported_and_kept_until_dismissed(
+    cluster: Cluster, open_console: OpenConsole, later: int
+) -> None:
+    roll_back(cluster)
+    witness, *majority = cluster.nodes
+    client = majority[0].client()
     assert all(client.put(b"later/%d" % number, b"").ok for number in range(later))
+    wait_until("nodes 2 and 3 confirm it", lambda: confirm_history(cluster, majority), timeout=60)
 
     for _ in "the return", "a restart":
         witness.start()
@@ -78,7 +108,7 @@ def test_writes_that_a_rollback_took_are_reported_and_kept_until_dismissed(
         assert [node.metric("lost_writes") for node in cluster.nodes] == [1, 0, 0]
         (shown,) = cluster.json("lost", "show")["nodes"]
         operations = [each for block in shown["blocks"] for each in block["operations"]]
-        assert [each["key"] for each in operations if "key" in each] == lost
+        assert [each["key"] for each in operations if "key" in each] == LOST
         assert witness.stop() == 0
 
     assert 'put lost/19 "acknowledged"' in cluster.command("lost", "show").stdout
