@@ -1,0 +1,59 @@
+"""A folder in which the command line runs, as it does for a user."""
+
+import contextlib
+import json
+import os
+import re
+import signal
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from cluster import COMMAND
+from ports import PortBlock
+from waiting import scaled
+
+
+class Folder:
+    """Its nodes use ports of their own, and do not outlive close()."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self._ports = PortBlock()
+
+    def use_free_ports(self) -> None:
+        """Rewrites the ports in cluster.yaml and in the credentials."""
+        replaced: dict[str, str] = {}
+
+        def replace(found: re.Match[str]) -> str:
+            if found[0] not in replaced:
+                replaced[found[0]] = f"127.0.0.1:{self._ports.take()}"
+            return replaced[found[0]]
+
+        for file in [*self.path.glob("cluster.yaml"), *self.path.glob("*.credentials")]:
+            file.write_text(re.sub(r"127\.0\.0\.1:\d+", replace, file.read_text()))
+
+    def run(self, *arguments: object) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [COMMAND, *map(str, arguments)],
+            cwd=self.path,
+            env={**os.environ, "XDG_STATE_HOME": str(self.path / "state")},
+            capture_output=True,
+            text=True,
+            timeout=scaled(120),
+        )
+
+    def json(self, *arguments: object) -> Any:
+        """The output of a command that must succeed."""
+        done = self.run(*arguments, "-o", "json", "--timeout", f"{scaled(20):.0f}s")
+        assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
+        return json.loads(done.stdout)
+
+    def close(self) -> None:
+        if any(self.path.glob("data/*.pid")) and self.run("down").returncode != 0:
+            for file in self.path.glob("data/*.pid"):
+                with contextlib.suppress(OSError):
+                    pid = int(file.read_text().split()[0])
+                    if Path(f"/proc/{pid}/comm").read_text() == "paxledgerd\n":
+                        os.kill(pid, signal.SIGKILL)
+        self._ports.close()

@@ -1,0 +1,207 @@
+"""The public surface of Paxledger, as lists of facts. As a program, it prints them as JSON."""
+
+import contextlib
+import importlib
+import inspect
+import json
+import re
+import subprocess
+import tempfile
+import urllib.request
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from cluster import BIN_DIR
+from folder import Folder
+from waiting import scaled
+
+Facts = dict[str, list[str]]
+
+MODULES = ["paxledger", "paxledger.aio", "paxledger.lab", "paxledger.sim", "paxledger.audit"]
+SPECIAL_METHODS = "getitem setitem delitem contains iter len add enter aenter".split()
+# Their JSON is recorded, in this order.
+COMMANDS = [
+    "up", "put k v", "get k", "scan", "status", "queue", "log", "verify", "export history",
+    "member list", "backup backup", "fault list", "delete k", "down",
+]  # fmt: skip
+ROUTES = ["/livez", "/readyz", "/status", "/metrics"]
+DEPENDS_ON_TRAFFIC = ("sent", "replies", "dropped", "malformed")
+
+# ---- Python
+
+
+def parameters(name: str, function: Any) -> Iterator[str]:
+    try:
+        found = list(inspect.signature(function).parameters.values())
+    except (TypeError, ValueError):
+        return
+    required = []
+    for place, each in enumerate(each for each in found if each.name != "self"):
+        if each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD):
+            yield f"{name}({'*' if each.kind == each.VAR_POSITIONAL else '**'})"
+            continue
+        if each.kind != each.POSITIONAL_ONLY:
+            yield f"{name}({each.name}=)"
+        if each.kind != each.KEYWORD_ONLY:
+            yield f"{name}({each.name} at {place})"
+        if each.default is each.empty:
+            required.append(each.name)
+        elif isinstance(each.default, (type(None), int, float, str, bytes)):
+            yield f"{name}({each.name} defaults to {each.default!r})"
+    yield f"{name} requires [{' '.join(required)}]"
+
+
+def members(name: str, cls: type) -> Iterator[str]:
+    for base in cls.__mro__[1:-1]:
+        if issubclass(cls, BaseException) and not base.__name__.startswith("_"):
+            yield f"{name} is a {base.__name__}"
+    for base in (base for base in cls.__mro__ if base.__module__.startswith("paxledger")):
+        found = [*vars(base), *inspect.get_annotations(base)]
+        if hasattr(vars(base).get("__init__"), "__code__") and not hasattr(base, "__match_args__"):
+            found += re.findall(r"self\.(\w+)(?::[^=\n]+)? = ", inspect.getsource(base.__init__))
+        for member in found:
+            if member.strip("_") in SPECIAL_METHODS or not member.startswith(("_", "model_")):
+                yield f"{name}.{member}"
+                if inspect.isroutine(getattr(cls, member, None)) and not member.startswith("_"):
+                    yield from parameters(f"{name}.{member}", getattr(cls, member))
+
+
+def python_facts() -> Iterator[str]:
+    for module in map(importlib.import_module, MODULES):
+        own = [n for n, v in vars(module).items() if getattr(v, "__module__", 0) == module.__name__]
+        for short in getattr(module, "__all__", [n for n in own if not n.startswith("_")]):
+            name, value = f"{module.__name__}.{short}", getattr(module, short)
+            yield name
+            if inspect.isclass(value) or inspect.isroutine(value):
+                yield from parameters(name, value)
+            if inspect.isclass(value):
+                yield from members(name, value)
+
+
+# ---- the programs
+
+
+def help_sections(program: str, path: Sequence[str]) -> dict[str, str]:
+    """The entries under each heading."""
+    command = [BIN_DIR / program, *path, "--help"]
+    text = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    sections = re.findall(r"^(\w+):\n((?:  .*\n)+)", text, re.M)
+    return {heading.lower(): entries for heading, entries in sections}
+
+
+def help_facts(
+    program: str, path: Sequence[str] = (), inherited: Sequence[str] = ()
+) -> Iterator[str]:
+    name = " ".join([program, *path])
+    yield name
+    sections = help_sections(program, path)
+    flags = list(inherited)
+    for names, rest in re.findall(r"^  (-\S+)(.*)", sections.get("options", ""), re.M):
+        choices = re.match(r" \S*:\{(.*?)\}", rest)
+        for flag in re.sub(r"\{.*?\}", "", names).split(","):
+            flags += [flag, *(f"{flag} {c}" for c in (choices[1].split(",") if choices else []))]
+    commands = re.findall(r"^  (\S+)", sections.get("subcommands", ""), re.M)
+    yield from (f"{name} {flag}" for flag in flags if not (commands and path))
+    for place, _ in enumerate(re.findall(r"^  \S+", sections.get("positionals", ""), re.M), 1):
+        yield f"{name} <argument {place}>"
+    for command in commands:
+        yield from help_facts(program, (*path, command), [f for f in flags if f != "--version"])
+
+
+def yaml_facts(folder: Folder) -> Iterator[str]:
+    """The error about an unknown key lists the known ones."""
+    nodes = "nodes: [{id: 1, peer: 127.0.0.1:1, client: 127.0.0.1:2, http: 127.0.0.1:3%s}]"
+    probes = {"": nodes % "" + "\nzzzzzz: 1", "nodes.": nodes % ", zzzzzz: 1"}
+    for section in ("timing", "limits", "ledger"):
+        probes[f"{section}."] = nodes % "" + f"\n{section}: {{zzzzzz: 1}}"
+    for prefix, text in probes.items():
+        (folder.path / "probe.yaml").write_text(f"cluster: probe\n{text}\n")
+        error = folder.run("down", "-f", "probe.yaml").stderr
+        known = re.search(r"unknown key.*expected (?:one of:? )?(.*)", error)
+        yield from (prefix + key for key in re.findall(r"\w+", known[1] if known else ""))
+
+
+def fields(value: Any, path: str) -> Iterator[str]:
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield f"{path}.{key}"
+            if key not in DEPENDS_ON_TRAFFIC:
+                yield from fields(inner, f"{path}.{key}")
+    elif isinstance(value, list):
+        for inner in value:
+            yield from fields(inner, f"{path}[]")
+
+
+def http_facts(address: str) -> Facts:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    pages = {}
+    for route in ROUTES:
+        url = f"http://{address}{route}"
+        with contextlib.suppress(OSError), opener.open(url, timeout=scaled(10)) as answer:
+            pages[route] = answer.read().decode()
+    metrics = pages.get("/metrics", "")
+    labels = re.findall(r"^(\w+)\{(.*)\}", metrics, re.M)
+    return {
+        "routes": list(pages),
+        "status": list(fields(json.loads(pages.get("/status", "{}")), "status")),
+        "metrics": re.findall(r"^# TYPE (\w+ \w+)", metrics, re.M)
+        + [f"{name}{{{key}}}" for name, text in labels for key in re.findall(r'(\w+)="', text)],
+    }
+
+
+def cluster_facts(folder: Folder) -> Facts:
+    doors = ("peer", "client", "http")
+    nodes = [
+        {"id": node} | {door: f"127.0.0.1:{node}{at}" for at, door in enumerate(doors)}
+        for node in (1, 2, 3)
+    ]
+    file = folder.path / "cluster.yaml"
+    file.write_text(json.dumps({"cluster": "surface", "fault_injection": True, "nodes": nodes}))
+    folder.use_free_ports()
+    http = json.loads(file.read_text())["nodes"][0]["http"]
+    facts: Facts = {"json": []}
+    for command in COMMANDS:
+        facts["json"] += fields(folder.json(*command.split()), f"{command}: ")
+        if command == "scan":
+            folder.json("fault", "heal")  # waits until all nodes are ready
+            facts |= http_facts(http)
+    return facts
+
+
+def record(path: Path) -> Facts:
+    """The facts of the installed package and the built programs. Runs a cluster in `path`."""
+    facts = {
+        "python": list(python_facts()),
+        "commands": [*help_facts("paxledger"), *help_facts("paxledgerd")],
+    }
+    with contextlib.closing(Folder(path)) as folder:
+        facts["yaml"] = list(yaml_facts(folder))
+        facts |= cluster_facts(folder)
+    return {surface: sorted(set(found)) for surface, found in facts.items()}
+
+
+def holds(fact: str, facts: Sequence[str]) -> bool:
+    if fact in facts:
+        return True
+    name, requires, before = fact.partition(" requires ")  # fewer required arguments are fine
+    now = [
+        each.partition(requires)[2]
+        for each in facts
+        if requires and each.startswith(name + requires)
+    ]
+    return bool(now) and set(now[0][1:-1].split()) <= set(before[1:-1].split())
+
+
+def missing(recorded: Facts, today: Facts) -> list[str]:
+    return [
+        f"{surface}: {fact}"
+        for surface, facts in recorded.items()
+        for fact in facts
+        if not holds(fact, today.get(surface, []))
+    ]
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as temporary:
+        print(json.dumps(record(Path(temporary)), indent=1))

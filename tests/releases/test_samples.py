@@ -1,0 +1,145 @@
+"""Data that a release stored opens, with all its content."""
+
+import base64
+import contextlib
+import json
+import re
+import shutil
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from folder import Folder
+from paxledger import audit
+
+HERE = Path(__file__).parent
+
+
+def as_bytes(item, name):
+    return item[name].encode() if name in item else base64.b64decode(item[f"{name}_base64"])
+
+
+def values(items):
+    return {as_bytes(item, "key"): as_bytes(item, "value") for item in items}
+
+
+def check_items(found, expected):
+    assert values(found) == values(expected["items"])
+    revisions = {as_bytes(item, "key"): item["revision"] for item in expected["items"]}
+    assert {as_bytes(item, "key"): item["revision"] for item in found} == revisions
+
+
+def check_users(folder, users):
+    found = {(u["name"], u["role"], u["prefix"]) for u in folder.json("user", "list")["users"]}
+    assert found == {(u["name"], u["role"], u["prefix"]) for u in users if u["role"]}
+    for user in (user for user in users if "credentials" in user):
+        reads = folder.run("-f", user["credentials"], "get", "user/00").returncode == 0
+        writes = folder.run("-f", user["credentials"], "put", "user/new", "value").returncode == 0
+        assert (reads, writes) == (user["role"] is not None, user["role"] in ("write", "admin"))
+
+
+def check_it_serves(folder, expected):
+    if "users" in expected:
+        check_users(folder, expected["users"])
+    assert folder.json("put", "one more", "value")["revision"] > expected["revision"]
+    assert folder.json("get", "one more")["value"] == "value"
+    assert folder.json("verify")["ok"]
+
+
+def check_cluster(folder, expected):
+    assert audit.main([str(folder.path / "data")]) == 0
+    folder.json("up")
+    folder.json("fault", "heal")  # waits until every node has every block
+    check_items(folder.json("scan")["items"], expected)
+    for node in (1, 2, 3):
+        check_items(folder.json("scan", "--node", node)["items"], expected)
+    (block,) = folder.json("log", "--from", expected["height"], "--to", expected["height"])[
+        "blocks"
+    ]
+    assert block["hash"] == expected["head"]
+    if "trust_file" in expected:  # the history continues the checkpoint that was kept
+        shutil.copy(folder.path / expected["trust_file"], folder.path / "data/client.trust")
+        check_items(folder.json("scan", "--verify")["items"], expected)
+        folder.json("get", "counter", "--verify", "--keys", expected["keys"])
+    check_it_serves(folder, expected)
+
+
+def check_backup(folder, expected):
+    report = folder.json("verify", expected["file"], "--keys", expected["keys"])
+    for name in ("height", "state", "revision"):
+        assert report[name] == expected[name]
+    if "users" in expected:  # a backup lacks the secret keys of the nodes
+        (folder.path / "data").mkdir()
+        keys = (folder.run("keygen", f"data/node-{n}.key").stdout.strip() for n in (1, 2, 3))
+        file = folder.path / "cluster.yaml"
+        file.write_text(re.sub(r'key: ".{40}"', lambda _: f'key: "{next(keys)}"', file.read_text()))
+    folder.json("restore", expected["file"], "--keys", expected["keys"])
+    assert values(folder.json("scan")["items"]) == values(expected["items"])  # revisions are new
+    check_it_serves(folder, expected)
+
+
+def check_export(folder, expected):
+    (chain,) = folder.json("verify", "--history", expected["file"])["chains"]
+    assert (chain["height"], chain["head"]) == (expected["height"], expected["head"])
+
+
+def check_receipt(folder, expected):
+    report = folder.json("verify", expected["file"], "--keys", expected["keys"])
+    check_items([report], expected)
+    assert report["height"] == expected["height"]
+    file, keys = (str(folder.path / expected[name]) for name in ("file", "keys"))
+    assert audit.main([file, "--keys", keys]) == 0
+
+
+def check_sim_case(folder, expected):
+    # Not the trace hash, which changes with the protocol.
+    assert folder.json("sim", "--case", expected["file"])["verdict"] == expected["verdict"]
+
+
+def check_lab_result(folder, expected):
+    from paxledger.lab import Result
+
+    result = Result.load(folder.path / expected["file"])
+    assert {name: len(getattr(result, name)) for name in expected["rows"]} == expected["rows"]
+
+
+CHECKS = {
+    "cluster": check_cluster,
+    "backup": check_backup,
+    "export": check_export,
+    "receipt": check_receipt,
+    "sim-case": check_sim_case,
+    "lab-result": check_lab_result,
+}
+
+
+def unpack(sample, path):
+    with tarfile.open(sample) as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(path)
+
+
+def check(path):
+    expected = json.loads((path / "expected.json").read_text(encoding="utf-8"))
+    with contextlib.closing(Folder(path)) as folder:
+        folder.use_free_ports()
+        CHECKS[expected["kind"]](folder, expected)
+
+
+@pytest.mark.parametrize(
+    "sample", sorted(HERE.glob("*/*.tar.xz")), ids=lambda path: str(path.relative_to(HERE))
+)
+def test_a_sample_opens(sample, tmp_path):
+    unpack(sample, tmp_path)
+    check(tmp_path)
+
+
+def test_a_cluster_that_lacks_acknowledged_writes_is_noticed(tmp_path):
+    unpack(HERE / "a7a69db/killed.tar.xz", tmp_path)
+    expected = (tmp_path / "expected.json").read_bytes()
+    shutil.rmtree(tmp_path / "data")
+    unpack(HERE / "a7a69db/clean.tar.xz", tmp_path)
+    (tmp_path / "expected.json").write_bytes(expected)
+    with pytest.raises(AssertionError, match="late/"):
+        check(tmp_path)
