@@ -157,7 +157,7 @@ TEST_F(HttpServerTest, TheOldestConnectionGivesWayToTheNewest) {
   std::vector<Caller> slow;
   for (unsigned i = 0; i < 2 * HttpServer::kConnectionsMax; ++i) {
     slow.emplace_back(address_.port);
-    EXPECT_TRUE(slow.back().say("GET /livez HTTP/1.1\r\nA: b"));
+    EXPECT_TRUE(slow.back().say("GET /livez HTTP/1.1\r\nHost: localhost\r\nA: b"));
   }
   expect_answer("GET /livez", 200, "ok\n");
   EXPECT_EQ(slow.front().hear(), "");
@@ -192,7 +192,7 @@ TEST_F(HttpServerTest, AsksAnEventLoopThatDoesNotAnswerOnceForAllWhoWait) {
   std::vector<Caller> callers;
   for (int i = 0; i < 40; ++i) {
     callers.emplace_back(address_.port);
-    EXPECT_TRUE(callers.back().say("GET /livez HTTP/1.1\r\n\r\n"));
+    EXPECT_TRUE(callers.back().say("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"));
   }
   for (const Caller& each : callers) EXPECT_TRUE(each.hear().starts_with("HTTP/1.1 503 "));
   EXPECT_LT(asked, 10);
