@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
 import check_includes
 import check_purity
+import lint_units
 
 pytestmark = pytest.mark.slow  # it compiles, and only who changes the checks needs it
 
@@ -169,6 +172,63 @@ def test_an_archive_that_says_nothing_fails(tmp_path: Path) -> None:
     assert check_purity.check_archive(good, nm="false")
     assert check_purity.check_archive(good, nm="/nonexistent/nm")
     assert check_purity.main([str(tmp_path)]) == 1
+
+
+# ---- lint
+
+
+def test_no_file_is_added_to_the_exempt_ones() -> None:
+    lines = (ROOT / "scripts/lint-exempt.txt").read_text(encoding="utf-8").splitlines()
+    assert len([line for line in lines if not line.startswith("#")]) <= 155
+
+
+def test_clang_tidy_gets_the_new_files_of_a_target_as_one_unit(tmp_path: Path) -> None:
+    def entry(target: str, *sources: str) -> dict[str, str]:
+        text = "".join(f'#include "{tmp_path / source}"\n' for source in sources)
+        unit = write(tmp_path / f"build/{target}/Unity/unity_0_cxx.cxx", text)
+        command = f"c++ -D{target} -Winvalid-pch -include /x/cmake_pch.hxx -c {unit}"
+        return {"directory": str(tmp_path), "command": command, "file": str(unit)}
+
+    entries = [
+        entry("kv", "cpp/kv/tree.cpp"),
+        entry("net_test", "tests/net/old.cpp"),
+        entry("kv_test", "tests/kv/old.cpp", "tests/kv/new.cpp"),
+    ]
+    new = [tmp_path / "tests/kv/new.cpp", tmp_path / "tests/kv/new.hpp"]
+    module, tests = lint_units.database(entries, new, tmp_path, tmp_path)
+    assert module == entries[0]
+    assert tests["command"] == f"c++ -Dkv_test -c {tests['file']}"
+    assert Path(tests["file"]).read_text() == "".join(f'#include "{file}"\n' for file in new)
+
+
+@pytest.mark.parametrize(
+    ("check", "name", "text", "finding"),
+    [
+        ("shell", "tests/new", "#!/usr/bin/env bash\nrm $1\n", "SC2086"),
+        ("shell", "deploy/new.sh", "# shellcheck shell=sh\nrm $1", "SC2086"),
+        ("javascript", "cpp/page/new.js", "document.title = missing;\n", "no-undef"),
+        ("go", "tool/new.go", "package p\nfunc F(x int) { x = x }\n", "self-assignment"),
+    ],
+)
+def test_a_new_file_is_linted_unless_it_is_exempt(tmp_path, check, name, text, finding) -> None:
+    if check == "go" and not shutil.which("go"):
+        pytest.skip("there is no Go here")
+    shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
+    shutil.copy(ROOT / ".gitignore", tmp_path)
+    for installer in ("install-deps", "venv"):
+        write(tmp_path / "scripts" / installer, "#!/bin/sh\n")
+    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    write(tmp_path / "go.mod", "module example\n")
+    write(tmp_path / name, text)
+    command = [tmp_path / "scripts/check", check]
+    found = subprocess.run(command, capture_output=True, text=True)
+    assert found.returncode == 1 and finding in found.stdout + found.stderr, found
+    write(tmp_path / "scripts/lint-exempt.txt", f"{name}\n")
+    subprocess.run(command, check=True)
+
+
+def test_every_planted_bug_fits_the_sources(tmp_path: Path) -> None:
+    subprocess.run([sys.executable, ROOT / "scripts/plant.py", ROOT, tmp_path], check=True)
 
 
 # ---- what installs
