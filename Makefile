@@ -10,14 +10,14 @@ help:
 	@echo "make wheel              build dist/*.whl for machines that have only Python and pip"
 	@echo "make package            build dist/*.deb with the programs and the systemd service"
 	@echo
-	@echo "make test               build, and run the tests that you need before a commit: 8 minutes"
-	@echo "make verify             run everything else that CI runs: lint, sanitizers, notebooks"
+	@echo "make test               build, and run the tests that you need before a commit"
+	@echo "make verify             run everything else that CI runs: lint, docs and their examples"
 	@echo "make check              lint and check types; scripts/check --fix formats the code"
 	@echo "make docs               build the documentation: build/docs/index.html"
 	@echo "make bench              compare with the newest etcd on this machine"
 	@echo "make bench-guard        fail if a write takes more instructions than before"
 	@echo
-	@echo "make test-long          simulate 100,000 clusters, and run nodes with ThreadSanitizer"
+	@echo "make test-long          run what takes too long for CI: notebooks, sanitizers, planted bugs, 100,000 seeds"
 	@echo "make test-planted       plant bugs, and check that the simulator finds each"
 	@echo "make test-pythons       test the wheel with every supported Python on this machine"
 	@echo "make test-bindings-asan test the Python module with AddressSanitizer and UBSan"
@@ -45,7 +45,7 @@ verify:
 	@scripts/test verify
 
 test-long:
-	@scripts/test deps build long worlds tsan_nodes bindings_ends bindings_tsan
+	@scripts/test thorough
 
 test-pythons:
 	@scripts/test deps all_pythons

@@ -19,7 +19,7 @@ from cluster_fixtures import MakeCluster
 from console import Console, OpenConsole
 from waiting import scaled, wait_until
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.long
 expect.set_options(timeout=scaled(15) * 1000)
 
 OpenPage = Callable[..., Page]

@@ -186,7 +186,12 @@ def run_program(page: Path, folder: Path) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", PYTHON_PAGES, ids=page_name)
+@pytest.mark.parametrize(
+    "page",
+    # Planted bugs need a build of their own.
+    [pytest.param(p, marks=pytest.mark.long if "bug=" in program(p) else ()) for p in PYTHON_PAGES],
+    ids=page_name,
+)
 def test_the_python_of_a_page_runs_as_one_program(page: Path, tmp_path: Path) -> None:
     done = run_program(page, tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr

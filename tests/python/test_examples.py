@@ -67,7 +67,7 @@ def test_the_phone_book_takes_the_nodes_that_it_is_given(serving: Any, tmp_path:
     assert "5 people are in the book" in said
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @by_name
 def test_a_notebook_runs(notebook: Path, tmp_path: Path) -> None:
     run(ROOT / "scripts/store_notebooks.py", "--check", notebook, cwd=tmp_path)

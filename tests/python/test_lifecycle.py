@@ -338,7 +338,7 @@ print(grown)
 """
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_memory_does_not_grow_over_200000_operations(
     serving: Cluster, db: paxledger.Client, tmp_path: Path
 ) -> None:

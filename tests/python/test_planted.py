@@ -12,7 +12,7 @@ from cluster import ROOT
 from paxledger import sim
 from paxledger.errors import BadRequest
 
-pytestmark = pytest.mark.slow  # it needs that module
+pytestmark = pytest.mark.long  # it needs that module
 
 SETTINGS: dict[str, Any] = {"faults": "all", "clients": sim.Clients()}
 

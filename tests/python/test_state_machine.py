@@ -230,7 +230,7 @@ def machine() -> Iterator[type[Machine]]:
         yield type("Example", (Machine,), {"cluster": cluster, "db": db})
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.timeout(60 + 20 * EXAMPLES)
 def test_the_cluster_is_a_dictionary_whatever_befalls_it(machine: type[Machine]) -> None:
     run_state_machine_as_test(

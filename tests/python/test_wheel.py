@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = pytest.mark.slow  # it compiles and installs
+pytestmark = pytest.mark.long  # it compiles and installs
 
 ROOT = Path(__file__).resolve().parents[2]
 
