@@ -3,17 +3,23 @@
 #include <sodium.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <optional>
 #include <set>
+#include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/utf8.hpp"
 #include "ledger/merkle.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::ledger {
 namespace {
 
-constexpr std::size_t kNoteBytesMax = 16'384;
+constexpr std::size_t kNoteBytesMax = 131'072;   // room for 16 post-quantum signatures
+constexpr std::size_t kSignatureLinesMax = 256;  // limits the signatures to verify
+constexpr std::size_t kKeysFileBytesMax = 16'384;
 constexpr std::size_t kKeyIdBytes = 4;
 
 const unsigned char* input(std::string_view bytes) {
@@ -84,13 +90,32 @@ std::string signature_line(const Signature& signature) {
          to_base64(key_id(signature.node, signature.public_key) + signature.bytes);
 }
 
-// Whether a line has the form of signature_line().
+// Not empty, UTF-8, and without "+", ASCII control characters and the spaces of Unicode.
+bool is_key_name(std::string_view name) {
+  static constexpr std::array kWideSpaces{"\u0085", "\u00a0", "\u1680", "\u2000", "\u2001",
+                                          "\u2002", "\u2003", "\u2004", "\u2005", "\u2006",
+                                          "\u2007", "\u2008", "\u2009", "\u200a", "\u2028",
+                                          "\u2029", "\u202f", "\u205f", "\u3000"};
+  const auto is_forbidden = [](unsigned char byte) { return byte <= ' ' || byte == '+'; };
+  const auto occurs = [name](const char* space) { return name.find(space) != name.npos; };
+  return !name.empty() && utf8_length(name) == name.size() &&
+         std::ranges::none_of(name, is_forbidden) && std::ranges::none_of(kWideSpaces, occurs);
+}
+
+// Whether a line is a signature, by any key and of any algorithm.
 bool is_signature_line(std::string_view line) {
+  if (take_until(line, ' ') != "—" || !is_key_name(take_until(line, ' '))) return false;
+  const std::size_t size = line.substr(0, line.find('=')).size() * 3 / 4;
+  return size > kKeyIdBytes && line == to_base64(from_base64(line, size));
+}
+
+// The node of a line that has the form of signature_line().
+std::optional<NodeId> signing_node(std::string_view line) {
   std::string_view fields = line;
   take_until(fields, '-');
   const auto node = parse_id<NodeId>(take_until(fields, ' '));
-  return line == "— " + key_name(node) + " " +
-                     to_base64(from_base64(fields, kKeyIdBytes + kSignatureBytes));
+  const std::string signature = to_base64(from_base64(fields, kKeyIdBytes + kSignatureBytes));
+  return line == "— " + key_name(node) + " " + signature ? std::optional(node) : std::nullopt;
 }
 
 // Ed25519 draws no random numbers, so it works without sodium_init().
@@ -142,7 +167,8 @@ std::string to_text(const ClusterKeys& keys) {
 Result<ClusterKeys> parse_cluster_keys(std::string_view text) {
   std::string_view rest = text;
   ClusterKeys keys{take_origin(rest), {}};
-  if (!text.starts_with(origin_line(keys.cluster)) || rest.empty() || text.size() > kNoteBytesMax) {
+  if (!text.starts_with(origin_line(keys.cluster)) || rest.empty() ||
+      text.size() > kKeysFileBytesMax) {
     return Error{ErrorCode::configuration,
                  "invalid keys: expected the output of `paxledger member keys`"};
   }
@@ -180,10 +206,22 @@ Result<Checkpoint> parse_note(std::string_view note) {
   if (!note.starts_with(signed_text(checkpoint) + "\n") || !note.ends_with('\n')) {
     return unverified("malformed checkpoint");
   }
-  for (rest.remove_prefix(1); !rest.empty();) {
+  rest.remove_prefix(1);
+  if (std::cmp_greater(std::ranges::count(rest, '\n'), kSignatureLinesMax)) {
+    return unverified("the checkpoint has too many signatures");
+  }
+  while (!rest.empty()) {
     if (!is_signature_line(take_until(rest, '\n'))) return unverified("malformed signature line");
   }
   return checkpoint;
+}
+
+std::size_t count_node_signatures(std::string_view note) {
+  std::size_t count = 0;
+  while (!note.empty()) {
+    if (signing_node(take_until(note, '\n'))) ++count;
+  }
+  return count;
 }
 
 Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
@@ -196,13 +234,13 @@ Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
   std::set<NodeId> signers;
   for (note.remove_prefix(note.find("\n\n") + 2); !note.empty();) {
     const std::string_view line = take_until(note, '\n');
-    std::string_view fields = line;
-    take_until(fields, '-');
-    const auto key = keys.keys.find(parse_id<NodeId>(take_until(fields, ' ')));
+    const auto node = signing_node(line);
+    const auto key = node ? keys.keys.find(*node) : keys.keys.end();
     if (key == keys.keys.end()) continue;
+    const std::string_view encoded = line.substr(line.rfind(' ') + 1);
     const Signature signature{
         key->first, key->second,
-        from_base64(fields, kKeyIdBytes + kSignatureBytes).substr(kKeyIdBytes)};
+        from_base64(encoded, kKeyIdBytes + kSignatureBytes).substr(kKeyIdBytes)};
     if (line != signature_line(signature) || !is_signed(*checkpoint, signature)) continue;
     signers.insert(signature.node);
     if (signers.size() == needed) return checkpoint;

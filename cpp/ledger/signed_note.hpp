@@ -2,7 +2,8 @@
 // that check them. docs/reference/proof-format.md has the details.
 //
 //   note   := origin LF height LF base64(chain) LF "state " base64(state) LF LF
-//             { "— node-" N " " base64(key_id signature) LF }+
+//             { "— " name " " base64(key_id signature) LF }+
+//   name   := "node-" N, or that of another signer, such as a witness
 //   keys   := origin LF { "node-" N "+" hex(key_id) "+" base64(0x01 public_key) LF }+
 //   origin := "paxledger/" cluster:hex[16]
 #pragma once
@@ -38,7 +39,10 @@ struct ClusterKeys {
 [[nodiscard]] std::string to_note(const SignedCheckpoint& record);
 // Does not check the signatures. Errors: unverified.
 [[nodiscard]] Result<Checkpoint> parse_note(std::string_view note);
-// Checks that more than half of the keys signed the note. Errors: unverified.
+// How many signatures claim to be of nodes, rather than of witnesses. Does not check them.
+[[nodiscard]] std::size_t count_node_signatures(std::string_view note);
+// Checks that more than half of the keys signed the note. Ignores the signatures of other keys.
+// Errors: unverified.
 [[nodiscard]] Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys);
 
 // Checks that the history of `newer` begins with that of `older`. `consistency` has the hashes of

@@ -83,6 +83,11 @@ def signature_line(node: int, key: bytes, signature: bytes) -> str:
     return f"— node-{node} {base64.b64encode(key_id(f'node-{node}', key) + signature).decode()}\n"
 
 
+def cosignature(name: str = "witness.example/w1", size: int = 8 + 64) -> str:
+    """A line of an unknown key. By default it has the size of c2sp.org/tlog-cosignature."""
+    return f"— {name} {base64.b64encode(bytes(range(4 + size))).decode()}\n"
+
+
 def note(body: str, nodes: Sequence[int] = (1, 2)) -> str:
     return body + "\n" + "".join(signature_line(node, *sign(node, body.encode())) for node in nodes)
 
@@ -195,6 +200,13 @@ def note_cases() -> Iterator[Case]:
         "two of three": note(body),
         "an unknown key beside a majority": note(body, [9, 3, 1]),
         "an invalid signature beside a majority": note(body) + signature_line(3, *sign(3)),
+        "a witness after a majority": note(body) + cosignature(),
+        "a witness before a majority": note(body).replace("\n\n", "\n\n" + cosignature()),
+        "a witness with the name of a node": note(body) + cosignature("node-1"),
+        "a witness with a name beyond ASCII": note(body) + cosignature("témoin—1"),
+        "witnesses with every padding": note(body)
+        + "".join(cosignature(size=n) for n in (1, 2, 3)),
+        "a short signature beside a majority": note(body) + signature_line(3, key, signature[:-3]),
     }
     forged = {
         "no signature": note(body, []),
@@ -202,6 +214,11 @@ def note_cases() -> Iterator[Case]:
         "one node twice": note(body, [1, 1]),
         "an unknown key": note(body, [1, 9]),
         "another key under a known name": one + signature_line(2, *sign(1, body.encode())),
+        "one node and a witness": one + cosignature(),
+        "a true signature under another name": note(body).replace("node-2", "witness-2"),
+        "a node with a leading zero": note(body).replace("node-2", "node-02"),
+        "a node above 32 bits": note(body).replace("node-2", f"node-{2**32 + 2}"),
+        "a true signature with a further byte": one + signature_line(2, key, signature + b"\0"),
         "a signature of another text": one + signature_line(2, *sign(2)),
         "a scalar above the order": one + signature_line(2, key, signature[:32] + large),
         "another height": note(body).replace("\n8\n", "\n9\n"),
@@ -215,10 +232,17 @@ def note_cases() -> Iterator[Case]:
         "text": "Received:\n",
         "an empty line": "\n",
         "a hyphen for the dash": line.replace("—", "-"),
-        "a name that is not a node": line.replace("node-3", "witness"),
-        "a node with a leading zero": line.replace("node-3", "node-03"),
-        "a node above 32 bits": line.replace("node-3", f"node-{2**32}"),
-        "a short signature": signature_line(3, key, signature[:-3]),
+        "no name": cosignature(""),
+        "a name with a plus": cosignature("a+b"),
+        "a name with a space": cosignature("a b"),
+        "a name with a wide space": cosignature("a\u2003b"),
+        "a name with a next-line character": cosignature("a\x85b"),
+        "a name with an escape": cosignature("a\x1b[2Jb"),
+        "a name alone": "— witness\n",
+        "a key id alone": cosignature(size=0),
+        "base64 with unused bits": "— witness AAAAAAB=\n",
+        "base64 for URLs": "— witness AAAAAA-_\n",
+        "text after a signature": cosignature().replace("\n", " paid\n"),
         "base64 without padding": line.replace("=", ""),
         "a carriage return": line.replace("\n", "\r\n"),
     }.items():
@@ -250,8 +274,12 @@ def receipt_cases() -> Iterator[Case]:
     write = {"key": b"alice", "value": b"555-0100", "revision": 7, "height": 5}
     yield {"name": "a write", "valid": True, "receipt": true, **write}
     signed = note(body).encode()
+    witness = cosignature().encode()
+    cosigned = true.replace(sized(signed), sized(signed + witness))
+    yield {"name": "cosigned by a witness", "valid": True, "receipt": cosigned, **write}
     for name, data in {
         "a note that is not UTF-8": true.replace(sized(signed), sized(signed + b"\xff\n")),
+        "a name that is not UTF-8": cosigned.replace(b"witness", b"wit\xffess"),
         "another value": true.replace(b"555-0100", b"555-0666"),
         "another key": true.replace(b"alice", b"carol"),
         "signed by a minority": receipt(only(key), prove(tree, [key]), [1]),

@@ -65,6 +65,14 @@ def test_a_note_cannot_demand_thousands_of_verifications() -> None:
     note = VECTORS["notes"][0]["note"]
     with pytest.raises(Damage, match="larger than"):
         Checkpoint.parse(note + note.partition("\n\n")[2] * 1000)
+    with pytest.raises(Damage, match="more than 256"):
+        Checkpoint.parse(note + note.partition("\n\n")[2] * 128)
+
+
+def test_a_note_may_have_sixteen_large_signatures_of_witnesses() -> None:
+    witnesses = "".join(f"— w{n}.example {'A' * 6668}\n" for n in range(16))
+    checkpoint = Checkpoint.parse(VECTORS["notes"][0]["note"] + witnesses)
+    assert checkpoint.verify(KEYS) == ["node-1", "node-2"]
 
 
 @cases("receipts")

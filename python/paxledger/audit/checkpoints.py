@@ -11,11 +11,13 @@ from . import ed25519
 from .merkle import verify_consistency
 from .reader import Damage, Reader
 
-NOTE_BYTES_MAX = 16_384  # limits the signatures to verify
+NOTE_BYTES_MAX = 131_072  # room for 16 post-quantum signatures
+SIGNATURES_MAX = 256  # limits the signatures to verify
 
 _ORIGIN = r"paxledger/([0-9a-f]{16})"
 _BODY = re.compile(_ORIGIN + r"\n(0|[1-9][0-9]{0,19})\n(\S+)\nstate (\S+)")
-_SIGNATURE = re.compile(r"— (node-(0|[1-9][0-9]{0,9})) (\S+)")
+# Of any signer. Surrogates stand for bytes that are not UTF-8.
+_SIGNATURE = re.compile(r"— ([^\s+\x00-\x1f\ud800-\udfff]+) (\S+)")
 _KEY = re.compile(r"(node-[1-9][0-9]*)\+([0-9a-f]{8})\+(\S+)")
 
 
@@ -24,13 +26,13 @@ def key_id(name: str, public_key: bytes) -> bytes:
     return hashlib.sha256(name.encode() + b"\n\1" + public_key).digest()[:4]
 
 
-def _from_base64(text: str, size: int) -> bytes | None:
-    """Decode `size` bytes; None unless `text` is their one valid encoding."""
+def _from_base64(text: str, size: int | None = None) -> bytes | None:
+    """Decode `size` bytes, or any number; None unless `text` is their one valid encoding."""
     try:
         data = base64.b64decode(text)
     except ValueError:
         return None
-    return data if len(data) == size and base64.b64encode(data).decode() == text else None
+    return data if size in (None, len(data)) and base64.b64encode(data).decode() == text else None
 
 
 @dataclass(frozen=True)
@@ -73,7 +75,7 @@ class Checkpoint:
     @classmethod
     def parse(cls, note: str) -> Checkpoint:
         """Read a signed note. Raises Damage."""
-        if len(note.encode()) > NOTE_BYTES_MAX:
+        if len(note.encode(errors="replace")) > NOTE_BYTES_MAX:
             raise Damage(f"invalid checkpoint: larger than {NOTE_BYTES_MAX} bytes")
         body, separator, lines = note.partition("\n\n")
         found = _BODY.fullmatch(body)
@@ -82,10 +84,12 @@ class Checkpoint:
         chain, state = _from_base64(found[3], 32), _from_base64(found[4], 32)
         if chain is None or state is None or int(found[2]) >= 2**64:
             raise Damage("invalid checkpoint: malformed height or digest")
+        if lines.count("\n") > SIGNATURES_MAX:
+            raise Damage(f"invalid checkpoint: more than {SIGNATURES_MAX} signatures")
         signatures = []
         for line in lines.split("\n")[:-1]:
             signed = _SIGNATURE.fullmatch(line)
-            if not signed or int(signed[2]) >= 2**32 or not (data := _from_base64(signed[3], 68)):
+            if not signed or not (data := _from_base64(signed[2])) or len(data) <= 4:
                 raise Damage("invalid checkpoint: malformed signature line")
             signatures.append((signed[1], data[:4], data[4:]))
         return cls(int(found[1], 16), int(found[2]), chain, state, tuple(signatures))

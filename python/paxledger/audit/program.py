@@ -103,7 +103,7 @@ def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterato
 
 def _read_note(path: Path) -> Checkpoint:
     """Read a signed note, which may follow the keys, as in the trust file of a client."""
-    text = path.read_text(encoding="utf-8", errors="replace")
+    text = path.read_text(encoding="utf-8", errors="surrogateescape")
     first, _, rest = text.partition("\n\n")
     return Checkpoint.parse(rest if "\nnode-" in first else text)
 

@@ -32,7 +32,8 @@ class Proof:
         reader = Reader(data)
         note, start, end, tree, consistency = (reader.string() for _ in range(5))
         reader.finish()
-        checkpoint, keys = Checkpoint.parse(note.decode(errors="replace")), KeyRange(start, end)
+        checkpoint = Checkpoint.parse(note.decode(errors="surrogateescape"))
+        keys = KeyRange(start, end)
         return cls(checkpoint, keys, verify_range(tree, checkpoint.state, keys), consistency)
 
 

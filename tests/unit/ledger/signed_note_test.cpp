@@ -29,6 +29,21 @@ TEST_F(SignedNote, NeedsAMajorityOfTheKnownKeys) {
   EXPECT_FALSE(verify_note(to_note({checkpoint, {by(1), by(1)}}), keys));
 }
 
+TEST_F(SignedNote, IgnoresSixteenLargeSignaturesOfWitnesses) {
+  std::string note = to_note({checkpoint, {by(1), by(2)}});
+  for (int i = 0; i < 16; ++i) {
+    note += "— node-" + std::to_string(i) + ".example " + std::string(6668, 'A') + "\n";
+  }
+  EXPECT_EQ(*verify_note(note, keys), checkpoint);
+  EXPECT_EQ(count_node_signatures(note), 2U);
+  EXPECT_FALSE(verify_note(note + "— large " + std::string(30'000, 'A') + "\n", keys));
+}
+
+TEST_F(SignedNote, CannotDemandThousandsOfVerifications) {
+  EXPECT_TRUE(parse_note(to_note({checkpoint, std::vector(256, by(1))})));
+  EXPECT_FALSE(parse_note(to_note({checkpoint, std::vector(257, by(1))})));
+}
+
 TEST_F(SignedNote, IsRefusedWithAnyByteChangedOrCutOff) {
   const std::string note = to_note({checkpoint, {by(1), by(2)}});
   for (std::size_t i = 0; i < note.size(); ++i) {
