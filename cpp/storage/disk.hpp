@@ -46,8 +46,8 @@ class File {
   // Frees the memory that caches the synced bytes. Only a hint.
   virtual void drop_cache() {}
 
-  // Whether the file is known to have no name any more, not even a hard link in a backup.
-  virtual bool is_unlinked() { return false; }
+  // Whether nobody else can read the file: it has no name or hard link, and is not open elsewhere.
+  virtual bool is_abandoned() { return false; }
 
   // Returns once all earlier writes, and the file's size, survive a power loss (fdatasync).
   virtual Result<void> sync() = 0;

@@ -46,7 +46,8 @@ Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pa
   auto file = disk.open(path, Disk::Access::write);
   if (auto removed = disk.remove(path); !removed) return removed;
   if (auto settled = disk.sync_directory(parent_of(path)); !settled) return settled;
-  if (!file || !(*file)->is_unlinked()) return {};
+  // A reader, such as an auditor or a backup tool, keeps all of it. Its close() frees the space.
+  if (!file || !(*file)->is_abandoned()) return {};
   const auto size = (*file)->size();
   for (std::uint64_t left = size ? *size : 0; left > kFreedBytesPerStep;) {
     const std::uint64_t before = std::exchange(left, left - kFreedBytesPerStep);

@@ -22,7 +22,7 @@ Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view d
 Result<void> write_atomically(Disk& disk, const std::string& temporary, const std::string& path,
                               const std::function<Result<void>(File&)>& fill);
 
-// Removes a file, durably.
+// Removes a file, durably. A file that is open elsewhere, or has a hard link, stays whole.
 Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pace);
 
 }  // namespace paxledger::storage

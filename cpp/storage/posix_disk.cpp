@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <system_error>
 #include <thread>
@@ -121,9 +122,14 @@ class PosixFile final : public File {
     (void)::posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED);
   }
 
-  bool is_unlinked() override {
+  bool is_abandoned() override {
+    const int file = descriptor_.number();
     struct stat status {};
-    return ::fstat(descriptor_.number(), &status) == 0 && status.st_nlink == 0;
+    if (::fstat(file, &status) != 0 || status.st_nlink != 0) return false;
+    // Linux grants a write lease only to the sole opener of a file. An open() during the lease
+    // sends a signal: SIGURG is ignored, whereas the default SIGIO would end the process.
+    return ::fcntl(file, F_SETSIG, SIGURG) == 0 && ::fcntl(file, F_SETLEASE, F_WRLCK) == 0 &&
+           ::fcntl(file, F_SETLEASE, F_UNLCK) == 0;
   }
 
   Result<void> sync() override {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -22,6 +23,7 @@ from .block_files import (
 from .blocks import KINDS, Block, Head, decode_block, genesis, parse_command
 from .checkpoints import Checkpoint
 from .merkle import Frontier
+from .node_files import NodeFiles
 from .reader import Damage
 from .snapshots import Snapshot, read_snapshot
 
@@ -88,8 +90,10 @@ def _audit_frames(
     audit: NodeAudit, path: Path, file: BinaryIO, head: Head, is_last: bool
 ) -> Head | None:
     """Checks the frames of a file on top of `head`. Gives the new head; None after a problem."""
+    start, size = file.tell(), file.seek(0, os.SEEK_END)
+    file.seek(start)
     try:
-        for offset, height, data in read_frames(file, path.stat().st_size):
+        for offset, height, data in read_frames(file, size):
             try:
                 block = decode_block(data)
                 head = head.then(block)
@@ -117,9 +121,11 @@ def _audit_frames(
     return head
 
 
-def _audit_file(audit: NodeAudit, path: Path, head: Head | None, is_last: bool) -> Head | None:
+def _audit_file(
+    audit: NodeAudit, files: NodeFiles, path: Path, head: Head | None, is_last: bool
+) -> Head | None:
     """Checks one block file that should continue `head`, which is None after a problem."""
-    with path.open("rb") as file:
+    with files.take(path) as file:
         try:
             header = read_file_header(file)
             if audit.cluster is None:
@@ -175,16 +181,24 @@ def _audit_identity(audit: NodeAudit) -> None:
     audit.cluster = cluster
 
 
-def _block_files(audit: NodeAudit, archive: Path | None) -> list[Path]:
+def _audit_snapshots(audit: NodeAudit, listed: NodeFiles) -> None:
+    for path in listed.snapshots:
+        # A snapshot from a peer counts once the node has given up its blocks for it.
+        marker = audit.path / f"blocks/{int(path.stem) + 1:020d}.first"
+        if path.suffix == ".received" and marker not in listed.blocks:
+            continue
+        try:
+            with listed.take(path) as file:
+                audit.snapshots.append(read_snapshot(file, int(path.stem)))
+        except Damage as damage:
+            audit.problems.append(Problem(path, damage.offset, int(path.stem), damage.text))
+
+
+def _block_files(audit: NodeAudit, listed: NodeFiles) -> list[Path]:
     """List the block files in order, and set `audit.first`."""
     live = audit.path / "blocks"
-    if not live.is_dir():
-        archive = audit.path
     files = {}
-    for path in [
-        *(archive.iterdir() if archive else ()),
-        *(live.iterdir() if live.is_dir() else ()),
-    ]:
+    for path in [*listed.archived, *listed.blocks]:
         if FILE_NAME.fullmatch(path.name):
             files[int(path.stem)] = path
         elif path.match(f"{_HEIGHT}.first"):
@@ -193,8 +207,8 @@ def _block_files(audit: NodeAudit, archive: Path | None) -> list[Path]:
             audit.notes.append(f"{path}: not a block file")
     if audit.first > 1 + max((each.checkpoint.height for each in audit.snapshots), default=0):
         audit.problems.append(Problem(live, 0, audit.first, "no snapshot covers the pruned blocks"))
-    if archive and files:
-        audit.first = min(audit.first, *files) if live.is_dir() else min(files)
+    if listed.archived and files:
+        audit.first = min(files) if listed.is_archive else min(audit.first, *files)
     if audit.first > 1:
         audit.notes.append(f"{audit.path}: the blocks below {audit.first} were pruned")
     return [files[height] for height in sorted(files) if height >= audit.first]
@@ -226,27 +240,9 @@ def _audit_checkpoints(audit: NodeAudit) -> None:
             return
 
 
-def audit_node(
-    path: Path,
-    cluster: int | None = None,
-    audit: NodeAudit | None = None,
-    archive: Path | None = None,
-) -> NodeAudit:
-    """Check a data directory or an archive (docs/reference/chain-format.md, "How to verify").
-
-    `cluster` is the id that it must have. `archive` has the pruned blocks of a data directory.
-    Raises OSError if a file cannot be read.
-    """
-    audit = audit or NodeAudit(path)
-    audit.cluster = cluster
-    _audit_identity(audit)
-    for file in sorted(path.glob(f"snapshots/{_HEIGHT}.snapshot")):
-        try:
-            audit.snapshots.append(read_snapshot(file))
-        except Damage as damage:
-            audit.problems.append(Problem(file, damage.offset, int(file.stem), damage.text))
-    files = _block_files(audit, archive)
-
+def _audit_chain(audit: NodeAudit, listed: NodeFiles) -> Head | None:
+    """Check all block files. Return the head, or None after a problem in the last one."""
+    files = _block_files(audit, listed)
     head = None
     if audit.first == 1 and audit.cluster is not None:
         head = Head(0, genesis(audit.cluster))
@@ -258,12 +254,31 @@ def audit_node(
     if head is None and begins != audit.first:
         found = f"begins with height {begins}" if files else "has no block"
         text = f"the chain {found}, expected {audit.first}"
-        audit.problems.append(Problem(files[0] if files else path, 16, 0, text))
+        audit.problems.append(Problem(files[0] if files else audit.path, 16, 0, text))
     for file in files:
-        is_last = file == files[-1] and file.parent == path / "blocks"
-        head = _audit_file(audit, file, head, is_last)
+        is_last = file == files[-1] and file.parent == audit.path / "blocks"
+        head = _audit_file(audit, listed, file, head, is_last)
         audit.files += 1
-    audit.head = head
+    return head
+
+
+def audit_node(
+    path: Path,
+    cluster: int | None = None,
+    audit: NodeAudit | None = None,
+    archive: Path | None = None,
+) -> NodeAudit:
+    """Check a data directory or an archive (docs/reference/chain-format.md, "How to verify").
+
+    `cluster` is the id that it must have. `archive` has the pruned blocks of a data directory.
+    The node may be running. Raises OSError if a file cannot be read.
+    """
+    audit = audit or NodeAudit(path)
+    audit.cluster = cluster
+    _audit_identity(audit)
+    with contextlib.closing(NodeFiles(path, archive)) as listed:
+        _audit_snapshots(audit, listed)
+        audit.head = _audit_chain(audit, listed)
     _audit_checkpoints(audit)
     return audit
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import BinaryIO
 
 from .block_files import crc32c
@@ -61,13 +60,11 @@ def _entries(pieces: Iterator[bytes], snapshot: Snapshot) -> Iterator[Entry]:
             yield entry
 
 
-def read_snapshot(path: Path) -> Snapshot:
+def read_snapshot(file: BinaryIO, height: int) -> Snapshot:
     """Verify a snapshot file against the checkpoint in it. Raises Damage."""
-    height = int(path.stem)
-    with path.open("rb") as file:
-        pieces = _pieces(file, height)
-        snapshot = Snapshot(Checkpoint.decode(next(pieces, b"")))
-        state = tree_digest(_entries(pieces, snapshot))
+    pieces = _pieces(file, height)
+    snapshot = Snapshot(Checkpoint.decode(next(pieces, b"")))
+    state = tree_digest(_entries(pieces, snapshot))
     chain = snapshot.frontier(height).root()
     if snapshot.checkpoint != Checkpoint(snapshot.checkpoint.cluster, height, chain, state):
         raise Damage("the entries of the snapshot do not match its checkpoint")
