@@ -165,8 +165,7 @@ class Assessment {
     if (const auto others = contradicted_by(node); !others.empty()) {
       add("history_differs", node, "another history than " + node_list(others));
     }
-    const bool votes = std::ranges::find(health_.voters, node) != health_.voters.end();
-    if (!votes && says(answer, "disk_full")) add("disk_full", node, "disk full");
+    if (says(answer, "disk_full")) add("disk_full", node, "disk full");
     if (answer.contains("version") && !answer.contains("lost_writes")) {
       add("old_version", node, "an older version, which reports fewer problems");
     }
@@ -195,6 +194,7 @@ class Assessment {
     }
     for (const std::uint32_t other : health_.voters) {
       if (!answers_.contains(other) || view(other, node).value("heard", Json()) != false) continue;
+      if (leader_ != 0 && !says(view(other, witness_), "heard")) continue;  // it is cut off
       add("unheard", node, fmt::format("no messages from node {}", other));
     }
     return true;
@@ -222,7 +222,7 @@ class Assessment {
     if (leader_ != 0 && differs && best.value("lost_writes", Json()).is_null()) {
       add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
     }
-    if (full == true) add("disk_full", node, "disk full");
+    if (full == true && !says(answer_of(node), "disk_full")) add("disk_full", node, "disk full");
     voting_ += votes ? 1 : 0;
     full_ += full == true ? 1 : 0;
     with_room_ += votes && full != true ? 1 : 0;
