@@ -23,7 +23,7 @@ class RemoveSteadily : public testing::Test {
     path_ = root_ + "/large";
     std::ofstream(path_) << std::string(kBytes, 'x');
   }
-  ~RemoveSteadily() override { std::filesystem::remove_all(root_); }
+  void TearDown() override { std::filesystem::remove_all(root_); }
 
   // Returns the number of steps.
   int remove() {
