@@ -20,21 +20,15 @@ Result<ClientListener> ClientListener::open(Context& context, const std::string&
   bounds.messages_received_max = kRequestPacketsMax;
   bounds.messages_to_send_max = kReplyPacketsMax;
   bounds.frame_bytes_max = kFrameBytesMax;
-  auto router = context.open(zmq::socket_type::router, bounds);
-  if (!router) return router.error();
-  if (keys) {
-    if (auto secured = require_keys(*router, *keys, kClientDomain); !secured)
-      return secured.error();
-  }
-  if (auto bound = net::bind(*router, endpoint, !keys); !bound) return bound.error();
-  auto limiter = limit_connections(context, *router, descriptor_limit() / 2);
-  if (!limiter) return limiter.error();
-  return ClientListener(std::move(*limiter), std::move(*router));
+  auto listener =
+      Listener::open(context, {endpoint, keys, kClientDomain, bounds, descriptor_limit() / 2});
+  if (!listener) return listener.error();
+  return ClientListener(std::move(*listener));
 }
 
 Result<std::optional<ClientFrame>> ClientListener::receive() {
   while (true) {
-    switch (router_.read(reader_)) {
+    switch (listener_.read(reader_)) {
       case FrameReader::Got::nothing:
       case FrameReader::Got::failed:
         return std::optional<ClientFrame>();
@@ -70,7 +64,7 @@ bool ClientListener::send(ConnectionId connection, std::string packet) {
   }
   const std::size_t bytes = packet.size();
   const Connection& to = found->second;
-  switch (router_.send(to.routing_id, std::move(packet), to.queued)) {
+  switch (listener_.socket().send(to.routing_id, std::move(packet), to.queued)) {
     case Sent::yes:
       ++traffic_.packets_sent;
       traffic_.bytes_sent += bytes;

@@ -8,7 +8,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <unordered_map>
 #include <zmq.hpp>
 
@@ -19,6 +18,7 @@
 #include "net/curve.hpp"
 #include "net/drop_counter.hpp"
 #include "net/frames.hpp"
+#include "net/listener.hpp"
 #include "net/polled_socket.hpp"
 
 namespace paxledger::net {
@@ -84,7 +84,7 @@ class ClientListener {
   void count_bad(DropReason reason) { drops_in_.count(reason); }
 
   // For a Poller.
-  [[nodiscard]] PolledSocket& pollable() { return router_; }
+  [[nodiscard]] PolledSocket& pollable() { return listener_.socket(); }
 
   [[nodiscard]] const DropCounter& drops_in() const { return drops_in_; }
   [[nodiscard]] const DropCounter& drops_out() const { return drops_out_; }
@@ -92,7 +92,7 @@ class ClientListener {
   [[nodiscard]] std::size_t connections() const { return by_id_.size(); }
   // Of replies that clients have not read yet.
   [[nodiscard]] std::size_t queued_bytes() const { return queued_->bytes(); }
-  [[nodiscard]] std::string endpoint() const { return bound_endpoint(router_.raw()); }
+  [[nodiscard]] std::string endpoint() const { return listener_.endpoint(); }
 
  private:
   struct Connection {
@@ -102,8 +102,7 @@ class ClientListener {
     std::shared_ptr<QueuedBytes> queued;
   };
 
-  ClientListener(std::jthread limiter, zmq::socket_t router)
-      : limiter_(std::move(limiter)), router_(std::move(router)) {}
+  explicit ClientListener(Listener listener) : listener_(std::move(listener)) {}
 
   ConnectionId connection_of(std::string routing_id, const std::string& key);
   void forget(ConnectionId connection);
@@ -111,8 +110,7 @@ class ClientListener {
 
   // Shared with packets in libzmq, which frees them in its own thread.
   std::shared_ptr<QueuedBytes> queued_ = std::make_shared<QueuedBytes>();
-  std::jthread limiter_;  // before router_, whose end it waits for
-  PolledSocket router_;
+  Listener listener_;
   FrameReader reader_;
   ConnectionId last_;
   std::unordered_map<std::string, ConnectionId> by_routing_id_;

@@ -75,6 +75,10 @@ Result<Context> Context::create(int io_threads) {
   }
   try {
     zmq::context_t context(io_threads);
+    // Else a received frame of a few bytes may keep a buffer of 18 KiB alive, which no bound
+    // counts.
+    constexpr int kZeroCopyReceive = 10;  // ZMQ_ZERO_COPY_RECV, which only the draft API names
+    zmq_ctx_set(context.handle(), kZeroCopyReceive, 0);
     const zmq::socket_t first(context, zmq::socket_type::pair);
     return Context(std::move(context));
   } catch (const zmq::error_t& error) {

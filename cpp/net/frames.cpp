@@ -60,33 +60,35 @@ zmq::message_t message_of(std::string payload, std::shared_ptr<QueuedBytes> queu
 }  // namespace
 
 FrameReader::Got FrameReader::read(zmq::socket_t& socket) {
-  if (discarding_) {
-    const Got got = discard(socket);
-    if (got != Got::nothing) return got;
-  }
+  ended_ = false;
+  if (discarding_) return discard(socket);
   for (count_ = 0; count_ < kFramesMax;) {
     // libzmq delivers whole messages only, so the next frame is there.
     const One one = read_one(socket, frames_[count_]);
     if (one != One::frame) return one == One::nothing ? Got::nothing : Got::failed;
     ++count_;
-    if (!frames_[count_ - 1].more()) return Got::message;
+    ended_ = !frames_[count_ - 1].more();
+    if (ended_) return Got::message;
   }
   discarding_ = true;
   return Got::too_many;
 }
 
-// Returns `nothing` at the end of the message.
 FrameReader::Got FrameReader::discard(zmq::socket_t& socket) {
-  zmq::message_t dropped;
-  for (std::size_t i = 0; i < kDiscardAtOnce; ++i) {
-    const One one = read_one(socket, dropped);
+  count_ = 1;
+  for (std::size_t i = 0; i < kDiscardAtOnce && discarding_; ++i) {
+    const One one = read_one(socket, frames_[0]);
     if (one == One::failed) return Got::failed;
-    if (one == One::nothing || !dropped.more()) {
-      discarding_ = false;
-      return Got::nothing;
-    }
+    ended_ = one == One::frame && !frames_[0].more();
+    discarding_ = one == One::frame && !ended_;
   }
   return Got::discarding;
+}
+
+std::optional<FrameReader::MessageEnd> FrameReader::message_end() const {
+  if (!ended_) return std::nullopt;
+  const zmq::message_t& last = frames_[count_ - 1];
+  return MessageEnd{zmq_msg_get(last.handle(), ZMQ_SRCFD), last.size()};
 }
 
 Sent send_packet(zmq::socket_t& socket, std::string_view routing_id, std::string payload,

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -25,7 +26,7 @@ class FrameReader {
     nothing,     // there is no message
     message,     // frames() holds it
     too_many,    // a message of too many frames, which is dropped; reported once
-    discarding,  // dropped a part of that message; call again
+    discarding,  // dropped more of that message; call again
     failed,      // the context was shut down
   };
 
@@ -34,6 +35,14 @@ class FrameReader {
   [[nodiscard]] std::size_t count() const { return count_; }
   // Precondition: index < count(), and read() has just returned `message`.
   [[nodiscard]] zmq::message_t& frame(std::size_t index) { return frames_[index]; }
+
+  // The last frame of a message that was read or dropped.
+  struct MessageEnd {
+    int connection = -1;  // its descriptor
+    std::size_t frame_bytes = 0;
+  };
+  // That of the last read(), if it reached one.
+  [[nodiscard]] std::optional<MessageEnd> message_end() const;
 
  private:
   // Limits the time of one call.
@@ -44,6 +53,7 @@ class FrameReader {
   std::array<zmq::message_t, kFramesMax> frames_;
   std::size_t count_ = 0;
   bool discarding_ = false;
+  bool ended_ = false;
 };
 
 enum class Sent : std::uint8_t { yes, queue_full, not_connected };

@@ -1,0 +1,104 @@
+#include "net/listener.hpp"
+
+#include <gtest/gtest.h>
+
+#include <list>
+
+#include "net/intake.hpp"
+#include "net/monitor.hpp"
+#include "unit/net/sockets.hpp"
+
+namespace paxledger::net {
+namespace {
+
+constexpr std::size_t kMebibyte = std::size_t{1} << 20;
+
+// With and without keys.
+class ListenerTest : public testing::TestWithParam<bool> {
+ protected:
+  struct Sender {
+    Sender(ListenerTest& test, const Listener& to)
+        : socket(test.senders_.open(zmq::socket_type::dealer, {}).value()),
+          closed(Monitor::open(test.senders_, socket, ZMQ_EVENT_DISCONNECTED).value()) {
+      EXPECT_TRUE(!GetParam() || use_keys(socket, draw_key_pair(), test.keys_.public_key).ok());
+      socket.set(zmq::sockopt::immediate, false);
+      socket.connect(to.endpoint());
+    }
+    Sender(const Sender&) = delete;
+    Sender& operator=(const Sender&) = delete;
+    ~Sender() { Monitor::stop(socket); }
+
+    void say(std::size_t frames, std::size_t frame_bytes) {
+      const std::string bytes(frame_bytes, 'x');
+      for (; frames > 0; --frames) {
+        const auto flags = frames > 1 ? zmq::send_flags::sndmore : zmq::send_flags::none;
+        ASSERT_TRUE(socket.send(zmq::buffer(bytes), flags).has_value());
+      }
+    }
+    bool is_closed_soon() {
+      return test::eventually([&] { return closed.next().has_value(); });
+    }
+
+    zmq::socket_t socket;
+    Monitor closed;
+  };
+
+  Listener listen(int first_refused = 10'000) {
+    return Listener::open(context_,
+                          {.endpoint = "tcp://127.0.0.1:0",
+                           .keys = GetParam() ? std::optional(keys_) : std::nullopt,
+                           .domain = "test",
+                           .bounds = {.messages_received_max = 4, .frame_bytes_max = 2 * kMebibyte},
+                           .first_refused = first_refused})
+        .value();
+  }
+  bool hears(Listener& listener) {
+    return test::eventually([&] { return listener.read(reader_) == FrameReader::Got::message; });
+  }
+
+  Context context_ = Context::create().value();
+  Context senders_ = Context::create().value();
+  KeyPair keys_ = draw_key_pair();
+  FrameReader reader_;
+};
+
+TEST_P(ListenerTest, ClosesAConnectionWhoseMessageHasTooManyLargeOrTinyFrames) {
+  Listener listener = listen();
+  for (const auto& [frames, frame_bytes] : {std::pair{16, kMebibyte}, {120'000, 1}}) {
+    Sender sender(*this, listener);
+    sender.say(frames, frame_bytes);
+    EXPECT_TRUE(sender.is_closed_soon());
+    EXPECT_EQ(listener.read(reader_), FrameReader::Got::nothing);
+  }
+}
+
+TEST_P(ListenerTest, ClosesNoConnectionWhileSendersAreFasterThanTheReader) {
+  Listener listener = listen();
+  std::list<Sender> senders;
+  constexpr int kPackets = 8;
+  while (senders.size() * kPackets * kMebibyte < 3 * Intake::kSharedBytes) {
+    senders.emplace_back(*this, listener);
+    for (int i = 0; i < kPackets; ++i) senders.back().say(1, kMebibyte);
+  }
+  for (std::size_t i = 0; i < senders.size() * kPackets; ++i) ASSERT_TRUE(hears(listener)) << i;
+  for (int i = 0; i < 3 * kPackets; ++i) {
+    senders.front().say(1, kMebibyte);
+    ASSERT_TRUE(hears(listener));
+  }
+  for (Sender& sender : senders) EXPECT_FALSE(sender.closed.next().has_value());
+}
+
+TEST_P(ListenerTest, ClosesConnectionsBeyondItsShareOfDescriptors) {
+  const Listener full = listen(0);
+  Listener other = listen();
+  Sender refused(*this, full);
+  Sender served(*this, other);
+  served.say(1, 1);
+  EXPECT_TRUE(refused.is_closed_soon());
+  EXPECT_TRUE(hears(other));
+}
+
+INSTANTIATE_TEST_SUITE_P(Keys, ListenerTest, testing::Bool());
+
+}  // namespace
+}  // namespace paxledger::net
