@@ -49,8 +49,8 @@ struct Ending {
   bool over = false;  // under mutex
 };
 
-// Ends a client whose session is closed. In a thread of its own, for libzmq may be in the middle
-// of looking up the name of a host, which lasts for seconds and cannot be interrupted.
+// Ends a client whose session is closed. In a thread of its own, for it may be in the middle of
+// reading or writing a file, which can last and cannot be interrupted.
 std::shared_ptr<Ending> end_aside(std::shared_ptr<client::Client> client) {
   auto ending = std::make_shared<Ending>();
   const auto last = std::make_shared<std::shared_ptr<client::Client>>(std::move(client));

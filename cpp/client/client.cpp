@@ -1,11 +1,10 @@
 #include "client/client.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
-#include <system_error>
 #include <utility>
 
+#include "client/file_thread.hpp"
 #include "client/io_loop.hpp"
 #include "client/request.hpp"
 #include "kv/command.hpp"
@@ -20,32 +19,10 @@ constexpr std::uint32_t kChainBytesMax = std::uint32_t{1} << 20;
 constexpr std::string_view kWrongReply = "the node gave an answer of a wrong kind";
 
 // What is wrong with an endpoint; empty: nothing. Whether the host exists is not looked up.
-std::string_view fault_of(std::string_view endpoint) {
-  constexpr std::string_view kScheme = "tcp://";
-  if (!endpoint.starts_with(kScheme)) return "it does not begin with tcp://";
-  const std::string_view rest = endpoint.substr(kScheme.size());
-  const auto colon = rest.rfind(':');
-  if (colon == std::string_view::npos) return "it names no port";
-  const std::string_view host = rest.substr(0, colon);
-  const std::string_view port = rest.substr(colon + 1);
-  std::uint32_t number = 0;
-  const auto [end, problem] = std::from_chars(port.data(), port.data() + port.size(), number);
-  if (port.empty() || problem != std::errc() || end != port.data() + port.size() || number < 1 ||
-      number > 65'535) {
-    return "its port is not a number from 1 to 65535";
-  }
-  // What else ZeroMQ reads, such as "source;destination" and "*", leads to nobody or to surprises.
-  constexpr std::string_view kName =
-      "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-_";
-  const bool is_ipv6 = host.size() > 2 && host.front() == '[' && host.back() == ']';
-  const std::string_view name = is_ipv6 ? host.substr(1, host.size() - 2) : host;
-  if (name.empty()) return "it names no host";
-  for (const char each : name) {
-    if (kName.find(each) == std::string_view::npos && !(is_ipv6 && (each == ':' || each == '%'))) {
-      return "its host is neither a name nor an address";
-    }
-  }
-  return {};
+std::string fault_of(std::string_view endpoint) {
+  const auto address = net::parse_endpoint(endpoint);
+  if (!address) return address.error().message;
+  return address->port == 0 ? "its port is not a number from 1 to 65535" : "";
 }
 
 Result<void> check(const Options& options) {
@@ -57,10 +34,10 @@ Result<void> check(const Options& options) {
     return refused("at most " + std::to_string(kEndpointsMax) + " endpoints are taken");
   }
   for (const std::string& endpoint : options.endpoints) {
-    const std::string_view wrong = fault_of(endpoint);
+    const std::string wrong = fault_of(endpoint);
     if (!wrong.empty()) {
-      return refused("'" + printable(endpoint) + "' is not a valid endpoint: " +
-                     std::string(wrong) + "; expected one like tcp://127.0.0.1:7101");
+      return refused("'" + printable(endpoint) + "' is not a valid endpoint: " + wrong +
+                     "; expected one like tcp://127.0.0.1:7101");
     }
     if (!options.secret_key.empty() && !options.server_keys.contains(endpoint)) {
       return refused("the public key of the node at " + endpoint + " is missing");
@@ -130,18 +107,27 @@ Result<std::unique_ptr<Client>> Client::connect(Options options) {
 }
 
 Client::Client(Options options, std::unique_ptr<IoLoop> loop)
-    : options_(std::move(options)), loop_(std::move(loop)) {}
+    : options_(std::move(options)),
+      loop_(std::move(loop)),
+      files_(std::make_unique<FileThread>()) {}
 
 Client::~Client() {
   close();
 }
 
 void Client::close() {
+  is_closing_ = true;
   loop_->close();
+  files_->stop();
 }
 
 void Client::begin_close(bool abandon_session) {
+  is_closing_ = true;
   loop_->begin_close(abandon_session);
+}
+
+void Client::on_file_thread(std::function<void()> task, Duration delay) {
+  files_->post(std::move(task), delay);
 }
 
 bool Client::wait_closed(std::chrono::steady_clock::time_point until) {

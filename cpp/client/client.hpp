@@ -4,13 +4,15 @@
 // tries the next one until the deadline. Every attempt of a write has the same session and
 // sequence, so it is applied at most once.
 //
-// Threads: any number of threads may use a Client at once. One thread of its own does all its I/O
-// and runs the callbacks; a callback must return soon, may make further asynchronous calls, and
-// must not make a blocking call on, close or destroy the same Client.
+// Threads: any number of threads may use a Client at once. Its I/O thread serves the connections
+// and runs the callbacks; calls that use files continue, and call back, on its file thread. A
+// callback must return soon, may make further asynchronous calls, and must not make a blocking call
+// on, close or destroy the same Client.
 //
 // Deadlines: each call ends within its deadline, counted from the call, plus at most 20 ms.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -32,6 +34,7 @@
 
 namespace paxledger::client {
 
+class FileThread;
 class IoLoop;
 
 inline constexpr std::size_t kEndpointsMax = 64;
@@ -40,7 +43,8 @@ inline constexpr std::size_t kEndpointsMax = 64;
 [[nodiscard]] std::uint64_t protocol_version();
 
 struct Options {
-  // Where the nodes listen for clients, e.g. "tcp://127.0.0.1:7101". The first is asked first.
+  // Where the nodes listen for clients, e.g. "tcp://db1:7101" or "tcp://[::1]:7101". The first is
+  // asked first.
   std::vector<std::string> endpoints;
   // For a cluster with keys: the caller's secret key, and the public key of the node at each
   // endpoint.
@@ -54,7 +58,7 @@ struct Options {
   Duration deadline = std::chrono::seconds(5);
   // After this time without any reply from a node, its requests go to the next one. If the node
   // answers other requests, it gets four times as long. Both times double after each round in which
-  // no node answered.
+  // no node answered. Large requests and replies get more time while the node shows that it lives.
   Duration attempt_timeout = std::chrono::milliseconds(500);
   // The session expires when the cluster has heard nothing of it for so long. Between
   // kv::kSessionMillisecondsMin and kv::kSessionMillisecondsMax.
@@ -169,8 +173,13 @@ class Client {
   // With `abandon_session` the session is left to expire, also if an earlier call is closing it.
   void begin_close(bool abandon_session = false);
   // Waits for the end of what begin_close() began; returns whether it has come. After that, close()
-  // returns at once.
+  // waits only for a file that is being read or written.
   [[nodiscard]] bool wait_closed(std::chrono::steady_clock::time_point until);
+
+  [[nodiscard]] bool is_closing() const { return is_closing_; }
+
+  // Runs a task that reads or writes files, as FileThread::post. close() waits for it.
+  void on_file_thread(std::function<void()> task, Duration delay = {});
 
   [[nodiscard]] const Options& options() const { return options_; }
 
@@ -178,6 +187,8 @@ class Client {
   Client(Options options, std::unique_ptr<IoLoop> loop);
   Options options_;
   std::unique_ptr<IoLoop> loop_;
+  std::unique_ptr<FileThread> files_;
+  std::atomic<bool> is_closing_ = false;
 };
 
 }  // namespace paxledger::client

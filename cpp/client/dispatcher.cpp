@@ -17,8 +17,6 @@ constexpr auto kSuspectTime = std::chrono::seconds(1);
 constexpr auto kUnreachableBackoff = milliseconds(50);
 constexpr auto kBackoffMin = milliseconds(20);
 constexpr auto kBackoffMax = milliseconds(500);
-// A node that answers other requests gets this many times as long.
-constexpr int kBusyNodeFactor = 4;
 
 }  // namespace
 
@@ -97,6 +95,8 @@ std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
 void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
                              Clock::time_point now) {
   Link& link = links_[endpoint];
+  if (link.probe && !packet.add(*link.probe)) return;
+  link.probe.reset();
   while (has_queued(endpoint)) {
     const std::uint64_t id = link.queue.front();
     const auto found = requests_.find(id);
@@ -111,7 +111,10 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
     if (request.attempts++ == 0) request.first_sent = now;
     ++request.unanswered;
     request.answers.asked.set(endpoint);
-    if (link.sent++ == 0) link.last_reply = now;
+    if (link.sent++ == 0) {
+      link.last_reply = now;
+      link.tcp.reset();
+    }
     link.sent_bytes += request.command_bytes();
   }
 }
@@ -171,10 +174,27 @@ void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
   prefer_another(endpoint);
 }
 
+void Dispatcher::dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now) {
+  using Kind = net::DialEvent::Kind;
+  if (event.kind == Kind::up) return connected(endpoint, now);
+  Link& link = links_[endpoint];
+  link.accepted = event.kind != Kind::resolving && event.kind != Kind::unresolved &&
+                  event.kind != Kind::refused && event.kind != Kind::timed_out &&
+                  event.kind != Kind::local_failure;
+  // While a handshake is under way, how the one before it failed says more.
+  const bool repeats_handshake = link.obstacle && (link.obstacle->kind == Kind::not_zeromq ||
+                                                   link.obstacle->kind == Kind::handshake_closed);
+  if (event.kind != Kind::accepted || !repeats_handshake) link.obstacle = event;
+  if (event.kind == Kind::key_refused) link.refused = true;
+  if (event.kind == Kind::not_zeromq) link.refused = false;
+  if (event.is_down()) disconnected(endpoint, now);
+}
+
 void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
   Link& link = links_[endpoint];
   link.state = LinkState::up;
   link.refused = false;
+  link.obstacle.reset();
   link.other_cluster.clear();
   link.suspect_until = now;
   for (auto& [id, request] : requests_) {
@@ -187,6 +207,9 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   link.state = LinkState::down;
   link.other_cluster.clear();
   link.queue.clear();
+  link.tcp.reset();
+  link.probe.reset();
+  link.probe_id = 0;
   prefer_another(endpoint);
   std::vector<std::uint64_t> affected;
   for (const auto& [id, request] : requests_) {
@@ -217,6 +240,7 @@ bool Dispatcher::takes_too_long(const Request& request, Clock::time_point now) c
     return is_stuck && waited > request.attempt_timeout;
   }
   if (request.phase != Phase::sent || request.is_admin()) return false;
+  if (now >= link.suspect_until && is_on_its_way(request, now)) return false;
   // Once no node has answered, each round takes twice as long: a slow cluster must not get more and
   // more copies.
   const std::size_t rounds = (std::max(request.unanswered, 1u) - 1) / links_.size();
@@ -247,6 +271,8 @@ void Dispatcher::tick(Clock::time_point now) {
       if (now >= request.resume_at) ready.push_back(id);
     } else if (takes_too_long(request, now)) {
       slow.push_back(id);
+    } else {
+      probe_if_silent(request, now);
     }
   }
   // In the order of the calls. A write that waits for its session so ends before the request that

@@ -12,7 +12,8 @@
 //  6. If the node refuses it without effect, refused() dispatches it to the next node. When all
 //     nodes have refused it, it waits a little first (Phase::backing_off).
 //  7. If the node is silent for too long or the connection breaks, try_next_node() sends a copy to
-//     the next one. An admin request is not copied, for it could run twice.
+//     the next one. An admin request is not copied, for it could run twice. Nor is a request
+//     whose bytes are still on their way (dispatcher_transfers.cpp).
 //  8. At its deadline expire() ends it, and says what the nodes answered.
 //  9. Every request ends in finish(), which forgets it and calls its `done`.
 #pragma once
@@ -23,12 +24,14 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/prng.hpp"
 #include "client/client.hpp"
 #include "client/request.hpp"
 #include "client/session.hpp"
+#include "net/dialer.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::client {
@@ -38,6 +41,8 @@ namespace paxledger::client {
 inline constexpr std::size_t kLinkBytesMax = std::size_t{4} << 20;
 // How often tick() wants to be called while there are requests.
 inline constexpr auto kTickInterval = std::chrono::milliseconds(10);
+// A node that answers other requests gets this many times as long.
+inline constexpr int kBusyNodeFactor = 4;
 // How long close() waits for the cluster to close the session.
 inline constexpr auto kCloseSessionTimeout = std::chrono::milliseconds(250);
 
@@ -59,7 +64,8 @@ class Dispatcher {
   // Adds queued requests to `packet` until it is full; they count as sent.
   void fill_packet(std::size_t endpoint, wire::RequestWriter& packet, Clock::time_point now);
   [[nodiscard]] bool has_queued(std::size_t endpoint) const {
-    return !links_[endpoint].queue.empty() && links_[endpoint].sent_bytes < kLinkBytesMax;
+    const Link& link = links_[endpoint];
+    return link.probe || (!link.queue.empty() && link.sent_bytes < kLinkBytesMax);
   }
 
   // What happened on the connection to an endpoint.
@@ -69,15 +75,15 @@ class Dispatcher {
   // at once with bad_request.
   void found_other_cluster(std::size_t endpoint, std::uint64_t id, const std::string& message,
                            Clock::time_point now);
-  // Whether the TCP connection was accepted. Only connected() says that a node is there.
-  void dialled(std::size_t endpoint, bool accepted) { links_[endpoint].accepted = accepted; }
+  void dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now);
+  // The part of dialled() for a connection that is up, or down for whatever reason.
   void connected(std::size_t endpoint, Clock::time_point now);
   void disconnected(std::size_t endpoint, Clock::time_point now);
-  // The node does not know this client's key, or only one of the two has keys.
-  void refused(std::size_t endpoint, Clock::time_point now) {
-    links_[endpoint].refused = true;
-    disconnected(endpoint, now);
+  // Whether the node is silent, so that measured() should be called before tick().
+  [[nodiscard]] bool awaits(std::size_t endpoint, Clock::time_point now) const {
+    return links_[endpoint].sent > 0 && now - links_[endpoint].last_reply >= kTickInterval;
   }
+  void measured(std::size_t endpoint, const net::TcpState& tcp, Clock::time_point now);
 
   // Handles deadlines, silent nodes and the end of Phase::backing_off.
   void tick(Clock::time_point now);
@@ -99,6 +105,13 @@ class Dispatcher {
     std::size_t sent_bytes = 0;       // of their commands
     Clock::time_point last_reply;     // or the first request after a pause
     Clock::time_point suspect_until;  // it was silent while others answered; they are asked first
+    std::optional<net::DialEvent> obstacle;  // why it is not up
+
+    std::optional<net::TcpState> tcp;       // as last measured since the last reply
+    Clock::time_point last_transfer;        // of a part of a large packet, in either direction
+    std::optional<wire::GetRequest> probe;  // to be sent
+    std::uint64_t probe_id = 0;             // of the one that has no reply yet
+    Clock::time_point last_probe_reply;
 
     [[nodiscard]] bool is_unreachable() const { return state == LinkState::down && !accepted; }
   };
@@ -122,6 +135,10 @@ class Dispatcher {
     return (endpoint + 1) % links_.size();
   }
 
+  // Large requests and replies (dispatcher_transfers.cpp).
+  void probe_if_silent(const Request& request, Clock::time_point now);
+  [[nodiscard]] bool is_on_its_way(const Request& request, Clock::time_point now) const;
+
   // Replies and ends (dispatcher_replies.cpp).
   void on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
                 Clock::time_point now);
@@ -131,6 +148,9 @@ class Dispatcher {
   void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now);
   [[nodiscard]] const Answers& answers_to(const Request& request) const;
   [[nodiscard]] std::string explain(const Request& request) const;
+  // What a message says before and after the endpoints that have the same trouble.
+  using Trouble = std::pair<std::string, std::string>;
+  [[nodiscard]] Trouble trouble_of(const Link& link) const;
 
   // The session (dispatcher_session.cpp).
   void need_session(std::uint64_t id, Clock::time_point now);

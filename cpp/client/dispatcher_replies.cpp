@@ -1,6 +1,7 @@
 // Replies, and how requests end: what came of a call, and how that is said.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "client/dispatcher.hpp"
 
@@ -19,8 +20,15 @@ std::string text_of(const wire::ValueReply& reply) {
 }  // namespace
 
 void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
-  links_[endpoint].last_reply = now;
+  Link& link = links_[endpoint];
   const std::uint64_t id = wire::id_of(reply);
+  link.tcp.reset();
+  if (id != 0 && id == link.probe_id) {
+    link.probe_id = 0;
+    link.last_probe_reply = now;
+    return;
+  }
+  link.last_reply = now;
   const auto found = requests_.find(id);
   if (found == requests_.end()) return;  // it was answered before, or its deadline passed
   // One node must not answer in the name of another.
@@ -42,8 +50,15 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   // the attempt that it answers.
   const bool is_current = request.phase == Phase::sent && request.endpoint == endpoint;
   const bool is_refused = is_refusal(reply.code);
-  const bool is_unauthorized = reply.code == ErrorCode::unauthorized;
-  if (is_refused || is_unauthorized || reply.code == ErrorCode::session_expired) {
+  // Final, but another copy may have been applied.
+  const bool is_denied =
+      reply.code == ErrorCode::unauthorized || reply.code == ErrorCode::too_large;
+  // The sizes were checked before it was sent, and an older node forwards the code without a text.
+  if (reply.code == ErrorCode::too_large && request.is_write() &&
+      text_of(reply) == to_string(reply.code)) {
+    reply.message = "the data has reached its limit; delete keys, or raise limits.data_bytes";
+  }
+  if (is_refused || is_denied || reply.code == ErrorCode::session_expired) {
     if (request.unanswered > 0) --request.unanswered;
   }
   if (is_refused || reply.code == ErrorCode::timeout) {
@@ -61,7 +76,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
     } else if (is_current) {
       refused(id, reply.code, now);
     }
-  } else if (is_unauthorized && request.is_unknown()) {
+  } else if (is_denied && request.is_unknown()) {
     fail(id, reply.code, text_of(reply), now);
   } else {
     const auto silent = request.silent_endpoint;
@@ -129,31 +144,60 @@ const Answers& Dispatcher::answers_to(const Request& request) const {
   return opening == requests_.end() ? session_answers_ : opening->second.answers;
 }
 
+Dispatcher::Trouble Dispatcher::trouble_of(const Link& link) const {
+  using Kind = net::DialEvent::Kind;
+  const bool has_key = !public_key_.empty();
+  if (link.refused && !link.is_unreachable()) {
+    return {has_key ? "this key is not known to " : "only clients with a key may use ", ""};
+  }
+  switch (link.obstacle ? link.obstacle->kind : Kind::up) {
+    case Kind::resolving:
+      return {"cannot resolve the name of ", " in time"};
+    case Kind::unresolved:
+    case Kind::local_failure:
+      return {"cannot connect to ", " (" + link.obstacle->detail + ")"};
+    case Kind::timed_out:
+      return {"cannot connect to ", " (timed out)"};
+    case Kind::not_zeromq:
+      return {"the answer of ", " is not ZeroMQ (another service, or a proxy without a node)"};
+    case Kind::accepted:
+    case Kind::handshake_slow:
+      return {"no answer from ", " (the handshake is too slow: a paused node, or a slow link)"};
+    case Kind::handshake_closed:
+      return {"the handshake was broken off by ",
+              has_key ? " (a proxy without a node, or the key of the node has changed)"
+                      : " (another service, or a proxy without a node)"};
+    default:
+      return {link.is_unreachable() ? "cannot connect to " : "no answer from ", ""};
+  }
+}
+
 // Why a request has no result, e.g. "no quorum: hears nobody (tcp://a:1); no answer from
 // tcp://b:1".
 std::string Dispatcher::explain(const Request& request) const {
   const Answers& answers = answers_to(request);
-  std::string silent;
-  std::string unreachable;
-  std::string refused;
-  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
-    if (request.only_endpoint.value_or(endpoint) != endpoint) continue;
-    const Link& link = links_[endpoint];
-    const bool was_asked = answers.asked[endpoint] || request.only_endpoint ||
-                           (link.accepted && link.state != LinkState::up);
-    if (!link.is_unreachable() && (!was_asked || answers.answered[endpoint])) continue;
-    std::string& list = link.is_unreachable() ? unreachable : link.refused ? refused : silent;
-    list += (list.empty() ? "" : ", ") + options_.endpoints[endpoint];
+  std::vector<std::pair<Trouble, std::string>> troubles;  // each with its endpoints
+  for (const bool unreachable : {false, true}) {
+    for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
+      const Link& link = links_[endpoint];
+      if (request.only_endpoint.value_or(endpoint) != endpoint) continue;
+      if (link.is_unreachable() != unreachable) continue;
+      const bool was_asked = answers.asked[endpoint] || request.only_endpoint || link.obstacle;
+      if (!unreachable && (!was_asked || answers.answered[endpoint])) continue;
+      const Trouble trouble = trouble_of(link);
+      const auto same = std::find_if(troubles.begin(), troubles.end(),
+                                     [&](const auto& each) { return each.first == trouble; });
+      if (same == troubles.end()) {
+        troubles.emplace_back(trouble, options_.endpoints[endpoint]);
+      } else {
+        same->second += ", " + options_.endpoints[endpoint];
+      }
+    }
   }
   std::string text = answers.last ? answers.last->message : "";
-  const auto add = [&text](const char* what, const std::string& endpoints) {
-    if (!endpoints.empty()) text += (text.empty() ? "" : "; ") + (what + endpoints);
-  };
-  const bool has_key = !public_key_.empty();
-  add(has_key ? "this key is not known to " : "only clients with a key may use ", refused);
-  add("no answer from ", silent);
-  if (has_key && !silent.empty()) text += "; perhaps the key of a node has changed";
-  add("cannot connect to ", unreachable);
+  for (const auto& [trouble, endpoints] : troubles) {
+    text.append(text.empty() ? "" : "; ").append(trouble.first + endpoints + trouble.second);
+  }
   return text.empty() ? "no node could be asked in time" : text;
 }
 

@@ -3,9 +3,7 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdint>
-#include <cstring>
 #include <utility>
 
 #include "base/invariant.hpp"
@@ -14,16 +12,6 @@
 namespace paxledger::client {
 namespace {
 
-constexpr int kDialEvents = ZMQ_EVENT_CONNECTED | ZMQ_EVENT_CLOSED;
-constexpr int kUpEvents = ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
-constexpr int kDownEvents =
-    ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL;
-// The node does not know this client's key, or only one of the two has keys. libzmq does not try
-// again after them.
-constexpr int kRefusalEvents =
-    ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH;
-constexpr auto kRefusalPause = std::chrono::milliseconds(250);
-
 // Packets are many requests each, so these are far above what is ever under way.
 net::SocketBounds bounds() {
   net::SocketBounds bounds;
@@ -31,23 +19,6 @@ net::SocketBounds bounds() {
   bounds.messages_received_max = 10'000;
   bounds.frame_bytes_max = std::int64_t{16} << 20;
   return bounds;
-}
-
-// Against half-open connections: keepalive of TCP instead of ZMTP's heartbeats. A heartbeat that
-// times out while the receive queue is full ends the process in libzmq 4.3.4 and 4.3.5 (an
-// assertion on `_io_error`, zeromq/libzmq issues 4364 and 4767), and a caller whose callbacks are
-// slow, or whose process was paused, would get there.
-Result<void> watch_half_open(zmq::socket_t& socket) {
-  try {
-    socket.set(zmq::sockopt::heartbeat_ivl, 0);
-    socket.set(zmq::sockopt::tcp_keepalive, 1);
-    socket.set(zmq::sockopt::tcp_keepalive_idle, 5);
-    socket.set(zmq::sockopt::tcp_keepalive_intvl, 2);
-    socket.set(zmq::sockopt::tcp_keepalive_cnt, 3);
-    return {};
-  } catch (const zmq::error_t& error) {
-    return Error{ErrorCode::io, std::string("cannot set up a connection: ") + error.what()};
-  }
 }
 
 }  // namespace
@@ -77,9 +48,7 @@ IoLoop::IoLoop(const Options& options, std::optional<net::KeyPair> keys, net::Co
       wakeup_(std::move(wakeup)),
       dispatcher_(options, keys_ ? keys_->public_key : "", Seed{draw_random()}),
       writer_(options.cluster.value_or(wire::kAnyCluster)),
-      connections_(options.endpoints.size()) {
-  poller_.add(wakeup_.fd());
-}
+      connections_(options.endpoints.size()) {}
 
 IoLoop::~IoLoop() {
   close();
@@ -141,19 +110,9 @@ void IoLoop::run() {
   while (take_submitted()) {
     flush();
     poll();
-    const auto now = Clock::now();
-    if (now >= next_tick_) {
-      dispatcher_.tick(now);
-      next_tick_ = now + kTickInterval;
-      connect_again(now);
-    }
+    if (const auto now = Clock::now(); now >= next_tick_) tick(now);
   }
-  for (Connection& connection : connections_) {
-    if (!connection.is_open()) continue;
-    zmq_socket_monitor(connection.dealer->raw().handle(), nullptr, 0);
-    connection.monitor.reset();
-    connection.dealer.reset();
-  }
+  connections_.clear();
   const std::lock_guard lock(mutex_);
   ended_ = true;
   has_ended_.notify_all();
@@ -182,68 +141,63 @@ bool IoLoop::take_submitted() {
 void IoLoop::flush() {
   for (std::size_t endpoint = 0; endpoint < connections_.size(); ++endpoint) {
     if (!dispatcher_.has_queued(endpoint)) continue;
-    Connection& connection = connections_[endpoint];
-    if (!connection.is_open() && !open(endpoint)) {
-      dispatcher_.disconnected(endpoint, Clock::now());
-      continue;
-    }
-    while (dispatcher_.has_queued(endpoint) && connection.dealer->is_writable()) {
+    if (!connections_[endpoint].dialer) open(endpoint);
+    while (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) {
       dispatcher_.fill_packet(endpoint, writer_, Clock::now());
       if (writer_.empty()) break;
       // What cannot be sent now counts as sent and not answered, and is tried elsewhere.
-      static_cast<void>(connection.dealer->send({}, writer_.finish()));
+      static_cast<void>(connections_[endpoint].dialer->send(writer_.finish()));
     }
   }
 }
 
-Result<void> IoLoop::open(std::size_t endpoint) {
-  Connection& connection = connections_[endpoint];
-  auto dealer = context_.open(zmq::socket_type::dealer, bounds());
-  if (!dealer) return dealer.error();
-  auto monitor = context_.open(zmq::socket_type::pair, bounds());
-  if (!monitor) return monitor.error();
-  const std::string address = "inproc://monitor-" + std::to_string(endpoint);
-  if (zmq_socket_monitor(dealer->handle(), address.c_str(),
-                         kDialEvents | kUpEvents | kDownEvents | kRefusalEvents) != 0) {
-    return Error{ErrorCode::io, std::string("cannot watch a connection: ") + zmq_strerror(errno)};
-  }
-  if (zmq_connect(monitor->handle(), address.c_str()) != 0) {
-    return Error{ErrorCode::io, std::string("cannot watch a connection: ") + zmq_strerror(errno)};
-  }
-  if (auto steady = watch_half_open(*dealer); !steady) return steady;
-  if (keys_) {
-    const std::string& server_key = options_.server_keys.at(options_.endpoints[endpoint]);
-    if (auto secured = net::use_keys(*dealer, *keys_, server_key); !secured) return secured;
-  }
-  if (auto connected = net::connect(*dealer, options_.endpoints[endpoint]); !connected) {
-    return connected;
-  }
-  poller_.add(connection.dealer.emplace(std::move(*dealer)));
-  poller_.add(connection.monitor.emplace(std::move(*monitor)));
-  open_.push_back(endpoint);
-  return {};
+bool IoLoop::is_writable(std::size_t endpoint) {
+  auto& dialer = connections_[endpoint].dialer;
+  return dialer && dialer->is_up() && dialer->socket()->is_writable();
 }
 
-void IoLoop::connect_again(Clock::time_point now) {
-  for (const std::size_t endpoint : open_) {
-    Connection& connection = connections_[endpoint];
-    if (!connection.connect_again || now < *connection.connect_again) continue;
-    connection.connect_again.reset();
-    const std::string& address = options_.endpoints[endpoint];
-    zmq_disconnect(connection.dealer->raw().handle(), address.c_str());
-    (void)net::connect(connection.dealer->raw(), address);
+void IoLoop::open(std::size_t endpoint) {
+  const std::string& address = options_.endpoints[endpoint];
+  auto dialer =
+      net::Dialer::open(context_, {.endpoint = address,
+                                   .keys = keys_,
+                                   .server_key = keys_ ? options_.server_keys.at(address) : "",
+                                   .bounds = bounds()});
+  if (!dialer) {
+    const net::DialEvent failed{net::DialEvent::Kind::local_failure, dialer.error().message};
+    return dispatcher_.dialled(endpoint, failed, Clock::now());
   }
+  connections_[endpoint].dialer = std::move(*dialer);
+  open_.push_back(endpoint);
+  observe(endpoint);
+}
+
+void IoLoop::tick(Clock::time_point now) {
+  for (const std::size_t endpoint : open_) {
+    if (!dispatcher_.awaits(endpoint, now)) continue;
+    const auto tcp = connections_[endpoint].dialer->tcp();
+    if (tcp) dispatcher_.measured(endpoint, *tcp, now);
+  }
+  dispatcher_.tick(now);
+  next_tick_ = now + kTickInterval;
 }
 
 void IoLoop::poll() {
   std::optional<Duration> timeout;
   if (!dispatcher_.idle()) timeout = next_tick_ - Clock::now();
-  // flush() left what a connection did not take. If it takes more by now, do not
-  // sleep; else its descriptor will tell.
+  poller_.clear();
+  poller_.add(wakeup_.fd());
   for (const std::size_t endpoint : open_) {
-    if (dispatcher_.has_queued(endpoint) && connections_[endpoint].dealer->is_writable()) {
-      timeout = Duration::zero();
+    // flush() left what a connection did not take. If it takes more by now, do not
+    // sleep; else its descriptor will tell.
+    if (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) timeout = Duration::zero();
+    net::Dialer& dialer = *connections_[endpoint].dialer;
+    if (dialer.is_up()) {
+      poller_.add(*dialer.socket());
+    } else {
+      poller_.add(-1);  // keeps the place
     }
+    poller_.add(dialer.descriptor());
   }
   {
     const std::lock_guard lock(mutex_);
@@ -258,23 +212,21 @@ void IoLoop::poll() {
   }
   if (poller_.readable(0)) wakeup_.clear();
   for (std::size_t i = 0; i < open_.size(); ++i) {
-    // Replies before the news of a broken connection, behind which they may have come.
     if (poller_.readable(1 + 2 * i)) receive(open_[i]);
-    if (poller_.readable(2 + 2 * i)) {
-      receive(open_[i]);
-      observe(open_[i]);
-    }
+    if (poller_.readable(2 + 2 * i)) observe(open_[i]);
   }
 }
 
-void IoLoop::receive(std::size_t endpoint) {
+bool IoLoop::receive(std::size_t endpoint) {
   // Bounded, so that one flooding node does not keep the others waiting.
   constexpr int kPacketsMax = 64;
   Connection& connection = connections_[endpoint];
+  net::PolledSocket* const socket = connection.dialer->socket();
+  if (socket == nullptr) return false;
   for (int packets = 0; packets < kPacketsMax; ++packets) {
     using Got = net::FrameReader::Got;
-    const Got got = connection.dealer->read(connection.replies);
-    if (got == Got::nothing || got == Got::failed) return;
+    const Got got = socket->read(connection.replies);
+    if (got == Got::nothing || got == Got::failed) return false;
     if (got != Got::message || connection.replies.count() != 1) continue;
     auto packet = wire::decode_replies(net::to_shared_bytes(connection.replies.frame(0)));
     if (!packet) continue;
@@ -285,6 +237,7 @@ void IoLoop::receive(std::size_t endpoint) {
     }
     for (auto& reply : packet->replies) dispatcher_.replied(endpoint, std::move(reply), now);
   }
+  return true;
 }
 
 void IoLoop::refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPacket& packet) {
@@ -300,20 +253,11 @@ void IoLoop::refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPac
 }
 
 void IoLoop::observe(std::size_t endpoint) {
-  // An event is two frames: number:u16 and value:u32 in host order, then the address.
-  Connection& connection = connections_[endpoint];
-  while (connection.monitor->read(connection.events) == net::FrameReader::Got::message) {
-    const zmq::message_t& frame = connection.events.frame(0);
-    std::uint16_t event = 0;
-    if (frame.size() >= sizeof event) std::memcpy(&event, frame.data(), sizeof event);
-    if ((event & kDialEvents) != 0) dispatcher_.dialled(endpoint, event == ZMQ_EVENT_CONNECTED);
-    if ((event & kUpEvents) != 0) dispatcher_.connected(endpoint, Clock::now());
-    if ((event & kRefusalEvents) != 0) {
-      dispatcher_.refused(endpoint, Clock::now());
-      connection.connect_again = Clock::now() + kRefusalPause;
-    } else if ((event & kDownEvents) != 0) {
-      dispatcher_.disconnected(endpoint, Clock::now());
+  while (const auto event = connections_[endpoint].dialer->next_event()) {
+    // Replies before the news of a broken connection, behind which they may have come.
+    while (event->is_down() && receive(endpoint)) {
     }
+    dispatcher_.dialled(endpoint, *event, Clock::now());
   }
 }
 

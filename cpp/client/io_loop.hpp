@@ -18,8 +18,8 @@
 #include "client/request.hpp"
 #include "net/context.hpp"
 #include "net/curve.hpp"
+#include "net/dialer.hpp"
 #include "net/frames.hpp"
-#include "net/polled_socket.hpp"
 #include "net/poller.hpp"
 #include "net/wakeup.hpp"
 #include "wire/client_codec.hpp"
@@ -46,14 +46,9 @@ class IoLoop {
   [[nodiscard]] bool wait_closed(Clock::time_point until);
 
  private:
-  // A connection: made when it is first needed. The monitor tells when it comes and goes.
   struct Connection {
-    std::optional<net::PolledSocket> dealer;
-    std::optional<net::PolledSocket> monitor;
+    std::optional<net::Dialer> dialer;  // from when it is first needed
     net::FrameReader replies;
-    net::FrameReader events;
-    std::optional<Clock::time_point> connect_again;  // after a refusal
-    [[nodiscard]] bool is_open() const { return dealer.has_value(); }
   };
 
   IoLoop(const Options& options, std::optional<net::KeyPair> keys, net::Context context,
@@ -64,12 +59,14 @@ class IoLoop {
   bool take_submitted();
   void flush();
   void poll();
-  void receive(std::size_t endpoint);
+  void tick(Clock::time_point now);
+  [[nodiscard]] bool is_writable(std::size_t endpoint);
+  // Returns whether there may be more.
+  bool receive(std::size_t endpoint);
   // Replies of a node whose cluster is not Options::cluster.
   void refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPacket& packet);
   void observe(std::size_t endpoint);
-  Result<void> open(std::size_t endpoint);
-  void connect_again(Clock::time_point now);
+  void open(std::size_t endpoint);
 
   const Options options_;
   const std::optional<net::KeyPair> keys_;
@@ -79,7 +76,7 @@ class IoLoop {
   wire::RequestWriter writer_;           // the loop's thread
   std::vector<Connection> connections_;  // the loop's thread; by endpoint
   net::Poller poller_;                   // the loop's thread; wakeup_, then each open connection's
-                                         // dealer and monitor
+                                         // socket and dialer
   std::vector<std::size_t> open_;        // the loop's thread; endpoints in the order of poller_
   Clock::time_point next_tick_;          // the loop's thread
   bool closing_ = false;                 // the loop's thread

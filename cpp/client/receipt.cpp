@@ -6,19 +6,63 @@
 
 #include "base/byte_reader.hpp"
 #include "client/files.hpp"
+#include "client/request.hpp"
 #include "kv/state_keys.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::client {
 namespace {
 
-// A put whose receipt is wanted.
-struct WantedReceipt {
+Result<void> check_writable(const std::filesystem::path& file) {
+  std::error_code ignored;
+  if (std::filesystem::exists(file, ignored) && !std::filesystem::is_regular_file(file, ignored)) {
+    return Error{ErrorCode::io, "cannot write " + file.string() + ": not a regular file"};
+  }
+  if (::access((file.parent_path() / ".").c_str(), W_OK) == 0) return {};
+  return io_error("write " + file.string());
+}
+
+// A put whose receipt is wanted. begin() and finish() run on the client's file thread.
+struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
   std::shared_ptr<Verifier> verifier;
   std::string key;
   std::string value;
   std::filesystem::path file;
+  CallOptions call;
+  std::function<void(ReceiptOutcome)> done;
   Height known;  // of the newest checkpoint before the put
+
+  void begin(kv::Command command, const Budget& budget) {
+    const auto writable = check_writable(file);
+    const auto height = writable ? verifier->remembered_height() : writable.error();
+    if (!height) {
+      const Error& error = height.error();
+      return done({{.code = error.code, .message = error.message + "; nothing was written"}, {}});
+    }
+    known = *height;
+    command.key = key;
+    command.value = value;
+    command.receipt = true;
+    verifier->client().execute(command, budget.left(),
+                               [self = shared_from_this()](const Outcome& put) { self->ask(put); });
+  }
+
+  void ask(const Outcome& put) {
+    if (!put.ok()) return done({put, {}});
+    verifier->get(kv::numbered_key(kv::kReceiptPrefix, put.revision.value()), call,
+                  [self = shared_from_this(), put](const Result<Proven>& proven) {
+                    self->verifier->client().on_file_thread(
+                        [self, put, proven] { self->finish(put, proven); });
+                  });
+  }
+
+  void finish(const Outcome& put, const Result<Proven>& proven) const {
+    const auto saved = save(proven);
+    if (saved) return done({put, {}});
+    done({put, Error{saved.error().code,
+                     "the value was written with revision " + std::to_string(put.revision.value()) +
+                         ", but there is no receipt: " + saved.error().message}});
+  }
 
   [[nodiscard]] Result<void> save(const Result<Proven>& proven) const {
     if (!proven) return proven.error();
@@ -39,15 +83,6 @@ struct WantedReceipt {
     return write_atomically(file, receipt);
   }
 };
-
-Result<void> check_writable(const std::filesystem::path& file) {
-  std::error_code ignored;
-  if (std::filesystem::exists(file, ignored) && !std::filesystem::is_regular_file(file, ignored)) {
-    return Error{ErrorCode::io, "cannot write " + file.string() + ": not a regular file"};
-  }
-  if (::access((file.parent_path() / ".").c_str(), W_OK) == 0) return {};
-  return io_error("write " + file.string());
-}
 
 }  // namespace
 
@@ -77,28 +112,17 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
 void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
                       const std::filesystem::path& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done) {
-  const auto writable = check_writable(file);
-  const auto known = writable ? verifier->remembered_height() : writable.error();
-  if (!known) {
-    const Error& error = known.error();
-    return done({{.code = error.code, .message = error.message + "; nothing was written"}, {}});
-  }
-  const auto wanted = std::make_shared<WantedReceipt>(
-      WantedReceipt{verifier, std::string(command.key), std::string(command.value), file, *known});
-  command.receipt = true;
-  verifier->client().execute(
-      command, call, [wanted, call, done = std::move(done)](const Outcome& put) {
-        if (!put.ok()) return done({put, {}});
-        const std::string key = kv::numbered_key(kv::kReceiptPrefix, put.revision.value());
-        wanted->verifier->get(key, call, [wanted, put, done](const Result<Proven>& proven) {
-          const auto saved = wanted->save(proven);
-          if (saved) return done({put, {}});
-          done({put, Error{saved.error().code,
-                           "the value was written with revision " +
-                               std::to_string(put.revision.value()) +
-                               ", but there is no receipt: " + saved.error().message}});
-        });
-      });
+  Client& client = verifier->client();
+  const auto wanted = std::make_shared<WantedReceipt>();
+  wanted->verifier = verifier;
+  wanted->key = command.key;
+  wanted->value = command.value;
+  wanted->file = file;
+  wanted->call = call;
+  wanted->done = std::move(done);
+  client.on_file_thread([wanted, command, budget = Budget(client.options(), call)] {
+    wanted->begin(command, budget);
+  });
 }
 
 }  // namespace paxledger::client

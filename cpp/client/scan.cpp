@@ -79,7 +79,15 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
     keep(std::move(proven->page), !ranges_.empty());
   }
 
+  // The first page fits into the spool's memory; later ones may go to its file.
   void keep(Page page, bool more) {
+    if (result_.pages->empty()) return spool(std::move(page), more);
+    client_.on_file_thread([self = shared_from_this(), page = std::move(page), more]() mutable {
+      self->spool(std::move(page), more);
+    });
+  }
+
+  void spool(Page page, bool more) {
     page.items.resize(std::min(page.items.size(), wanted_));
     wanted_ -= page.items.size();
     if (auto kept = result_.pages->push(std::move(page)); !kept) return done_(kept.error());

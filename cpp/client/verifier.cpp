@@ -9,6 +9,8 @@
 namespace paxledger::client {
 namespace {
 
+constexpr Duration kLockRetry = std::chrono::milliseconds(1);
+
 Error refused_proof(const Client& client, std::size_t endpoint, const std::string& why) {
   return {ErrorCode::unverified,
           "refused the proof of " + client.options().endpoints[endpoint] + ": " + why};
@@ -70,11 +72,22 @@ Verifier::Verifier(Client& client, std::optional<ledger::ClusterKeys> keys,
     : client_(client),
       keys_given_(keys.has_value()),
       file_(std::move(file)),
+      published_{.keys = keys},
       trust_{.keys = std::move(keys)} {}
 
 Trust Verifier::trust() const {
-  const std::lock_guard lock(mutex_);
-  return trust_;
+  const std::lock_guard lock(published_mutex_);
+  return published_;
+}
+
+void Verifier::publish() {
+  const std::lock_guard lock(published_mutex_);
+  published_ = trust_;
+}
+
+void Verifier::run(std::function<void()> step) {
+  if (file_.empty()) return step();
+  client_.on_file_thread(std::move(step));
 }
 
 Result<Height> Verifier::remembered_height() {
@@ -93,10 +106,11 @@ Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
 }
 
 void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {
-  ask(std::make_shared<Call>(Call{.range = std::move(range),
-                                  .budget = Budget(client_.options(), call),
-                                  .done = std::move(done),
-                                  .number = ++calls_}));
+  const auto begun = std::make_shared<Call>(Call{.range = std::move(range),
+                                                 .budget = Budget(client_.options(), call),
+                                                 .done = std::move(done),
+                                                 .number = ++calls_});
+  run([self = shared_from_this(), begun] { self->ask(begun); });
 }
 
 void Verifier::prove_at(Height height, const std::string& note, const kv::KeyRange& range,
@@ -121,7 +135,7 @@ void Verifier::ask(const CallPointer& call) {
                  .to = SharedBytes(call->range.to),
                  .known = call->known.checkpoint.height},
                 call->budget.left(), [self = shared_from_this(), call](const Outcome& answer) {
-                  self->answered(call, answer);
+                  self->run([self, call, answer] { self->answered(call, answer); });
                 });
 }
 
@@ -131,25 +145,30 @@ void Verifier::learn_keys(const CallPointer& call) {
     learning_.push_back(call);
     if (learning_.size() > 1) return;
   }
-  fetch_keys(
-      client_, call->budget.left(), [self = shared_from_this()](Result<ledger::ClusterKeys> keys) {
-        if (!keys && is_result(keys.error().code)) {
-          keys = Error{ErrorCode::unverified, "a node refused to name the keys of the voters"};
-        }
-        std::unique_lock lock(self->mutex_);
-        if (keys && !self->trust_.keys) self->trust_.keys = *keys;
-        if (keys) fill_missing_keys(*self->trust_.keys, *keys);
-        const auto calls = std::exchange(self->learning_, {});
-        lock.unlock();
-        for (const CallPointer& each : calls) {
-          each->has_learned_keys = keys.ok();
-          if (keys || (each != calls.front() && each->budget.left().deadline > Duration::zero())) {
-            self->ask(each);
-          } else {
-            self->finish(each, keys.error());
-          }
-        }
-      });
+  fetch_keys(client_, call->budget.left(),
+             [self = shared_from_this()](const Result<ledger::ClusterKeys>& keys) {
+               self->run([self, keys] { self->keys_fetched(keys); });
+             });
+}
+
+void Verifier::keys_fetched(Result<ledger::ClusterKeys> keys) {
+  if (!keys && is_result(keys.error().code)) {
+    keys = Error{ErrorCode::unverified, "a node refused to name the keys of the voters"};
+  }
+  std::unique_lock lock(mutex_);
+  if (keys && !trust_.keys) trust_.keys = *keys;
+  if (keys) fill_missing_keys(*trust_.keys, *keys);
+  publish();
+  const auto calls = std::exchange(learning_, {});
+  lock.unlock();
+  for (const CallPointer& each : calls) {
+    each->has_learned_keys = keys.ok();
+    if (keys || (each != calls.front() && each->budget.left().deadline > Duration::zero())) {
+      ask(each);
+    } else {
+      finish(each, keys.error());
+    }
+  }
 }
 
 void Verifier::answered(const CallPointer& call, const Outcome& answer) {
@@ -166,14 +185,49 @@ void Verifier::answered(const CallPointer& call, const Outcome& answer) {
                                   "that the blocks of a node continue it"});
   }
   auto proven = read_proof(client_, call->range, answer);
-  const auto verdict = proven ? judge(*call, *proven) : proven.error();
-  if (!verdict) return finish(call, verdict.error());
-  if (*verdict == Verdict::ask_again) return ask(call);
-  if (*verdict == Verdict::learn_keys) return learn_keys(call);
-  finish(call, std::move(proven));
+  if (!proven) return finish(call, proven.error());
+  if (file_.empty()) {
+    const auto verdict = judge(*call, *proven, {});
+    return proceed({call, std::move(*proven)}, verdict);
+  }
+  awaiting_lock_.push_back({call, std::move(*proven)});
+  if (awaiting_lock_.size() == 1) await_lock();
 }
 
-Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven) {
+// Tries the lock once for all calls that need it, and again later while some have time left.
+void Verifier::await_lock() {
+  std::vector<std::pair<Answered, Result<Verdict>>> judged;
+  {
+    const auto held = lock_beside(file_, Duration::zero());
+    const Result<void> writable = held ? Result<void>() : held.error();
+    const bool is_taken = !held && held.error().code == ErrorCode::timeout;
+    for (Answered& each : std::exchange(awaiting_lock_, {})) {
+      if (is_taken && client_.is_closing()) {
+        judged.emplace_back(std::move(each),
+                            Error{ErrorCode::shutting_down, "the client was closed"});
+      } else if (is_taken && each.call->budget.left().deadline > Duration::zero()) {
+        awaiting_lock_.push_back(std::move(each));
+      } else {
+        auto verdict = judge(*each.call, each.proven, writable);
+        judged.emplace_back(std::move(each), std::move(verdict));
+      }
+    }
+  }
+  if (!awaiting_lock_.empty()) {
+    client_.on_file_thread([self = shared_from_this()] { self->await_lock(); }, kLockRetry);
+  }
+  for (auto& [each, verdict] : judged) proceed(std::move(each), verdict);
+}
+
+void Verifier::proceed(Answered answered, const Result<Verdict>& verdict) {
+  if (!verdict) return finish(answered.call, verdict.error());
+  if (*verdict == Verdict::ask_again) return ask(answered.call);
+  if (*verdict == Verdict::learn_keys) return learn_keys(answered.call);
+  finish(answered.call, std::move(answered.proven));
+}
+
+Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven,
+                                          const Result<void>& writable) {
   const std::lock_guard lock(mutex_);
   const ClusterId cluster = proven.checkpoint.cluster;
   if (cluster != trust_.keys->cluster || cluster != client_.options().cluster.value_or(cluster)) {
@@ -201,13 +255,12 @@ Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven
       !ledger::verify_extends(known.checkpoint, proven.checkpoint, proven.consistency)) {
     return conflict(known, proven);
   }
-  return remember(call, proven);
+  return remember(call, proven, writable);
 }
 
-Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& proven) {
-  const auto held =
-      file_.empty() ? std::shared_ptr<void>() : lock_beside(file_, *call.budget.left().deadline);
-  if (!held) return held.error();
+Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& proven,
+                                             const Result<void>& writable) {
+  if (!writable && !tolerates(writable.error())) return writable.error();
   if (auto loaded = reload(); !loaded) return loaded.error();
   if (signed_note_.empty()) return Verdict::ask_again;  // the file has other keys now
   // Nothing shows whether given keys are newer than the stored ones: a thief can sign with old
@@ -225,14 +278,21 @@ Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& pro
   } else if (file_.empty() || keys == stored_keys_) {
     return Verdict::accepted;
   }
-  if (!file_.empty()) {
+  if (!file_.empty() && writable) {
     const auto written = write_trust(file_, {keys, proven.checkpoint, proven.note});
-    if (!written) return written.error();
-    stored_keys_ = keys;
+    if (!written && !tolerates(written.error())) return written.error();
+    if (written) stored_keys_ = keys;
   }
   trust_.checkpoint = proven.checkpoint;
   trust_.note = proven.note;
+  publish();
   return Verdict::accepted;
+}
+
+bool Verifier::tolerates(const Error& error) {
+  if (!warn_ || error.code != ErrorCode::io) return false;
+  if (!std::exchange(has_warned_, true)) warn_(error);
+  return true;
 }
 
 void Verifier::finish(const CallPointer& call, Result<Proven> result) {
@@ -263,6 +323,7 @@ Result<void> Verifier::reload() {
     trust_.checkpoint = stored->checkpoint;
     trust_.note = std::move(stored->note);
   }
+  publish();
   return {};
 }
 

@@ -34,7 +34,8 @@ struct Proven {
 [[nodiscard]] Outcome outcome_of(const Result<Proven>& proven);
 
 // Create it with std::make_shared. Any number of threads may use it at once; callbacks run as those
-// of the client do.
+// of the client do. The file is used on the client's file thread only, and no thread waits for its
+// lock.
 //
 // Invariants:
 //  1. A majority of the keys has signed every checkpoint that it accepts.
@@ -49,6 +50,10 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   explicit Verifier(Client& client, std::optional<ledger::ClusterKeys> keys = std::nullopt,
                     std::filesystem::path file = {});
 
+  // Call it before the first read. If the file cannot be written (a full or read-only disk), reads
+  // are still checked against it, the checkpoint is kept in memory, and `warn` is called once.
+  void tolerate_unwritable_file(std::function<void(const Error&)> warn) { warn_ = std::move(warn); }
+
   // The first page of a range, at a checkpoint that has every write acknowledged before.
   // Errors: unverified; pruned (the remembered checkpoint is too old); io; those of the call.
   void prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done);
@@ -60,9 +65,10 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   void get(std::string_view key, const CallOptions& call, Done<Proven> done);
   [[nodiscard]] Result<Proven> get(std::string_view key, const CallOptions& call = {});
 
-  // The keys and the newest checkpoint, as of the last call.
+  // The keys and the newest checkpoint, as of the last call. Waits for no file.
   [[nodiscard]] Trust trust() const;
-  // The height of the newest checkpoint, including that of the file; 0 before the first.
+  // The height of the newest checkpoint, including that of the file; 0 before the first. Reads
+  // the file, so call it on the file thread.
   [[nodiscard]] Result<Height> remembered_height();
   [[nodiscard]] Client& client() const { return client_; }
 
@@ -71,14 +77,28 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   using CallPointer = std::shared_ptr<Call>;
   enum class Verdict : std::uint8_t { accepted, ask_again, learn_keys };
 
+  struct Answered {
+    CallPointer call;
+    Proven proven;
+  };
+
+  // On the file thread if there is a file, else at once.
+  void run(std::function<void()> step);
   void ask(const CallPointer& call);
   void learn_keys(const CallPointer& call);
   void answered(const CallPointer& call, const Outcome& answer);
+  void keys_fetched(Result<ledger::ClusterKeys> keys);
+  void await_lock();
+  void proceed(Answered answered, const Result<Verdict>& verdict);
   void finish(const CallPointer& call, Result<Proven> result);
-  [[nodiscard]] Result<Verdict> judge(const Call& call, const Proven& proven);
-  // These two need the mutex.
-  [[nodiscard]] Result<Verdict> remember(const Call& call, const Proven& proven);
+  [[nodiscard]] Result<Verdict> judge(const Call& call, const Proven& proven,
+                                      const Result<void>& writable);
+  // These need the mutex.
+  [[nodiscard]] Result<Verdict> remember(const Call& call, const Proven& proven,
+                                         const Result<void>& writable);
   [[nodiscard]] Result<void> reload();
+  [[nodiscard]] bool tolerates(const Error& error);
+  void publish();
 
   [[nodiscard]] Error conflict(const Trust& known, const Proven& proven) const;
   [[nodiscard]] std::string how_to_forget() const;
@@ -88,7 +108,14 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   const std::filesystem::path file_;
   std::atomic<std::uint64_t> calls_ = 0;
 
-  mutable std::mutex mutex_;  // guards what follows
+  std::function<void(const Error&)> warn_;
+  std::vector<Answered> awaiting_lock_;  // the file thread's
+
+  mutable std::mutex published_mutex_;  // never held for long
+  Trust published_;                     // a copy of trust_
+
+  std::mutex mutex_;  // guards what follows; held while the file is read or written
+  bool has_warned_ = false;
   Trust trust_;
   std::string signed_note_;  // the last one whose signatures were found valid
   std::optional<ledger::ClusterKeys> stored_keys_;  // those last seen in the file

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "unit/client/fake_node.hpp"
+#include "unit/net/plain_server.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -104,7 +105,8 @@ TEST(Client, RefusesBadOptions) {
                                "tcp://[]:1",
                                "tcp://::1:1",
                                "tcp://host/:1",
-                               "tcp://host:1:1"}) {
+                               "tcp://host:1:1",
+                               "tcp://127.0.0.010:1"}) {
     options.endpoints = {endpoint};
     EXPECT_FALSE(Client::connect(options).ok()) << endpoint;
   }
@@ -131,6 +133,25 @@ TEST(Client, ConnectsAgainToANodeThatRefusedIt) {
   node =
       std::make_unique<FakeNode>(FakeNode::always(ErrorCode::ok), endpoint, ClusterId(1), server);
   EXPECT_TRUE(db->get("key").get().ok());
+}
+
+TEST(Client, NamesWhatAnswersInPlaceOfANodeAndConnectsOnceTheNodeIsBack) {
+  const net::KeyPair server = net::draw_key_pair();
+  for (const bool answers : {true, false}) {
+    std::optional<net::test::PlainServer> proxy;
+    proxy.emplace(answers ? std::optional(net::test::kServiceUnavailable) : std::nullopt);
+    const std::string endpoint = proxy->endpoint();
+    const auto db = *Client::connect({.endpoints = {endpoint},
+                                      .secret_key = net::draw_key_pair().secret_key,
+                                      .server_keys = {{endpoint, server.public_key}}});
+    const auto failed = db->get("key", ReadMode::linearizable, within(milliseconds(700))).get();
+    const std::string& message = failed.message;
+    EXPECT_NE(message.find(answers ? "is not ZeroMQ" : "too slow"), message.npos) << message;
+    EXPECT_EQ(message.find("key"), message.npos) << message;
+    proxy.reset();
+    const FakeNode node(FakeNode::always(ErrorCode::ok), endpoint, ClusterId(1), server);
+    EXPECT_TRUE(db->get("key").get().ok());
+  }
 }
 
 TEST(Client, GoesToTheNextNodeWhenNobodyListens) {

@@ -114,6 +114,67 @@ TEST_F(DispatcherTest, MovesEverythingOnceAnotherNodeAnswersInPlaceOfASilentOne)
   EXPECT_EQ(all_ids(1).size(), 48u);
 }
 
+TEST_F(DispatcherTest, WaitsForALargeWriteWhileItsNodeAnswersProbes) {
+  for (const std::size_t endpoint : {0, 1}) dispatcher_->connected(endpoint, now_);
+  const auto call = put("large", milliseconds(10'000), kv::kValueBytesMax);
+  open_session();
+  ASSERT_EQ(ids(0).size(), 1u);
+  for (int i = 0; i < 20; ++i) {
+    pass(milliseconds(200));
+    const auto probe = std::get<wire::GetRequest>(packet(0).at(0));
+    EXPECT_EQ(probe.key.view(), std::string("large\0", 6));
+    reply(0, probe.id, ErrorCode::not_found);
+  }
+  EXPECT_FALSE(dispatcher_->has_queued(1));
+  pass(milliseconds(2100));
+  EXPECT_EQ(ids(1).size(), 1u) << "the node has fallen silent";
+  EXPECT_FALSE(call->end);
+}
+
+TEST_F(DispatcherTest, WaitsWhileALargePacketMovesButNotForAKernelThatOnlyAcknowledges) {
+  for (const std::size_t endpoint : {0, 1}) dispatcher_->connected(endpoint, now_);
+  (void)get("large");
+  (void)ids(0);
+  net::TcpState tcp;
+  const auto moves = [&](std::uint64_t& counter) {
+    for (int i = 0; i < 10; ++i) {
+      counter += 60'000;
+      dispatcher_->measured(0, tcp, now_);
+      pass(milliseconds(100));
+    }
+    return !dispatcher_->has_queued(1);
+  };
+  EXPECT_TRUE(moves(tcp.bytes_received));
+  tcp.unacknowledged_bytes = 500'000;
+  EXPECT_TRUE(moves(tcp.bytes_acknowledged));
+  tcp.unacknowledged_bytes = 0;
+  EXPECT_FALSE(moves(tcp.bytes_acknowledged));
+}
+
+TEST_F(DispatcherTest, TheLimitOfTheDataRefusesOneCopyOnly) {
+  const auto only = put("a");
+  open_session();
+  reply(0, ids(0).at(0), ErrorCode::too_large);
+  EXPECT_EQ(only->end->code, ErrorCode::too_large);
+  EXPECT_TRUE(only->end->message.starts_with("the data has reached its limit"));
+  const auto copied = put("b");
+  (void)ids(0);
+  pass(milliseconds(510));
+  reply(1, ids(1).at(0), ErrorCode::too_large);
+  EXPECT_TRUE(copied->outcome_unknown);
+}
+
+TEST_F(DispatcherTest, SaysWhyANameLeadsNowhere) {
+  dispatcher_->dialled(0, {net::DialEvent::Kind::unresolved, "cannot resolve a: unknown"}, now_);
+  dispatcher_->dialled(1, {net::DialEvent::Kind::resolving}, now_);
+  dispatcher_->dialled(2, {net::DialEvent::Kind::timed_out}, now_);
+  const auto call = get("a");
+  pass(milliseconds(5000));
+  EXPECT_EQ(call->end->message,
+            "cannot resolve the name of tcp://b:1 in time; cannot connect to tcp://a:1 (cannot "
+            "resolve a: unknown); cannot connect to tcp://c:1 (timed out); nothing was read");
+}
+
 TEST_F(DispatcherTest, HasNoMoreThanSoManyBytesUnderWay) {
   for (int i = 0; i < 100; ++i) (void)put("large", milliseconds(5000), std::size_t{64} << 10);
   open_session();
@@ -263,13 +324,15 @@ TEST_F(DispatcherTest, AFixedEndpointIsAskedAndNoOther) {
 }
 
 TEST_F(DispatcherTest, TellsANodeThatIsSilentFromAPlaceWhereNobodyListens) {
-  dispatcher_->dialled(0, false);
-  dispatcher_->disconnected(0, now_);
+  using Kind = net::DialEvent::Kind;
+  dispatcher_->dialled(0, {Kind::refused}, now_);
   EXPECT_EQ(get("a", 0)->end->message, "cannot connect to tcp://a:1; nothing was read");
   // Somebody takes the connection and never greets, as a paused process does.
-  dispatcher_->dialled(1, true);
-  dispatcher_->disconnected(1, now_);
-  EXPECT_EQ(get("a", 1)->end->message, "no answer from tcp://b:1; nothing was read");
+  dispatcher_->dialled(1, {Kind::accepted}, now_);
+  dispatcher_->dialled(1, {Kind::handshake_slow}, now_);
+  EXPECT_EQ(get("a", 1)->end->message,
+            "no answer from tcp://b:1 (the handshake is too slow: a paused node, or a slow link); "
+            "nothing was read");
   const auto call = get("a", 2);
   pass(milliseconds(5000));
   ASSERT_TRUE(call->end);

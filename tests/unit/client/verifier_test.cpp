@@ -207,6 +207,47 @@ TEST(Verifier, GivesUpIfTheFileStaysLocked) {
   std::filesystem::remove(file + ".lock");
 }
 
+TEST(Verifier, ALockedFileDelaysOnlyTheCallsThatNeedIt) {
+  const std::string file = testing::TempDir() + "paxledger-waits-" + std::to_string(::getpid());
+  const Reader reader({"a"});
+  const auto verifier = std::make_shared<Verifier>(*reader.db, three_keys(), file);
+  const auto begin = [&] {
+    return as_future<Result<Proven>>([&](auto done) { verifier->get("a", {}, std::move(done)); });
+  };
+  const CallOptions brief{std::chrono::milliseconds(200)};
+  std::optional held(lock_beside(file, {}));
+  auto patient = begin();
+  EXPECT_EQ(code_of(verifier->get("a", brief)), ErrorCode::timeout);
+  EXPECT_TRUE(reader.verifier->get("a")) << "the I/O thread is free";
+  EXPECT_TRUE(verifier->trust().note.empty());
+  held.reset();
+  EXPECT_TRUE(patient.get());
+  EXPECT_EQ(verifier->trust().note, read_trust(file)->note);
+
+  held.emplace(lock_beside(file, {}));
+  patient = begin();
+  EXPECT_FALSE(verifier->get("a", brief));
+  reader.db->close();
+  EXPECT_EQ(code_of(patient.get()), ErrorCode::shutting_down);
+  for (const char* suffix : {"", ".lock"}) std::filesystem::remove(file + suffix);
+}
+
+TEST(Verifier, MayKeepInMemoryWhatItCannotWrite) {
+  const std::string file = testing::TempDir() + "paxledger-full-" + std::to_string(::getpid());
+  ASSERT_TRUE(write_trust(file, {three_keys(), {}, History("a").note()}));
+  std::filesystem::create_directory(file + ".lock");  // which not even root can open for writing
+  const Reader reader({"ab", "x", "ab", "axy"});
+  const auto verifier = std::make_shared<Verifier>(*reader.db, three_keys(), file);
+  EXPECT_EQ(code_of(verifier->get("a")), ErrorCode::io);
+  int warnings = 0;
+  verifier->tolerate_unwritable_file([&](const Error&) { ++warnings; });
+  EXPECT_EQ(code_of(verifier->get("a")), ErrorCode::unverified) << "against the file";
+  EXPECT_TRUE(verifier->get("a"));
+  EXPECT_EQ(code_of(verifier->get("a")), ErrorCode::unverified) << "against the memory";
+  EXPECT_EQ(warnings, 1);
+  for (const char* suffix : {"", ".lock"}) std::filesystem::remove(file + suffix);
+}
+
 TEST(VerifiedScan, RefusesPagesThatDoNotFit) {
   const History truth("abc");
   EXPECT_EQ(code_of(Reader({truth, "abcd"}).scan_all()), ErrorCode::unverified);
