@@ -152,6 +152,11 @@ Result<Listener> Listener::open(Context& context, const ListenerSettings& settin
   auto state = std::make_unique<State>(std::move(*router), std::move(*monitor), settings);
   const auto bound = net::bind(state->router.raw(), settings.endpoint, !settings.keys);
   if (!bound) return bound.error();
+  // Makes the ROUTER ignore the routing ids that connections name. It would neither read nor free
+  // the messages of one whose id is taken. Connections keep the options of bind(), so they speak
+  // ZMTP.
+  const int ignore_ids = 1;
+  zmq_setsockopt(state->router.raw().handle(), ZMQ_ROUTER_RAW, &ignore_ids, sizeof ignore_ids);
   return Listener(std::move(state));
 }
 

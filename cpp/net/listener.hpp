@@ -40,7 +40,7 @@ class Listener {
   // As PolledSocket::read. Read in no other way, or connections seem to keep what they sent.
   FrameReader::Got read(FrameReader& reader);
 
-  // For sending and polling.
+  // For polling, and for sending; an empty packet closes the connection.
   [[nodiscard]] PolledSocket& socket();
   // The actual address, if port 0 was asked for.
   [[nodiscard]] std::string endpoint() const;

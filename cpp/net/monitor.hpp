@@ -18,7 +18,7 @@ struct MonitorEvent {
 };
 
 // One thread owns it. libzmq's I/O thread blocks on an event that has no reader, so stop() the
-// monitor, or read it up to ZMQ_EVENT_MONITOR_STOPPED, before it is destroyed.
+// monitor before it is destroyed.
 class Monitor {
  public:
   // Errors: io.

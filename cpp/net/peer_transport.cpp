@@ -21,32 +21,26 @@ DropReason reason_of(Sent outcome) {
 
 }  // namespace
 
-PeerTransport::PeerTransport(Context& context, PeerTransportSettings settings, std::jthread limiter,
-                             zmq::socket_t router, Alarm connections)
+PeerTransport::PeerTransport(Context& context, PeerTransportSettings settings, Listener listener,
+                             Alarm connections)
     : context_(&context),
       settings_(std::move(settings)),
-      limiter_(std::move(limiter)),
-      router_(std::move(router)),
+      listener_(std::move(listener)),
       connections_(std::move(connections)),
       filter_(settings_.fault_seed) {}
 
 Result<PeerTransport> PeerTransport::open(Context& context, PeerTransportSettings settings) {
-  auto router =
-      context.open(zmq::socket_type::router, {.messages_received_max = kUnreadPacketsMax});
-  if (!router) return router.error();
-  if (settings.keys) {
-    const auto secured = require_keys(*router, *settings.keys, kPeerDomain);
-    if (!secured) return secured.error();
-  }
-  const auto bound = net::bind(*router, settings.listen_endpoint, !settings.keys);
-  if (!bound) return bound.error();
+  // More descriptors than clients get, so that peers can always connect.
+  auto listener = Listener::open(context, {.endpoint = settings.listen_endpoint,
+                                           .keys = settings.keys,
+                                           .domain = kPeerDomain,
+                                           .bounds = {.messages_received_max = kUnreadPacketsMax},
+                                           .first_refused = descriptor_limit() / 8 * 5});
+  if (!listener) return listener.error();
   auto connections = Alarm::create();
   if (!connections) return connections.error();
-  // A higher limit than that of clients, so that peers can always connect.
-  auto limiter = limit_connections(context, *router, descriptor_limit() / 8 * 5);
-  if (!limiter) return limiter.error();
   const std::vector<PeerAddress> peers = settings.peers;
-  PeerTransport transport(context, std::move(settings), std::move(*limiter), std::move(*router),
+  PeerTransport transport(context, std::move(settings), std::move(*listener),
                           std::move(*connections));
   if (auto connected = transport.set_peers(peers); !connected) return connected.error();
   return transport;
@@ -193,7 +187,7 @@ Error PeerTransport::drop(DropReason reason, std::string message) {
 
 Result<std::optional<wire::PeerPacket>> PeerTransport::receive(Instant now) {
   while (true) {
-    switch (router_.read(reader_)) {
+    switch (listener_.read(reader_)) {
       case FrameReader::Got::nothing:
       case FrameReader::Got::failed:
         return std::optional<wire::PeerPacket>();

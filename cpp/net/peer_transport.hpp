@@ -12,7 +12,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <thread>
 #include <variant>
 #include <vector>
 #include <zmq.hpp>
@@ -29,6 +28,7 @@
 #include "net/frames.hpp"
 #include "net/inflow.hpp"
 #include "net/link_filter.hpp"
+#include "net/listener.hpp"
 #include "net/polled_socket.hpp"
 #include "paxos/messages.hpp"
 #include "wire/peer_messages.hpp"
@@ -113,7 +113,7 @@ class PeerTransport {
   std::vector<BusyLink> find_busy_links(Instant now);
 
   // For a Poller: readable when receive(), and when tend_connections() is to be called.
-  [[nodiscard]] PolledSocket& pollable() { return router_; }
+  [[nodiscard]] PolledSocket& pollable() { return listener_.socket(); }
   [[nodiscard]] int connections_descriptor() const { return connections_.descriptor(); }
 
   [[nodiscard]] LinkFilter& faults() { return filter_; }
@@ -125,7 +125,7 @@ class PeerTransport {
   // Sent to each peer, including messages that an injected fault drops.
   [[nodiscard]] const std::map<NodeId, MessageCounts>& messages_sent() const { return sent_; }
   // The actual address, if port 0 was configured.
-  [[nodiscard]] std::string endpoint() const { return bound_endpoint(router_.raw()); }
+  [[nodiscard]] std::string endpoint() const { return listener_.endpoint(); }
 
   // Connects to new peers and to new addresses, and forgets all others. Errors: configuration, io.
   Result<void> set_peers(const std::vector<PeerAddress>& peers);
@@ -139,8 +139,8 @@ class PeerTransport {
     std::optional<Inflow> inflow;  // the peer's own connection for data
   };
 
-  PeerTransport(Context& context, PeerTransportSettings settings, std::jthread limiter,
-                zmq::socket_t router, Alarm connections);
+  PeerTransport(Context& context, PeerTransportSettings settings, Listener listener,
+                Alarm connections);
 
   Result<void> connect_peer(const PeerAddress& peer);
   Result<Dialer> dial(const PeerAddress& peer);
@@ -154,8 +154,7 @@ class PeerTransport {
 
   Context* context_;
   PeerTransportSettings settings_;
-  std::jthread limiter_;  // before router_, whose end it waits for
-  PolledSocket router_;
+  Listener listener_;
   FrameReader reader_;
   Alarm connections_;  // watches the dialers of peers_
   std::map<NodeId, Peer> peers_;

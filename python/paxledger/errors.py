@@ -77,7 +77,7 @@ class Overloaded(Error):
 
 
 class TooLarge(Error, ValueError):
-    """A key has more than 4,096 bytes or a value more than 1,048,576; no effect."""
+    """A key has over 4,096 bytes, a value over 1 MiB, or the data is at its limit; no effect."""
 
     code = "too_large"
 

@@ -10,6 +10,7 @@ import socket
 import struct
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import msgpack
@@ -182,28 +183,38 @@ def resident_bytes(node: Node) -> int:
 
 
 @pytest.mark.parametrize("door", ["client", "peer"])
-def test_a_message_that_never_ends_is_never_taken_in_and_goes_with_its_connection(
-    cluster: Cluster, door: str
+@pytest.mark.parametrize(
+    "frames",
+    [b"\x01\x01x" * 350_000, b"\x03" + (1 << 20).to_bytes(8, "big") + bytes(1 << 20)],
+    ids=["tiny", "large"],
+)
+def test_messages_that_never_end_take_little_memory_and_lose_their_connections(
+    cluster: Cluster, door: str, frames: bytes
 ) -> None:
-    """libzmq collects frames without a bound (docs/reference/peer-protocol.md), but frees them."""
     node = cluster.leader()
     port = node.client_port if door == "client" else node.peer_port
-    # A frame of one byte with more to come: three bytes, and 64 of memory in libzmq.
-    frames = b"\x01\x01x" * 700_000
-    before = resident_bytes(node)
-    most = 0
-    for _ in range(16):
+
+    def send_until_closed() -> None:
         with socket.create_connection(("127.0.0.1", port), timeout=scaled(30)) as connection:
             connection.sendall(GREETING + READY)
             said = b""
             while b"ROUTER" not in said:  # it has said its part of the handshake
                 said += connection.recv(4096)
-            connection.sendall(frames)
-            connection.shutdown(socket.SHUT_WR)
-            assert connection.recv(1) == b"", "everything was read, and nothing answered"
-        most = max(most, resident_bytes(node) - before)
-        assert cluster.client(node).put(b"k", b"v").ok
-    assert most < 400 << 20, f"16 times 43 MiB were collected, and {most >> 20} MiB are kept"
+            with pytest.raises(ConnectionError):
+                connection.sendall(endless)
+
+    endless = frames * 96
+    client = cluster.client(node)
+    before = most = resident_bytes(node)
+    with ThreadPoolExecutor(3) as pool:
+        senders = [pool.submit(send_until_closed) for _ in range(3)]
+        while wait(senders, timeout=0.02).not_done:
+            most = max(most, resident_bytes(node))
+            assert client.put(b"k", b"v").ok
+    for sender in senders:
+        sender.result()
+    assert most - before < 64 << 20
+    assert client.put(b"k", bytes(1 << 20)).ok
     assert cluster.leader() is node
 
 

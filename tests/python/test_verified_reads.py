@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -88,6 +90,25 @@ def test_one_address_is_enough_while_nodes_come_and_go(make_cluster: MakeCluster
             node.start()
             cluster.wait_serving()
         assert db.trusted_keys == cluster.command("member", "keys").stdout
+
+
+def test_a_locked_trust_file_delays_only_verified_calls(serving: Cluster, tmp_path: Path) -> None:
+    timeout = scaled(20)
+    with paxledger.Client(serving.endpoints, trust_file=tmp_path / "trust", timeout=timeout) as db:
+        db.put("k", "v")
+        assert db.get("k", verify=True) == b"v"
+        with (tmp_path / "trust.lock").open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            waiting = [db.futures.get("k", verify=True)]
+            with pytest.raises(paxledger.Timeout, match="holds the lock"):
+                db.get("k", verify=True, timeout=scaled(0.5))
+            begin = time.monotonic()
+            waiting.append(db.futures.put("other", "v", receipt=tmp_path / "receipt"))
+            assert db.checkpoint
+            assert db.get("k") == b"v"
+            assert time.monotonic() - begin < timeout / 4
+            assert not any(each.done() for each in waiting)
+        assert all(each.result() for each in waiting)
 
 
 def test_a_fork_is_refused_with_evidence(make_cluster: MakeCluster, tmp_path: Path) -> None:

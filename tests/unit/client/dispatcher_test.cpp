@@ -94,6 +94,8 @@ TEST_F(DispatcherTest, DoesNotSendEverythingTwiceToAClusterThatIsSlow) {
   const auto copies = all_ids(1);
   EXPECT_EQ(copies.size(), 16u) << "one packet's bytes";
   pass(milliseconds(400));
+  const auto probe = packet(1);
+  EXPECT_TRUE(probe.size() == 1 && std::holds_alternative<wire::GetRequest>(probe[0]));
   EXPECT_FALSE(dispatcher_->has_queued(1));
   reply(0, first[0], ErrorCode::ok);
   reply(1, copies[1], ErrorCode::ok);

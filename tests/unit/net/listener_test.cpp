@@ -22,6 +22,7 @@ class ListenerTest : public testing::TestWithParam<bool> {
           closed(Monitor::open(test.senders_, socket, ZMQ_EVENT_DISCONNECTED).value()) {
       EXPECT_TRUE(!GetParam() || use_keys(socket, draw_key_pair(), test.keys_.public_key).ok());
       socket.set(zmq::sockopt::immediate, false);
+      socket.set(zmq::sockopt::routing_id, "the same for all");  // which must not matter
       socket.connect(to.endpoint());
     }
     Sender(const Sender&) = delete;

@@ -1,0 +1,128 @@
+"""Clients and nodes through outages, slow links and changing names, in a network of their own."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import subprocess
+import sys
+
+import pytest
+
+from machines import Machines
+from namespaces import SYSTEM_PATH
+from waiting import scaled
+
+PRELUDE = f"""
+import asyncio, json, subprocess, time
+import paxledger
+
+def shell(command):
+    subprocess.run(command, shell=True, check=True, env={{"PATH": {SYSTEM_PATH!r}}})
+
+def seconds_until(call):
+    begin = time.monotonic()
+    while time.monotonic() - begin < 20:
+        try:
+            call()
+            break
+        except (paxledger.Error, OSError):
+            time.sleep(0.02)
+    return time.monotonic() - begin
+"""
+
+
+@pytest.fixture
+def machine(tmp_path):
+    """Three nodes on the loopback interface of the machine m1."""
+    with contextlib.closing(Machines(tmp_path, ["m1"])) as machines:
+        nodes = "".join(
+            f"  - {{id: {i}, peer: 'localhost:720{i}', client: '{host}:710{i}', "
+            f"http: '127.0.0.1:730{i}'}}\n"
+            for i, host in enumerate(["127.0.0.1", "[::1]", "localhost"], 1)
+        )
+        (tmp_path / "m1/cluster.yaml").write_text(f"cluster: test\nnodes:\n{nodes}")
+        machines.run("m1", "ip link set lo mtu 1500; paxledger up")
+        yield machines
+
+
+def run(machine, script):
+    """Returns the JSON that the script prints."""
+    command = [*machine.inside("m1"), sys.executable, "-c", PRELUDE + script]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=scaled(60), check=False)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+OUTAGE = """
+db = paxledger.Client("cluster.yaml")
+db.put("k", "before")
+
+def read_at_every_node():
+    for node in 1, 2, 3:
+        db.get("k", consistency="local", node=node, timeout=0.3)
+
+read_at_every_node()
+shell("tc qdisc add dev lo ingress; tc filter add dev lo ingress bpf da bytecode '1,6 0 0 2'")
+db.futures.put("k", "lost")  # one connection has data under way, the others are idle
+time.sleep(SECONDS)
+shell("tc qdisc del dev lo ingress")
+read = seconds_until(read_at_every_node)
+print(json.dumps([read, read + seconds_until(lambda: db.put("k", "after", timeout=0.5))]))
+"""
+
+
+# Each just misses a retransmission, the worst case for TCP alone.
+@pytest.mark.parametrize("seconds", [1.5, 7, pytest.param(30, marks=pytest.mark.long)])
+def test_connections_work_again_within_two_seconds_after_an_outage(machine, seconds):
+    read, written = run(machine, OUTAGE.replace("SECONDS", str(seconds)))
+    assert read < scaled(2)
+    assert written < scaled(3), "the connections of the nodes, and an election"
+
+
+def test_a_large_reply_on_a_slow_link_is_neither_cut_nor_asked_for_twice(machine):
+    sent = run(
+        machine,
+        """
+def sent_bytes():
+    return next(int(line.split()[1]) for line in open("/proc/net/dev") if "lo:" in line)
+
+db = paxledger.Client("cluster.yaml", timeout=20)
+db.put("k", bytes(1_000_000))
+for node in 1, 2, 3:
+    db.get("k", node=node)
+shell("tc qdisc add dev lo root tbf rate 2500kbit burst 32kbit latency 100ms")
+before = sent_bytes()
+assert len(db.get("k")) == 1_000_000
+print(sent_bytes() - before)
+""",
+    )
+    assert sent < 1_600_000
+
+
+def test_clients_follow_a_name_and_say_when_it_is_unknown(machine):
+    unknown, found = run(
+        machine,
+        """
+def set_host(addresses):
+    with open("/etc/hosts", "a") as hosts:
+        hosts.writelines(f"{each} db.test\\n" for each in addresses)
+
+async def read():
+    async with paxledger.AsyncClient("db.test:7102") as other:
+        return await other.get("k")
+
+db = paxledger.Client("db.test:7102")
+try:
+    db.get("k", timeout=1)
+except paxledger.Error as error:
+    unknown = str(error)
+set_host(["127.0.0.9"])  # nothing listens there
+time.sleep(0.6)
+set_host(["::1"])
+db.put("k", "v")
+print(json.dumps([unknown, asyncio.run(read()).decode()]))
+""",
+    )
+    assert "cannot resolve db.test" in unknown
+    assert found == "v"
