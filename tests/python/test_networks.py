@@ -17,6 +17,8 @@ PRELUDE = f"""
 import asyncio, json, subprocess, time
 import paxledger
 
+NODES = {{1: "127.0.0.1:7101", 2: "[::1]:7102", 3: "localhost:7103"}}
+
 def shell(command):
     subprocess.run(command, shell=True, check=True, env={{"PATH": {SYSTEM_PATH!r}}})
 
@@ -55,7 +57,7 @@ def run(machine, script):
 
 
 OUTAGE = """
-db = paxledger.Client("cluster.yaml")
+db = paxledger.Client(NODES)
 db.put("k", "before")
 
 def read_at_every_node():
@@ -87,7 +89,7 @@ def test_a_large_reply_on_a_slow_link_is_neither_cut_nor_asked_for_twice(machine
 def sent_bytes():
     return next(int(line.split()[1]) for line in open("/proc/net/dev") if "lo:" in line)
 
-db = paxledger.Client("cluster.yaml", timeout=20)
+db = paxledger.Client(NODES, timeout=20)
 db.put("k", bytes(1_000_000))
 for node in 1, 2, 3:
     db.get("k", node=node)
