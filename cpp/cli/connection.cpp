@@ -48,6 +48,17 @@ void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys
       signers, keys.keys.size());
 }
 
+// A read must work on a full or read-only disk.
+std::shared_ptr<client::Verifier> make_verifier(client::Client& client,
+                                                std::optional<ledger::ClusterKeys> keys,
+                                                const std::filesystem::path& file) {
+  auto verifier = std::make_shared<client::Verifier>(client, std::move(keys), file);
+  verifier->tolerate_unwritable_file([](const Error& error) {
+    std::cerr << "warning: this checkpoint is not remembered: " << error.message << "\n";
+  });
+  return verifier;
+}
+
 }  // namespace
 
 // The name does not depend on what a node says, or a node could make the client forget.
@@ -84,7 +95,7 @@ Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string
   }
   if (keys_file.empty()) {
     if (stored && stored->keys) warn_of_more_signers(stored->note, *stored->keys);
-    return std::make_shared<client::Verifier>(*client, std::nullopt, *file);
+    return make_verifier(*client, std::nullopt, *file);
   }
   auto keys = client::read_keys(keys_file);
   if (!keys) return keys.error();
@@ -95,7 +106,7 @@ Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string
         "`paxledger member trust {1}`\n",
         file->string(), keys_file);
   }
-  return std::make_shared<client::Verifier>(*client, std::move(*keys), *file);
+  return make_verifier(*client, std::move(*keys), *file);
 }
 
 std::string Connection::name(std::size_t endpoint) const {
