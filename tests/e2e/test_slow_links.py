@@ -55,7 +55,8 @@ class SlowCluster:
             self.machines.limit_rate(name, "5mbit")
 
     def put_large(self, key):
-        self.machines.run(self.leader, f"paxledger put {key} - --timeout 60s <value")
+        leader = f"-f cluster.yaml --endpoint 10.0.0.{NAMES.index(self.leader) + 1}:7101"
+        self.machines.run(self.leader, f"paxledger put {key} - {leader} --timeout 60s <value")
 
     def wait_in_sync(self):
         height = self.status(self.leader)["height"]
