@@ -306,7 +306,7 @@ void Clients::refused(Client& client, std::uint64_t sequence) {
     // An earlier attempt may have been applied before the session ended: the outcome is unknown.
     client.operations.erase(sequence);
     client.state = SessionState::expired;
-  } else if (!finishing_ && prng_.chance(1, 6)) {
+  } else if (operation.code == ErrorCode::too_large || (!finishing_ && prng_.chance(1, 6))) {
     client.operations.erase(sequence);
   }
 }

@@ -59,6 +59,7 @@ void visit(In& in, engine::Limits& limits) {
   in.number("pending_bytes_max", limits.pending_bytes_max, 1, kAny);
   in.number("catch_up_bytes", limits.catch_up_bytes, 1, kAny);
   in.number("checkpoint_bytes", limits.checkpoint_bytes, 1, 1 << 30);
+  in.number("data_bytes_max", limits.data_bytes_max, 0, kAny);
 }
 
 template <class In>

@@ -213,6 +213,9 @@ Profile Profile::draw(Prng& prng) {
   if (prng.chance(1, 2)) draw_checkpoints(prng, heartbeat_us, profile);
   profile.network.closes = prng.chance(1, 2);
   profile.faults.slow_links = prng.chance(1, 5);
+  if (!profile.faults.forgery && !profile.faults.slow_links && prng.chance(1, 6)) {
+    profile.options.limits.data_bytes_max = prng.between(200, 3000);
+  }
   return profile;
 }
 
@@ -257,6 +260,7 @@ std::string Profile::describe() const {
   }
   if (work.close_permille > 0) text += ", closed sessions";
   if (options.limits.checkpoint_bytes < engine::Limits().checkpoint_bytes) text += ", snapshots";
+  if (options.limits.data_bytes_max > 0) text += ", data limit";
   if (options.disk.prunes()) text += ", pruning";
   if (work.proofs_permille > 0) text += ", proofs";
   return text;

@@ -100,7 +100,8 @@ std::string PromptnessCheck::says(NodeId node, const paxos::Message& message, co
                                   const State& after, Instant now) const {
   const OfNode& of = nodes_.at(node);
   if (const auto* reply = std::get_if<paxos::PreVoteReply>(&message)) {
-    return check_pre_vote(of, *reply, before, now);
+    // A node may find in this very step that its state is wrong, and then votes no more.
+    return check_pre_vote(of, *reply, before.leads, !before.non_voting && !after.non_voting, now);
   }
   if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&message)) {
     if (before.non_voting == after.non_voting && heartbeat->non_voting != after.non_voting) {
@@ -129,18 +130,17 @@ std::string PromptnessCheck::says(NodeId node, const paxos::Message& message, co
 }
 
 std::string PromptnessCheck::check_pre_vote(const OfNode& of, const paxos::PreVoteReply& reply,
-                                            const State& before, Instant now) const {
-  const bool heard = before.leads || hears_leader(of, now);
+                                            bool leads, bool votes, Instant now) const {
+  const bool heard = leads || hears_leader(of, now);
   // A node that promised a higher ballot since, as in a new epoch, may ignore the leader.
-  if (reply.granted && (before.leads || (heard && reply.promised <= of.leader_ballot))) {
+  if (reply.granted && (leads || (heard && reply.promised <= of.leader_ballot))) {
     return std::string("grant: grants a pre-vote though it ") +
-           (before.leads ? "leads"
-                         : "heard the leader, node " + std::to_string(of.leader.value()) + ", " +
-                               milliseconds_of(now - of.leader_heard_at) + " ago");
+           (leads ? "leads"
+                  : "heard the leader, node " + std::to_string(of.leader.value()) + ", " +
+                        milliseconds_of(now - of.leader_heard_at) + " ago");
   }
   const bool same_epoch = reply.ballot.epoch == reply.promised.epoch;
-  if (!reply.granted && !heard && !before.non_voting && same_epoch &&
-      reply.ballot > reply.promised) {
+  if (!reply.granted && !heard && votes && same_epoch && reply.ballot > reply.promised) {
     return "grant: refuses a pre-vote for ballot " + to_string(reply.ballot) +
            " though it hears no leader and promised only " + to_string(reply.promised);
   }

@@ -105,7 +105,7 @@ class PromptnessCheck {
   [[nodiscard]] bool is_quorum_with(const OfNode& of, bool (*counts)(const Peer&),
                                     Instant now) const;
   [[nodiscard]] std::string check_pre_vote(const OfNode& of, const paxos::PreVoteReply& reply,
-                                           const State& before, Instant now) const;
+                                           bool leads, bool votes, Instant now) const;
 
   engine::Timing timing_;
   std::uint64_t backlog_bytes_max_;

@@ -23,10 +23,12 @@ constexpr Duration kProbeTimeout = milliseconds(1500);
 
 RunResult Simulation::finish(std::function<void()> poll) {
   poll_ = std::move(poll);
-  const bool forges = plan_.profile.faults.forgery && world_->nodes().size() >= 3;
+  // The phases with forgery and with slow links need their writes to succeed.
+  const bool has_room = plan_.profile.options.limits.data_bytes_max == 0;
+  const bool forges = plan_.profile.faults.forgery && has_room && world_->nodes().size() >= 3;
   if (!failed()) await_recovery();
   if (!failed()) await_clients();
-  if (!failed() && plan_.profile.faults.slow_links) await_slow_links();
+  if (!failed() && plan_.profile.faults.slow_links && has_room) await_slow_links();
   if (world_->checkpoints().replayed().checkpoint_height() > Height(0)) {
     if (!failed()) await_checkpoint();
     if (!failed() && forges) await_rest();

@@ -47,7 +47,10 @@ class SlowCluster:
 
     def received(self, name):
         """Bytes from peers and clients."""
-        line = r'^paxledger_bytes_total\{direction="received"\} (\S+)$'
+        return self.metric(name, 'bytes_total{direction="received"}')
+
+    def metric(self, name, metric):
+        line = rf"^paxledger_{re.escape(metric)} (\S+)$"
         return float(re.search(line, self.page(name, "/metrics"), re.M)[1])
 
     def slow_down(self):
@@ -118,6 +121,6 @@ def test_a_snapshot_crosses_once_and_causes_no_election(machines, tmp_path):
     cluster.slow_down()
     machines.run(cluster.last, "paxledger up --wait 60s")
     cluster.wait_in_sync()
-    assert cluster.status(cluster.last)["counters"]["snapshots_received"] == 1
+    assert cluster.metric(cluster.last, "snapshots_received_total") == 1
     assert cluster.received(cluster.last) < 1.5 * VALUE_BYTES
     assert cluster.status(cluster.leader)["ballot"] == ballot
