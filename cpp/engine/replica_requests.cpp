@@ -199,7 +199,7 @@ void Replica::Impl::watch_data_limit() {
   const DataLimit::Limit limit = data_limit_.lowest(voters_);
   const bool is_reached = limit.is_reached_by(applied_.store().tree().memory_bytes());
   if (!data_limit_.set_reached(is_reached)) return;
-  notice(is_reached ? Notice::Level::error : Notice::Level::info,
+  notice(is_reached ? Notice::Level::warning : Notice::Level::info,
          is_reached ? limit.explain() : "the data is below its limit again");
 }
 
