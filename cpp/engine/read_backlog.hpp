@@ -21,7 +21,7 @@ namespace paxledger::engine {
 class ReadBacklog {
  public:
   // In steps from one node of a tree to the next: some milliseconds.
-  static constexpr std::uint64_t kWorkMax = 100'000;
+  static constexpr std::uint64_t kWorkMax = 50'000;
 
   struct Waiting {
     ClientRead read;

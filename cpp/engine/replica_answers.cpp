@@ -131,8 +131,11 @@ void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state)
   // A proof shows the keys closest to its range. They have the prefix if any key has.
   kv::Tree::Cursor cursor = state.tree.seek(prove.prefix);
   const bool has_prefix = cursor.next().value_or(kv::Entry()).key.starts_with(prove.prefix);
-  // The search for a key may be much deeper than its proof.
-  backlog_.charge(kWorkPerRead + cursor.steps() + state.tree.seek(prove.range.from).steps(), now_);
+  backlog_.charge(kWorkPerRead + cursor.steps(), now_);
+  if (prove.range != kv::KeyRange::of_key(prove.range.from)) {
+    // The search for the first key of a page may be much deeper than its proof.
+    backlog_.charge(2 * state.tree.seek(prove.range.from).steps(), now_);
+  }
   if (!has_prefix) {
     return refuse_read({read, {}}, ErrorCode::unauthorized,
                        "no key begins with \"" + printable(prove.prefix) +

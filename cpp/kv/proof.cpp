@@ -68,6 +68,22 @@ void append_leaf(std::string& out, const Entry& entry, const KeyRange& range) {
   }
 }
 
+// A subtree whose digest is still missing from a proof.
+struct Hidden {
+  std::size_t offset;
+  const TreeNode* node;
+};
+
+// Each node, and the digest at the end of a leaf, is a cache miss. This loads many at a time.
+void fill_in(std::string& proof, const std::vector<Hidden>& hidden) {
+  constexpr std::size_t kAhead = 8;
+  for (std::size_t i = 0; i < hidden.size(); ++i) {
+    if (i + 2 * kAhead < hidden.size()) hidden[i + 2 * kAhead].node->prefetch();
+    if (i + kAhead < hidden.size()) hidden[i + kAhead].node->prefetch_digest();
+    hidden[i].node->digest().view().copy(&proof[hidden[i].offset], sizeof(Digest));
+  }
+}
+
 // A part of a proof that was read completely.
 struct Subtree {
   Digest digest;
@@ -150,14 +166,16 @@ std::string prove_range(const Tree& tree, const KeyRange& range) {
   };
   std::string out;
   std::vector<Part> todo;
+  std::vector<Hidden> hidden;
   if (tree.root() != nullptr)
-    todo.push_back({tree.root(), Sample(search(tree.root(), range.from), range)});
+    todo.push_back({tree.root(), Sample(tree.closest_key(range.from), range)});
   while (!todo.empty()) {
     const auto [node, sample] = todo.back();
     todo.pop_back();
     if (!sample) {
       out += static_cast<char>(Tag::hidden);
-      out += node->digest().view();
+      hidden.push_back({out.size(), node});
+      out.append(sizeof(Digest), '\0');
     } else if (node->is_leaf()) {
       append_leaf(out, node->entry(), range);
     } else {
@@ -176,6 +194,7 @@ std::string prove_range(const Tree& tree, const KeyRange& range) {
       }
     }
   }
+  fill_in(out, hidden);
   return out;
 }
 

@@ -95,6 +95,10 @@ std::size_t Tree::deep_steps_to(std::string_view key, Shortcuts& shortcuts) cons
   return root() == nullptr ? 0 : find_closest(key, shortcuts).deep_steps;
 }
 
+std::string_view Tree::closest_key(std::string_view key) const {
+  return (*find_closest(key, shortcuts_).leaf)->entry().key;
+}
+
 std::optional<Entry> Tree::find(std::string_view key) const {
   std::size_t deep_steps = 0;
   return find(key, deep_steps);
@@ -235,14 +239,19 @@ void Tree::remove(std::string_view key) {
 Tree::Cursor Tree::seek(std::string_view from) const {
   Cursor cursor;
   if (root() == nullptr) return cursor;
+  std::vector<const TreeNode*> path;
+  path.reserve(Shortcuts::kStride);
   const TreeNode* at = root();
-  for (; !at->is_leaf(); ++cursor.steps_) at = at->child(bit_of(from, at->position())).get();
+  for (; !at->is_leaf(); at = at->child(bit_of(from, at->position())).get()) path.push_back(at);
+  cursor.steps_ = path.size();
   const std::string_view closest = at->entry().key;
   const std::size_t position = first_difference(from, closest);
-  for (at = root(); !at->is_leaf() && at->position() < position; ++cursor.steps_) {
-    const std::size_t side = bit_of(from, at->position());
-    if (side == 0) cursor.subtrees_.push_back(at->child(1).get());
-    at = at->child(side).get();
+  for (const TreeNode* node : path) {
+    if (node->position() >= position) {
+      at = node;
+      break;
+    }
+    if (bit_of(from, node->position()) == 0) cursor.subtrees_.push_back(node->child(1).get());
   }
   // All keys below `at` compare with `from` as the closest one does.
   if (closest >= from) cursor.subtrees_.push_back(at);

@@ -43,6 +43,8 @@ class Tree {
   [[nodiscard]] std::optional<Entry> find(std::string_view key, std::size_t& deep_steps) const;
   // That number with other shortcuts, which are valid until the tree changes.
   [[nodiscard]] std::size_t deep_steps_to(std::string_view key, Shortcuts& shortcuts) const;
+  // No key shares more of its first bits with `key`. Precondition: the tree is not empty.
+  [[nodiscard]] std::string_view closest_key(std::string_view key) const;
   // The value of an entry of this tree, to keep. A large one is not copied.
   [[nodiscard]] SharedBytes share_value(const Entry& entry) const;
   // Loads the paths to these keys into the cache, all at the same time.

@@ -11,6 +11,8 @@ namespace {
 
 // Smaller entries are hashed again when their digest is needed, which saves 32 bytes per key.
 constexpr std::size_t kLargeEntryBytes = 512;
+// A proof has the digests of up to nine leaves for each byte of its key.
+constexpr std::size_t kLongKeyBytes = 128;
 
 }  // namespace
 
@@ -51,7 +53,8 @@ Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& ri
 
 NodePointer TreeNode::make_leaf(const Entry& entry) {
   const auto& [key, value, created, revision, version] = entry;
-  const bool is_large = key.size() + value.size() >= kLargeEntryBytes;
+  const bool is_large =
+      key.size() >= kLongKeyBytes || key.size() + value.size() >= kLargeEntryBytes;
   void* const memory =
       ::operator new(sizeof(Leaf) + key.size() + value.size() + (is_large ? sizeof(Digest) : 0));
   auto* const leaf = new (memory) Leaf{{kLeaf, is_large},
@@ -101,6 +104,11 @@ Digest& TreeNode::stored_digest() const {
   if (!is_leaf()) return static_cast<const Inner*>(this)->stored;
   const auto& leaf = *static_cast<const Leaf*>(this);
   return *reinterpret_cast<Digest*>(leaf.bytes() + leaf.key_size + leaf.value_size);
+}
+
+void TreeNode::prefetch_digest() const {
+  if (stores_digest_) __builtin_prefetch(&stored_digest());
+  asm volatile("");  // as in prefetch()
 }
 
 Digest TreeNode::compute_digest() const {

@@ -63,6 +63,7 @@ class TreeNode {
     __builtin_prefetch(first + bytes - 1);
     asm volatile("");  // GCC removes calls of functions that only prefetch
   }
+  void prefetch_digest() const;
 
   // Inner nodes store their digest, and so do leaves with a large key or value.
   [[nodiscard]] bool stores_digest() const { return stores_digest_; }

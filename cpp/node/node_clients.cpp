@@ -39,8 +39,8 @@ std::size_t cost_in(const kv::Tree& tree, const engine::ClientRead& read) {
   if (const auto* lookup = std::get_if<engine::Lookup>(&read.what)) {
     entry = tree.find(lookup->key.view(), steps);
   } else if (const auto* prove = std::get_if<engine::Prove>(&read.what)) {
-    const std::size_t both_ways = tree.seek(prove->range.from).steps();
-    steps = both_ways / 2 - std::min(both_ways / 2, kv::Shortcuts::kStride);
+    const std::size_t depth = tree.seek(prove->range.from).steps();
+    steps = depth - std::min(depth, kv::Shortcuts::kStride);
     if (prove->range == kv::KeyRange::of_key(prove->range.from)) {
       entry = tree.find(prove->range.from, steps);
     }

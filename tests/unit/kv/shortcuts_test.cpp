@@ -171,7 +171,7 @@ TEST(DeepTree, GivesTheProofsThatTheFormatDefines) {
 }
 
 TEST(DeepTree, DoesNotHashLongKeysAgainForAProof) {
-  const Tree tree = tree_of({std::string(600, 'k')});
+  const Tree tree = tree_of({std::string(128, 'k')});
   EXPECT_TRUE(tree.root()->stores_digest());
 }
 
