@@ -51,7 +51,7 @@ py::dict to_python(const node::Configuration& configuration) {
     py::dict each;
     each["id"] = entry.id.value();
     each["peer"] = entry.peer.text();
-    each["client"] = entry.client.tcp();
+    each["client"] = configuration.client_address(entry.id).tcp();
     each["http"] = entry.http.http();
     each["directory"] = path_text(configuration.node_directory(entry.id));
     nodes.append(each);

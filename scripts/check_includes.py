@@ -24,14 +24,17 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "wire": frozenset({"base", "paxos", "kv", "ledger"}),
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
-    "node": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "net"}),
     "client": frozenset({"base", "wire", "ledger", "net", "kv"}),
+    "node": frozenset(
+        {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "net", "client/client.hpp"}
+    ),
     "control": frozenset(
         {
             "base",
             "client",
             "net/address.hpp",
             "node/configuration.hpp",
+            "node/node_list.hpp",
             "node/replace_file.hpp",
             "storage/directory.hpp",
             "storage/posix_disk.hpp",
@@ -58,6 +61,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "net/key_file.hpp",
             "node/address_book.hpp",
             "node/configuration.hpp",
+            "node/node_list.hpp",
             "node/quantities.hpp",
             "node/replace_file.hpp",
             "storage/lost_blocks.hpp",

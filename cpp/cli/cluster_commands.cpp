@@ -76,6 +76,9 @@ Result<ExitCode> down(const CommonOptions& options) {
 Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
   auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
+  for (const auto& warning : (*cluster)->configuration().warnings) {
+    std::cerr << "warning: " << warning << "\n";
+  }
   if (auto restarted = (*cluster)->restart_all(wait); !restarted) return restarted.error();
   const std::size_t nodes = (*cluster)->processes().size();
   return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes", nodes));

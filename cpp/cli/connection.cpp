@@ -38,8 +38,7 @@ Result<node::Configuration> read_configuration(const CommonOptions& options) {
 
 // Keys do not grow with the cluster, but the signatures of its checkpoints do.
 void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys) {
-  std::size_t signers = 0;
-  for (auto at = note.find("— "); at != note.npos; at = note.find("— ", at + 1)) ++signers;
+  const std::size_t signers = ledger::count_node_signatures(note);
   if (signers <= keys.keys.size()) return;
   std::cerr << fmt::format(
       "warning: the remembered checkpoint names {} signers, but you trust only {}. If you added "
@@ -57,6 +56,26 @@ std::shared_ptr<client::Verifier> make_verifier(client::Client& client,
     std::cerr << "warning: this checkpoint is not remembered: " << error.message << "\n";
   });
   return verifier;
+}
+
+std::vector<net::Address> addresses_of(std::string_view endpoint) {
+  constexpr std::string_view kScheme = "tcp://";
+  if (!endpoint.starts_with(kScheme)) return {};
+  const auto address = net::parse_address(endpoint.substr(kScheme.size()));
+  const auto found = address ? net::resolve(*address) : address.error();
+  return found ? *found : std::vector<net::Address>();
+}
+
+// --endpoint may name a node whose IP address the configuration has, or the other way round.
+void find_server_key(client::Options& to, const std::string& endpoint) {
+  if (to.server_keys.empty() || to.server_keys.contains(endpoint)) return;
+  const auto wanted = addresses_of(endpoint);
+  for (const auto& [known, key] : to.server_keys) {
+    const auto found = addresses_of(known);
+    if (std::ranges::find_first_of(found, wanted) == found.end()) continue;
+    to.server_keys.emplace(endpoint, key);
+    return;
+  }
 }
 
 }  // namespace
@@ -191,6 +210,7 @@ Result<Connection> connect(const CommonOptions& options) {
   for (const std::string& endpoint : options.endpoints) {
     to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
                                                                      : endpoint);
+    find_server_key(to, to.endpoints.back());
   }
   auto client = client::Client::connect(std::move(to));
   if (!client && client.error().code == ErrorCode::bad_request) {

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <csignal>
 #include <iostream>
 #include <memory>
@@ -35,17 +34,14 @@ void terminate_at_end_of_input() {
   }).detach();
 }
 
-Result<node::Address> parse_address(const std::string& text) {
-  const auto colon = text.rfind(':');
-  const char* const end = text.data() + text.size();
-  node::Address address{text.substr(0, colon)};
-  if (colon == std::string::npos ||
-      std::from_chars(text.data() + colon + 1, end, address.port).ptr != end) {
-    return Error{
-        ErrorCode::configuration,
-        fmt::format("invalid address '{}': expected HOST:PORT, e.g. 192.168.1.20:7400", text)};
-  }
-  return address;
+// Port 0 is any that is free.
+Result<node::Address> audience_address(std::string_view text) {
+  auto address = text.ends_with(":0") ? net::parse_address(text.substr(0, text.size() - 2), 0)
+                                      : net::parse_address(text);
+  if (address) return address;
+  return Error{ErrorCode::configuration,
+               fmt::format("invalid address '{}': {}; expected HOST:PORT, e.g. 192.168.1.20:7400",
+                           text, address.error().message)};
 }
 
 Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArguments& arguments) {
@@ -53,7 +49,7 @@ Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArgument
   if (!cluster) return cluster.error();
   std::optional<node::Address> audience;
   if (!arguments.listen.empty()) {
-    const auto address = parse_address(arguments.listen);
+    const auto address = audience_address(arguments.listen);
     if (!address) return address.error();
     audience = *address;
   }

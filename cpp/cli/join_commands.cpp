@@ -5,18 +5,22 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <random>
+#include <thread>
 #include <utility>
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/nodes.hpp"
 #include "cli/own_address.hpp"
+#include "cli/ports.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 #include "kv/user.hpp"
 #include "net/key_file.hpp"
+#include "node/node_list.hpp"
 #include "node/replace_file.hpp"
 
 namespace paxledger::cli {
@@ -24,15 +28,29 @@ namespace {
 
 using control::Voters;
 
-struct Machine {
-  std::string address;  // of this machine
-  bool starts = true;
-  Duration wait = std::chrono::minutes(10);
-};
+constexpr std::uint16_t kClientPort = 7101;
 
-node::NodeEntry entry_of(std::uint32_t id, const std::string& address, const std::string& key) {
-  return {NodeId(id), {address, 7201}, {address, 7101}, {"127.0.0.1", 7301}, key};
-}
+struct Machine {
+  std::string listen;
+  std::string advertise;
+  Ports ports;
+  bool starts = true;
+  Duration wait{0};
+  bool has_wait = false;
+
+  // A new node may have much to copy, but connections come soon or never.
+  [[nodiscard]] Duration wait_for_node() const {
+    return has_wait ? wait : std::chrono::minutes(10);
+  }
+  [[nodiscard]] Duration wait_for_peers() const {
+    return has_wait ? wait : std::chrono::seconds(30);
+  }
+
+  [[nodiscard]] node::NodeEntry entry(const std::string& host, const std::string& key) const {
+    return ports.applied_to(
+        {NodeId(1), {host, 7201}, {host, kClientPort}, {"127.0.0.1", 7301}, key});
+  }
+};
 
 // What becomes cluster.yaml on this machine.
 node::Configuration new_configuration(const CommonOptions& options) {
@@ -46,25 +64,47 @@ node::Configuration new_configuration(const CommonOptions& options) {
 Error exists_already(const node::Configuration& configuration) {
   return {ErrorCode::configuration,
           fmt::format("{} exists, so this machine belongs to a cluster already; `paxledger up` "
-                      "starts its node",
+                      "starts its node. For a new node, use an empty folder",
                       configuration.file.string())};
 }
 
-Result<void> write_configuration(const node::Configuration& configuration) {
+// Errors: configuration, if the data folder has the data of a node, or with `keys`, its key.
+Result<void> check_no_node(const node::Configuration& configuration, bool keys) {
+  namespace fs = std::filesystem;
+  std::error_code missing;
+  for (const auto& entry : fs::directory_iterator(configuration.data_dir, missing)) {
+    const fs::path& path = entry.path();
+    if (!path.filename().string().starts_with("node-")) continue;
+    const bool has_data = fs::exists(path / "identity") || fs::exists(path / "log");
+    if (!has_data && !(keys && path.extension() == ".key")) continue;
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} exists, so this folder holds a node already; use an empty folder",
+                             path.string())};
+  }
+  return {};
+}
+
+// `note` is one more line of comment, or empty.
+Result<void> write_configuration(const node::Configuration& configuration,
+                                 const std::string& note = {}) {
+  std::string text =
+      "# The nodes of the cluster. When they change, this machine keeps the newest in "
+      "data/nodes.yaml.\n" +
+      (note.empty() ? "" : note + "\n") + configuration.nodes_text();
+  if (!configuration.listen.empty()) text += "listen: \"" + configuration.listen + "\"\n";
   // The name may be invalid.
-  const auto valid = node::parse_configuration(configuration.nodes_text(), configuration.file);
+  const auto valid = node::parse_configuration(text, configuration.file);
   if (!valid) return valid.error();
-  return node::replace_file(configuration.file,
-                            "# The nodes of the cluster. When they change, this machine keeps the "
-                            "newest in data/nodes.yaml.\n" +
-                                configuration.nodes_text());
+  const node::AddressBook book{.seen = valid->nodes, .seen_version = valid->nodes_version};
+  if (auto written = book.write(configuration.book_file()); !written) return written;
+  return node::replace_file_durably(configuration.file, text);
 }
 
 Result<std::unique_ptr<control::LocalCluster>> start(const CommonOptions& options,
                                                      const Machine& machine) {
   auto cluster = local_cluster(options);
   if (!cluster) return cluster;
-  if (auto served = (*cluster)->up(machine.wait); !served) return served.error();
+  if (auto served = (*cluster)->up(machine.wait_for_node()); !served) return served.error();
   return cluster;
 }
 
@@ -72,14 +112,16 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
                       const std::string& name) {
   node::Configuration configuration = new_configuration(options);
   if (std::filesystem::exists(configuration.file)) return exists_already(configuration);
-  const auto address = own_address(machine.address, {});
+  if (auto empty = check_no_node(configuration, false); !empty) return empty.error();
+  const auto address = own_address(machine.listen, machine.advertise, {});
   if (!address) return address.error();
+  configuration.listen = address->listen;
   // The random part keeps clusters of one name apart.
   configuration.cluster = fmt::format("{}-{:08x}", name, std::random_device()());
   configuration.nodes_version = 1;
   const auto keys = net::read_or_make_key(configuration.secret_key_file(NodeId(1)));
   if (!keys) return keys.error();
-  configuration.nodes = {entry_of(1, *address, keys->public_key)};
+  configuration.nodes = {machine.entry(address->host, keys->public_key)};
   if (auto marked = control::mark_uninitialized(configuration); !marked) return marked.error();
   if (auto written = write_configuration(configuration); !written) return written.error();
   if (!machine.starts) {
@@ -103,80 +145,169 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
   return print(options, {{"cluster", configuration.cluster}, {"commands", commands}}, text);
 }
 
-// Adds this machine, and says as which node. It keeps the id that an earlier try has given it.
-// `id`: that of the last try, whose key file is here.
-Result<void> add_this_machine(node::Configuration& configuration, const Token& token,
-                              const Voters& voters, const std::string& address, std::uint32_t& id) {
-  const std::uint32_t previous = std::exchange(id, token.node);
-  for (const node::NodeEntry& each : configuration.nodes) {
-    const auto file = configuration.secret_key_file(each.id);
-    if (each.id != NodeId(previous) && std::filesystem::exists(file)) {
-      const auto keys = net::read_or_make_key(file);
-      if (!keys || keys->public_key != each.key) {
-        return Error{ErrorCode::configuration,
-                     file.string() + " is the key of another node; use an empty folder"};
-      }
-      id = each.id.value();
-      return {};
-    }
-    if (token.node == 0) id = std::max(id, each.id.value() + 1);
-    if (each.id == NodeId(token.node)) {
+// The key of a machine whose join has not ended. With it, the next try finds the entry of the last.
+std::filesystem::path joining_key_file(const node::Configuration& configuration) {
+  return configuration.data_dir / "joining.key";
+}
+
+// Adds `own` under the id that the token names, or a new one, or that of an earlier try.
+Result<void> add_this_machine(node::Configuration& list, const Token& token, const Voters& voters,
+                              node::NodeEntry own) {
+  std::uint32_t id = token.node;
+  if (const node::NodeEntry* const earlier = list.find_key(own.key)) {
+    id = earlier->id.value();
+    if (token.node != 0 && token.node != id) {
       return Error{ErrorCode::configuration,
-                   fmt::format("another machine has joined as node {}; `paxledger member replace "
-                               "{}` there lets this one take its place",
-                               token.node, token.node)};
+                   fmt::format("this folder has begun to join as node {0}, but the token is for "
+                               "node {1}; run `paxledger member remove {0}` on another machine",
+                               id, token.node)};
     }
+    std::erase_if(list.nodes, [&](const auto& each) { return each.key == own.key; });
+  } else if (id == 0) {
+    // A node that is being replaced may come back.
+    id = std::max(list.nodes.back().id.value(), voters.empty() ? 0 : *voters.rbegin()) + 1;
+  } else if (list.find(NodeId(id)) != nullptr) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("another machine has joined as node {0}; `paxledger member replace "
+                             "{0}` there lets this one take its place",
+                             id)};
   }
-  // A node that is being replaced may come back.
-  if (token.node == 0 && !voters.empty()) id = std::max(id, *voters.rbegin() + 1);
-  const auto file = configuration.secret_key_file(NodeId(id));
-  if (previous != 0 && previous != id) {
-    std::filesystem::rename(configuration.secret_key_file(NodeId(previous)), file);
-  }
-  const auto keys = net::read_or_make_key(file);
-  if (!keys) return keys.error();
-  configuration.nodes.push_back(entry_of(id, address, keys->public_key));
+  own.id = NodeId(id);
+  list.nodes.push_back(std::move(own));
   return {};
 }
 
-// Writes this machine into the list of nodes, and the list into its cluster.yaml.
-Result<void> enter(node::Configuration configuration, const Machine& machine,
-                   const std::string& server, const Token& token) {
-  const auto address = own_address(machine.address, server.substr(0, server.find(':')));
-  if (!address) return address.error();
-  configuration.cluster = token.cluster;
+// Takes `own` out of the list again, so that the same token works for the next try.
+Error give_up(client::Client& client, const node::Configuration& joined,
+              const node::NodeEntry& own) {
+  const auto left = node::change_nodes(client, joined, [&](node::Configuration& list) {
+    std::erase_if(list.nodes, [&](const auto& each) { return each.key == own.key; });
+    return Result<void>();
+  });
+  std::error_code ignored;
+  if (left) std::filesystem::remove(joining_key_file(joined), ignored);
+  return {ErrorCode::io,
+          fmt::format("not joined: the cluster does not reach this machine at {}. Open that port, "
+                      "or name the address that the other machines must use with --advertise, and "
+                      "run the command again{}",
+                      own.peer.text(),
+                      left ? ""
+                           : fmt::format(". To give up, run `paxledger member remove {}` there",
+                                         own.id.value()))};
+}
+
+Result<std::unique_ptr<client::Client>> connect_with_token(const net::Address& server,
+                                                           const Token& token) {
   client::Options to;
-  to.endpoints = {"tcp://" + server};
+  to.endpoints = {server.tcp()};
   to.server_keys = {{to.endpoints.front(), token.server_key}};
   to.secret_key = token.secret_key;
   to.cluster = ledger::cluster_id(token.cluster);
   to.cluster_name = token.cluster;
-  const auto client = client::Client::connect(std::move(to));
-  if (!client) return client.error();
-  const auto status = (*client)->admin("status").get();
+  return client::Client::connect(std::move(to));
+}
+
+Result<Voters> ask_for_voters(client::Client& client, const net::Address& server) {
+  const auto status = client.admin("status").get();
   if (status.code == ErrorCode::unauthorized) {
     return Error{status.code,
                  "the token was used, has expired, or is for another node; `paxledger member add` "
                  "prints another one"};
   }
   if (status.code == ErrorCode::timeout) {
-    return Error{status.code, "no answer from " + server +
+    if (const auto found = net::resolve(server); !found) return found.error();
+    return Error{status.code, "no answer from " + server.text() +
                                   "; check the address, and that the token is for this cluster"};
   }
   if (!status.ok()) return status.error();
-  const Voters voters = parse(status.value.view()).value("voters", Voters());
-  std::uint32_t id = 0;
-  const auto joined = change_nodes(**client, configuration, [&](node::Configuration& changed) {
-    return add_this_machine(changed, token, voters, *address, id);
+  return parse(status.value.view()).value("voters", Voters());
+}
+
+// The line of cluster.yaml by which a repeated join knows its own folder.
+std::string note_of(const net::KeyPair& token) {
+  return "# Joined with the token whose public key is " + token.public_key;
+}
+
+bool has_line(const std::filesystem::path& file, const std::string& wanted) {
+  std::ifstream in(file);
+  for (std::string line; std::getline(in, line);) {
+    if (line == wanted) return true;
+  }
+  return false;
+}
+
+// Writes this machine into the list of nodes, and once the cluster reaches it, the list into its
+// cluster.yaml.
+Result<void> enter(node::Configuration configuration, const Machine& machine,
+                   const net::Address& server, const Token& token, const net::KeyPair& token_keys) {
+  if (auto empty = check_no_node(configuration, true); !empty) return empty;
+  const auto address = own_address(machine.listen, machine.advertise, server);
+  if (!address) return address.error();
+  configuration.cluster = token.cluster;
+  configuration.listen = address->listen;
+  const auto client = connect_with_token(server, token);
+  if (!client) return client.error();
+  const auto voters = ask_for_voters(**client, server);
+  if (!voters) return voters.error();
+  const auto keys = net::read_or_make_key(joining_key_file(configuration));
+  if (!keys) return keys.error();
+  const node::NodeEntry own = machine.entry(address->host, keys->public_key);
+  const node::Configuration alone{.nodes = {own}, .listen = address->listen};
+  const auto probe = PeerProbe::open(alone.listening(own.id).peer);
+  if (!probe) return probe.error();
+  const auto joined = node::change_nodes(**client, configuration, [&](node::Configuration& list) {
+    return add_this_machine(list, token, *voters, own);
   });
   if (!joined) return joined.error();
+  const bool checks = machine.starts || machine.wait_for_peers() > Duration::zero();
+  if (checks && !probe->is_reached(machine.wait_for_peers())) {
+    return give_up(**client, *joined, *joined->find_key(own.key));
+  }
   // Withdraw the token first: once cluster.yaml exists, a repeated join does not come here.
-  const auto used = net::key_pair_of(token.secret_key);
-  if (!used) return used.error();
-  const std::string user = std::string(kv::kUserPrefix) + used->public_key;
+  const std::string user = std::string(kv::kUserPrefix) + token_keys.public_key;
   const auto removed = (*client)->execute({.kind = kv::CommandKind::remove, .key = user}).get();
   if (!removed.ok() && removed.code != ErrorCode::unauthorized) return removed.error();
-  return write_configuration(*joined);
+  return write_configuration(*joined, note_of(token_keys));
+}
+
+// Gives the key its lasting name, and says of which node it is.
+Result<NodeId> keep_key(const node::Configuration& joined) {
+  if (const auto joining = joining_key_file(joined); std::filesystem::exists(joining)) {
+    const auto keys = net::read_or_make_key(joining);
+    if (!keys) return keys.error();
+    if (const node::NodeEntry* const own = joined.find_key(keys->public_key)) {
+      std::filesystem::rename(joining, joined.secret_key_file(own->id));
+    }
+  }
+  if (joined.nodes_here().empty()) return exists_already(joined);
+  if (auto synced = net::sync_path(joined.data_dir); !synced) return synced.error();
+  return joined.nodes_here().front();
+}
+
+// Waits until the leader and the node hear each other, which proves the node's key and id, too.
+Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration timeout) {
+  const auto own = connection.select(id);
+  if (!own) return own.error();
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  do {
+    const auto leader = control::find_leader(*connection.client);
+    if (!leader) return leader.error();
+    const bool is_heard = std::ranges::any_of(
+        leader->nodes, [&](const auto& node) { return node.id == id && node.heard; });
+    const std::uint32_t leads = leader->nodes.front().id;
+    if (leads == id) return {};
+    const Json status = parse(connection.ask("status", *own).front().value.view());
+    for (const Json& peer : status.is_object() ? status.value("peers", Json()) : Json()) {
+      const bool is_leader = get_or(peer, "node", std::uint32_t{0}) == leads;
+      if (is_heard && is_leader && get_or(peer, "heard", false)) return {};
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  } while (std::chrono::steady_clock::now() < until);
+  return Error{ErrorCode::io,
+               fmt::format("node {0} runs, but it and the leader do not hear each other. Let all "
+                           "nodes reach {1} and each other, or correct the address with `paxledger "
+                           "member move {0}=HOST`. Then run this command again",
+                           id, connection.configuration->find(NodeId(id))->peer.text())};
 }
 
 // Lets this node and all others vote, if their number is odd: a fourth voter would not help to
@@ -194,22 +325,30 @@ Result<Voters> let_vote(client::Client& client, std::uint32_t own, Duration pati
 }
 
 Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
-                      const std::string& server, const std::string& token_text) {
+                      std::string_view server_text, const std::string& token_text) {
   const auto token = Token::parse(token_text);
   if (!token) return token.error();
+  const auto token_keys = net::key_pair_of(token->secret_key);
+  if (!token_keys) return token_keys.error();
+  if (server_text.starts_with("tcp://")) server_text.remove_prefix(6);
+  const auto server = net::parse_address(server_text, kClientPort);
+  if (!server) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("invalid address '{}': {}", server_text, server.error().message)};
+  }
   const node::Configuration configuration = new_configuration(options);
   if (!std::filesystem::exists(configuration.file)) {
-    if (auto entered = enter(configuration, machine, server, *token); !entered) {
+    if (auto entered = enter(configuration, machine, *server, *token, *token_keys); !entered) {
       return entered.error();
     }
   }
+  // After an earlier try with this token, only the rest is left to do.
+  if (!has_line(configuration.file, note_of(*token_keys))) return exists_already(configuration);
   const auto known = node::read_configuration(configuration.file);
   if (!known) return known.error();
-  // After an earlier try, only the rest is left to do.
-  if (known->cluster != token->cluster || known->nodes_here().empty()) {
-    return exists_already(configuration);
-  }
-  const std::uint32_t id = known->nodes_here().front().value();
+  const auto own = keep_key(*known);
+  if (!own) return own.error();
+  const std::uint32_t id = own->value();
   if (!machine.starts) {
     return print(
         options, {{"node", id}},
@@ -219,9 +358,12 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
   }
   const auto cluster = start(options, machine);
   if (!cluster) return cluster.error();
-  const auto connection = connect(options);
+  auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto now = let_vote(*connection->client, id, machine.wait);
+  if (auto heard = wait_for_contact(*connection, id, machine.wait_for_peers()); !heard) {
+    return heard.error();
+  }
+  const auto now = let_vote(*connection->client, id, machine.wait_for_node());
   if (!now) return now.error();
   return print(options, {{"node", id}, {"voters", *now}},
                fmt::format("joined as node {}; the voters are {}{}", id, fmt::join(*now, ", "),
@@ -235,14 +377,21 @@ void add_join_commands(CommandLine& line) {
   const auto name = std::make_shared<std::string>("paxledger");
   const auto add_common = [&](CLI::App& app) {
     app.add_flag("!--no-start", machine->starts, "Only prepare the node, which a service starts");
-    add_duration(app, "--wait", machine->wait, "How long to wait for the node");
-    return app.add_option("--listen", machine->address, "The IP address of this machine")
-        ->check(CLI::ValidIPV4);
+    auto* const wait =
+        add_duration(app, "--wait", machine->wait,
+                     "How long to wait for the node [10min; for the cluster to reach it: 30s]");
+    wait->each([machine](const std::string&) { machine->has_wait = true; });
+    app.add_option("--listen", machine->listen, "An IP address or a name of this machine")
+        ->type_name("HOST");
+    app.add_option("--advertise", machine->advertise,
+                   "The address or name that other machines use, if this one does not have it")
+        ->type_name("HOST");
+    machine->ports.add_options(app);
   };
   auto* init_app =
       line.add(line.app, "init", "Create a cluster on this machine, which others can join",
                [=](const CommonOptions& options) { return init(options, *machine, *name); });
-  add_common(*init_app)->required();
+  add_common(*init_app);
   init_app->add_option("--name", *name, "Of the cluster")->capture_default_str();
 
   const auto server = std::make_shared<std::string>();
@@ -250,7 +399,7 @@ void add_join_commands(CommandLine& line) {
   auto* join_app = line.add(
       line.app, "join", "Join a cluster as a new node",
       [=](const CommonOptions& options) { return join(options, *machine, *server, *token); });
-  join_app->add_option("address", *server, "Of a node, for clients: 10.0.0.1:7101")->required();
+  join_app->add_option("address", *server, "Of a node, for clients: HOST:7101")->required();
   join_app->add_option("token", *token, "That `paxledger member add` printed")->required();
   add_common(*join_app);
 }

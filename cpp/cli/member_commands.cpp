@@ -13,12 +13,12 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/format.hpp"
+#include "cli/move_command.hpp"
 #include "cli/nodes.hpp"
 #include "client/signer_keys.hpp"
-#include "control/client_options.hpp"
 #include "control/voters.hpp"
 #include "net/key_file.hpp"
-#include "node/replace_file.hpp"
+#include "node/node_list.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -155,7 +155,10 @@ Result<void> forget(Connection& connection, std::uint32_t node) {
                                       });
                                       return {};
                                     });
-  return changed ? Result<void>() : changed.error();
+  if (!changed) return changed.error();
+  // For the next command. The node of this machine stores it too, a moment later.
+  if (changed->secret_key.empty()) (void)node::store_nodes(*changed);
+  return {};
 }
 
 // The cluster refuses a removed node at once, so that one could not hear how its request ended.
@@ -190,14 +193,6 @@ Result<ExitCode> remove(const CommonOptions& options, std::uint32_t node) {
   return removed;
 }
 
-Result<std::unique_ptr<client::Client>> connect_with(const node::Configuration& configuration,
-                                                     const std::string& secret_key) {
-  auto to = control::client_options(configuration);
-  if (!to) return to.error();
-  to->secret_key = secret_key;
-  return client::Client::connect(std::move(*to));
-}
-
 // The others accept the new key at once, and this node uses it after its restart. If an earlier try
 // was interrupted in between, they accept only the new key.
 Result<ExitCode> renew_key(const CommonOptions& options) {
@@ -228,13 +223,11 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
                                     });
   if (!changed) return changed.error();
   // Until it hears of the change, the node would start with its old key.
-  if (auto written = node::replace_file(configuration.nodes_file(), changed->nodes_text());
-      !written) {
-    return written.error();
-  }
+  if (auto stored = node::store_nodes(*changed); !stored) return stored.error();
   std::error_code error;
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};
+  if (auto synced = net::sync_folder_of(file); !synced) return synced.error();
   auto cluster = local_cluster(options);  // with the new key
   if (!cluster) return cluster.error();
   const bool is_service = (*cluster)->process(node).pid == 0;
@@ -272,6 +265,7 @@ void add_member_commands(CommandLine& line) {
            [=](const CommonOptions& options) { return replace(options, *node); })
       ->add_option("node", *node, "Its id")
       ->required();
+  add_move_command(line, member);
   line.add(member, "renew-key", "Give the node of this machine a new secret key, and restart it",
            renew_key);
   line.add(member, "remove", "Remove a node from the cluster",

@@ -8,6 +8,7 @@
 #include "cli/json.hpp"
 #include "kv/user.hpp"
 #include "net/curve.hpp"
+#include "node/node_list.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -18,38 +19,6 @@ constexpr std::uint64_t kTokenMicroseconds = 3'600'000'000;
 constexpr const char* kTokenUser = "new-node";
 
 }  // namespace
-
-Result<node::Configuration> change_nodes(client::Client& client, node::Configuration known,
-                                         const EditNodes& edit) {
-  for (;;) {
-    const auto current = client.get(kv::kNodesKey).get();
-    if (!current.ok() && current.code != ErrorCode::not_found) return current.error();
-    if (current.ok()) {
-      auto newest = node::parse_configuration(current.value.view(), known.nodes_file());
-      if (!newest) return newest.error();
-      known.nodes = std::move(newest->nodes);
-      known.nodes_version = newest->nodes_version;
-    }
-    // invite() has written them. Without, a machine that joins would found a second cluster.
-    if (known.nodes.empty()) return Error{ErrorCode::not_found, "the cluster has no list of nodes"};
-    const std::string before = known.nodes_text();
-    if (auto edited = edit(known); !edited) return edited.error();
-    if (current.ok() && known.nodes_text() == before) return known;
-    ++known.nodes_version;
-    const std::string text = known.nodes_text();
-    auto valid = node::parse_configuration(text, known.nodes_file());
-    if (!valid) return valid.error();
-    known.nodes = std::move(valid->nodes);  // in order
-    const auto written = client
-                             .execute({.kind = kv::CommandKind::compare_and_put,
-                                       .argument = current.revision.value(),
-                                       .key = kv::kNodesKey,
-                                       .value = text})
-                             .get();
-    if (written.ok()) return known;
-    if (written.code != ErrorCode::compare_failed) return written.error();
-  }
-}
 
 std::string Token::text() const {
   return fmt::format("{}/{}/{}{}", cluster, node, server_key, secret_key);
@@ -74,7 +43,7 @@ Result<Token> Token::parse(const std::string& text) {
 Result<std::string> invite(client::Client& client, const node::Configuration& known,
                            std::uint32_t node) {
   // The new machine reads them.
-  const auto nodes = change_nodes(client, known, [](auto&) { return Result<void>(); });
+  const auto nodes = node::publish_moves(client, known, kNobody);
   if (!nodes) return nodes.error();
   const auto status = client.admin("status").get();
   if (!status.ok()) return status.error();
@@ -92,7 +61,8 @@ Result<std::string> invite(client::Client& client, const node::Configuration& kn
     return Error{ErrorCode::no_quorum, "the cluster does not know all its nodes yet; try again"};
   }
   const Token token{known.cluster, node, server->key, keys.secret_key};
-  return fmt::format("paxledger join {} '{}'", server->client.text(), token.text());
+  const char* const quote = server->client.is_ipv6() ? "'" : "";  // a shell expands brackets
+  return fmt::format("paxledger join {0}{1}{0} '{2}'", quote, server->client.text(), token.text());
 }
 
 }  // namespace paxledger::cli

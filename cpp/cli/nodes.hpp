@@ -1,8 +1,7 @@
-// The nodes of a cluster with keys, which are replicated, and tokens with which new ones join.
+// Tokens with which new nodes join a cluster with keys.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 
 #include "base/result.hpp"
@@ -10,13 +9,6 @@
 #include "node/configuration.hpp"
 
 namespace paxledger::cli {
-
-// Changes the nodes, and returns the new configuration. `known` has those that count until the
-// first change. `edit` is called again if somebody else changes them at the same time.
-using EditNodes = std::function<Result<void>(node::Configuration&)>;
-[[nodiscard]] Result<node::Configuration> change_nodes(client::Client& client,
-                                                       node::Configuration known,
-                                                       const EditNodes& edit);
 
 // Lets one machine join within an hour. Its owner can do everything.
 struct Token {

@@ -1,14 +1,47 @@
 // The address under which other machines reach this one.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "base/result.hpp"
+#include "base/time.hpp"
+#include "net/address.hpp"
 
 namespace paxledger::cli {
 
-// `wanted`, or if that is empty, the address from which this machine reaches the IP address
-// `other`. Errors: configuration (no address of this machine, or one that others cannot reach).
-[[nodiscard]] Result<std::string> own_address(const std::string& wanted, const std::string& other);
+struct OwnAddress {
+  std::string host;    // that the others use
+  std::string listen;  // for the key of that name in cluster.yaml; empty: none is needed
+};
+
+// Of the options --listen and --advertise, which may be empty. Without both, it is the address from
+// which this machine reaches `other`. Errors: configuration (no address of this machine, or one
+// that others cannot reach).
+[[nodiscard]] Result<OwnAddress> own_address(const std::string& listen,
+                                             const std::string& advertise,
+                                             const std::optional<net::Address>& other);
+
+// A host as somebody typed it. Errors: configuration.
+[[nodiscard]] Result<std::string> typed_host(const std::string& text);
+
+// Listens at the port for peers before the node does, to learn whether the other nodes get there.
+class PeerProbe {
+ public:
+  // Errors: io.
+  [[nodiscard]] static Result<PeerProbe> open(const net::Address& address);
+  PeerProbe(PeerProbe&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
+  PeerProbe& operator=(PeerProbe&&) = delete;
+  ~PeerProbe();
+
+  // Whether somebody connects in time, and begins to speak as a node does.
+  [[nodiscard]] bool is_reached(Duration timeout) const;
+
+ private:
+  explicit PeerProbe(int descriptor) : descriptor_(descriptor) {}
+
+  int descriptor_;
+};
 
 }  // namespace paxledger::cli

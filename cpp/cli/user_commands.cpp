@@ -4,6 +4,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <iostream>
 #include <memory>
 #include <utility>
 
@@ -93,10 +97,20 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   if (!outcome.ok()) return outcome.error();
   const std::string text = credentials(*connection->configuration, user, keys.secret_key);
   struct stat output {};
-  if (::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode)) {
-    ::fchmod(STDOUT_FILENO, 0600);
+  const bool is_file = ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+  if (is_file) ::fchmod(STDOUT_FILENO, 0600);
+  print(options, {{"name", user.name}, {"credentials", text}}, text);
+  if (!is_file || !std::cout.flush()) return ExitCode::ok;  // run() reports a failed write
+  if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL) {
+    return Error{ErrorCode::io, fmt::format("cannot sync the credentials: {}; remove the user, and "
+                                            "add it again",
+                                            std::strerror(errno))};
   }
-  return print(options, {{"name", user.name}, {"credentials", text}}, text);
+  // The shell made the file, in a folder that this process may not be able to open.
+  std::error_code unknown;
+  const auto file = std::filesystem::read_symlink("/proc/self/fd/1", unknown);
+  if (!unknown) (void)net::sync_folder_of(file);
+  return ExitCode::ok;
 }
 
 Result<ExitCode> remove_user(const CommonOptions& options, const std::string& name) {

@@ -1,6 +1,5 @@
 #include "console/web_server.hpp"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
@@ -111,16 +110,17 @@ class WebServer::Impl {
   ~Impl() { source_.close(); }  // ends what the connections wait for
 
   Result<void> open() {
-    sockaddr_in name{};
-    name.sin_family = AF_INET;
-    name.sin_port = htons(address_.port);
-    if (::inet_pton(AF_INET, address_.host.c_str(), &name.sin_addr) == 1) {
-      daemon_.reset(MHD_start_daemon(
-          MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL,
-          address_.port, nullptr, nullptr, &on_request, this, MHD_OPTION_SOCK_ADDR,
-          reinterpret_cast<const sockaddr*>(&name), MHD_OPTION_CONNECTION_LIMIT, kConnectionsMax,
-          MHD_OPTION_CONNECTION_TIMEOUT, kConnectionTimeoutSeconds, MHD_OPTION_NOTIFY_COMPLETED,
-          &on_completed, this, MHD_OPTION_END));
+    const auto local = net::resolve_local(address_);
+    if (!local) return local.error();
+    if (const auto name = net::SocketAddress::of(*local)) {
+      unsigned flags =
+          MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL;
+      if (local->is_ipv6()) flags |= MHD_USE_DUAL_STACK;
+      daemon_.reset(MHD_start_daemon(flags, address_.port, nullptr, nullptr, &on_request, this,
+                                     MHD_OPTION_SOCK_ADDR, name->raw(), MHD_OPTION_CONNECTION_LIMIT,
+                                     kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT,
+                                     kConnectionTimeoutSeconds, MHD_OPTION_NOTIFY_COMPLETED,
+                                     &on_completed, this, MHD_OPTION_END));
     }
     if (!daemon_) {
       return Error{ErrorCode::io, fmt::format("cannot listen on {}: the port is in use or not "

@@ -2,19 +2,15 @@
 
 #include <utility>
 
+#include "node/node_list.hpp"
+
 namespace paxledger::control {
 
 Result<client::Options> client_options(const node::Configuration& configuration) {
-  client::Options options;
-  options.cluster = configuration.cluster_id;
-  options.cluster_name = configuration.cluster;
-  for (const node::NodeEntry& entry : configuration.nodes) {
-    options.endpoints.push_back(entry.client.tcp());
-  }
+  client::Options options = node::options_to_reach(configuration);
   if (!configuration.has_keys()) return options;
   options.secret_key = configuration.secret_key;
   for (const node::NodeEntry& entry : configuration.nodes) {
-    options.server_keys.emplace(entry.client.tcp(), entry.key);
     if (!options.secret_key.empty()) continue;
     if (auto key = configuration.read_secret_key(entry.id)) options.secret_key = std::move(*key);
   }

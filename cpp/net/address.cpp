@@ -215,6 +215,14 @@ bool is_local(const Address& address) {
   return own_host_after(::bind, {address.host, 0}).has_value();
 }
 
+Result<Address> resolve_local(const Address& address) {
+  const auto found = resolve(address);
+  if (!found) return found.error();
+  const auto local = std::find_if(found->begin(), found->end(), is_local);
+  if (local != found->end()) return *local;
+  return Error{ErrorCode::io, "\"" + address.host + "\" is not an address of this machine"};
+}
+
 std::optional<std::string> source_towards(const Address& address) {
   return own_host_after(::connect, address);
 }

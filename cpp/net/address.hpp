@@ -61,6 +61,9 @@ struct SocketAddress {
 // Whether this machine has that IP address, so that it can listen there.
 [[nodiscard]] bool is_local(const Address& address);
 
+// The first IP address of the host that this machine has. Waits as resolve() does. Errors: io.
+[[nodiscard]] Result<Address> resolve_local(const Address& address);
+
 // The IP address from which this machine reaches that one, if it has a route. Sends nothing.
 [[nodiscard]] std::optional<std::string> source_towards(const Address& address);
 

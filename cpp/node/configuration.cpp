@@ -28,24 +28,6 @@ constexpr std::size_t kClusterNameMax = 64;
 // The first port that Linux assigns to outgoing connections, by default.
 constexpr std::uint16_t kEphemeralFrom = 32'768;
 
-// a.b.c.d in dotted decimal.
-bool is_ip_address(std::string_view host) {
-  int parts = 0;
-  std::size_t begin = 0;
-  while (begin <= host.size()) {
-    const std::size_t dot = std::min(host.find('.', begin), host.size());
-    const auto part = parse_count(host.substr(begin, dot - begin));
-    if (!part || *part > 255) return false;
-    ++parts;
-    begin = dot + 1;
-  }
-  return parts == 4;
-}
-
-bool is_loopback(std::string_view host) {
-  return is_ip_address(host) && host.starts_with("127.");
-}
-
 // Z85 has no character that YAML treats in a special way between double quotes.
 bool is_key(std::string_view text) {
   constexpr std::size_t kCharacters = 40;
@@ -82,8 +64,9 @@ void read_key(YamlDocument& document, const YamlSection& section, std::string_vi
 std::optional<Address> read_address(YamlDocument& document, const YamlSection& section,
                                     std::string_view key, std::string_view scheme,
                                     bool is_encrypted = false) {
-  const std::string expected = is_encrypted ? "an IP address such as 10.0.0.1:7201"
-                                            : "a loopback address such as 127.0.0.1:7201";
+  const std::string expected =
+      is_encrypted ? "an address such as db1:7201, 10.0.0.1:7201 or \"[fd00::1]:7201\""
+                   : "a loopback address such as 127.0.0.1:7201";
   const auto node = section.required(key, expected);
   if (!node || document.failed()) return std::nullopt;
   const std::string what = " for nodes." + std::string(key);
@@ -93,32 +76,25 @@ std::optional<Address> read_address(YamlDocument& document, const YamlSection& s
   }
   std::string_view text = node->Scalar();
   if (text.starts_with(scheme)) text.remove_prefix(scheme.size());
-  const std::size_t colon = text.rfind(':');
-  const auto port =
-      colon == std::string_view::npos ? std::nullopt : parse_count(text.substr(colon + 1));
-  if (!port || *port < 1 || *port > 65'535) {
+  auto address = net::parse_address(text);
+  if (address && address->host == "localhost") address->host = "127.0.0.1";
+  if (!address || !(is_encrypted || address->is_loopback())) {
+    const std::string why = address ? "" : " (" + address.error().message + ")";
+    const bool may_want_keys = !is_encrypted && (address || text.starts_with('*'));
     document.fail(node->Mark(),
-                  "found " + found(*node) + what + ", expected " + expected + " (port 1 to 65535)");
+                  "found " + found(*node) + what + why + ", expected " + expected +
+                      (may_want_keys ? ": without keys, everyone who reaches the node could read "
+                                       "and change the data. `paxledger keygen FILE` makes them"
+                                     : ""));
     return std::nullopt;
   }
-  std::string host(text.substr(0, colon));
-  if (host == "localhost") host = "127.0.0.1";
-  if (is_encrypted ? !is_ip_address(host) : !is_loopback(host)) {
-    const std::string reason = is_encrypted
-                                   ? ""
-                                   : ": without keys, everyone who reaches the node could read and "
-                                     "change the data. `paxledger keygen FILE` makes them";
-    document.fail(node->Mark(), "found the host \"" + printable(host) + "\"" + what +
-                                    ", expected " + expected + reason);
-    return std::nullopt;
-  }
-  if (*port >= kEphemeralFrom) {
+  if (address->port >= kEphemeralFrom) {
     document.warn(node->Mark(),
-                  "port " + std::to_string(*port) +
+                  "port " + std::to_string(address->port) +
                       " is 32768 or above, where the system assigns ports to outgoing connections; "
                       "it may be in use when the node starts");
   }
-  return Address{host, static_cast<std::uint16_t>(*port)};
+  return std::move(*address);
 }
 
 std::optional<NodeEntry> read_node(YamlDocument& document, const YAML::Node& yaml) {
@@ -151,7 +127,7 @@ void check_repetition(YamlDocument& document, const YAML::Node& yaml, const Node
        {std::pair{"peer", entry.peer}, std::pair{"client", entry.client},
         std::pair{"http", entry.http}}) {
     // Each machine has a loopback interface of its own.
-    const bool is_shared = is_loopback(address.host) && !is_loopback(entry.peer.host);
+    const bool is_shared = address.is_loopback() && !entry.peer.is_loopback();
     const auto [earlier, fresh] = taken.emplace(
         std::pair(is_shared ? entry.peer.host : "", address), document.place(mark_of(key)));
     if (!fresh) {
@@ -289,6 +265,21 @@ void read_history(YamlDocument& document, const YamlSection& top, Configuration&
   }
 }
 
+void read_listen(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  std::string text;
+  top.read("listen", text);
+  if (document.failed() || !top.at("listen")) return;
+  const auto host = net::parse_host(text);
+  if (host && target.has_keys()) {
+    target.listen = *host == "localhost" ? "127.0.0.1" : *host;
+    return;
+  }
+  document.fail(top.mark_of("listen"),
+                host ? "found listen, expected it only for nodes with keys"
+                     : "found \"" + printable(text) + "\" for listen (" + host.error().message +
+                           "), expected a host without a port, such as 0.0.0.0");
+}
+
 void read_document(YamlDocument& document, const YAML::Node& root, Configuration& configuration) {
   if (root.IsNull()) {
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
@@ -296,7 +287,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   }
   const YamlSection top(document, root, "the configuration",
                         {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
-                         "timing", "limits", "ledger", "fault_injection", "secret"});
+                         "timing", "limits", "ledger", "fault_injection", "secret", "listen"});
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_data_dir(document, top, configuration);
@@ -307,6 +298,9 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   if (const auto nodes = top.required("nodes", "a list of 1 to 9 nodes")) {
     read_nodes(document, *nodes, configuration);
   }
+  configuration.written_nodes = configuration.nodes;
+  configuration.written_version = version;
+  read_listen(document, top, configuration);
   if (const auto timing = top.at("timing")) read_timing(document, *timing, configuration);
   if (const auto limits = top.at("limits")) read_limits(document, *limits, configuration);
   if (const auto yaml = top.at("ledger")) {
@@ -340,9 +334,7 @@ void refuse_second_document(YamlDocument& document, std::string_view text,
 }  // namespace
 
 const NodeEntry* Configuration::find(NodeId id) const {
-  const auto entry = std::find_if(nodes.begin(), nodes.end(),
-                                  [&](const NodeEntry& each) { return each.id == id; });
-  return entry == nodes.end() ? nullptr : &*entry;
+  return find_node(nodes, id);
 }
 
 const NodeEntry* Configuration::find_key(std::string_view key) const {
@@ -362,8 +354,22 @@ std::filesystem::path Configuration::archive_directory(NodeId id) const {
 
 NodeEntry Configuration::listening(NodeId id) const {
   NodeEntry node = *find(id);
-  if (!bind.empty()) node.peer.host = node.client.host = node.http.host = bind;
+  for (Address* const address : {&node.peer, &node.client, &node.http}) {
+    if (address->is_name()) address->host = "::";
+    if (!listen.empty() && address != &node.http) address->host = listen;
+    if (!bind.empty()) address->host = bind;
+    if (address->host == "::") address->host = net::wildcard_host();
+  }
   return node;
+}
+
+Address Configuration::client_address(NodeId id) const {
+  std::error_code ignored;
+  if (listen.empty() || !std::filesystem::exists(secret_key_file(id), ignored)) {
+    return find(id)->client;
+  }
+  const Address address = listening(id).client;
+  return address.is_wildcard() ? Address{"127.0.0.1", address.port} : address;
 }
 
 std::filesystem::path Configuration::secret_key_file(NodeId id) const {
@@ -373,11 +379,7 @@ std::filesystem::path Configuration::secret_key_file(NodeId id) const {
 std::string Configuration::nodes_text() const {
   std::string text =
       "cluster: " + cluster + "\nnodes_version: " + std::to_string(nodes_version) + "\nnodes:\n";
-  for (const NodeEntry& node : nodes) {
-    text += "  - {id: " + std::to_string(node.id.value()) + ", peer: \"" + node.peer.text() +
-            "\", client: \"" + node.client.text() + "\", http: \"" + node.http.text() +
-            "\", key: \"" + node.key + "\"}\n";
-  }
+  for (const NodeEntry& node : nodes) text += "  - " + node.text() + "\n";
   return text;
 }
 
@@ -396,7 +398,7 @@ Result<std::string> Configuration::read_http_token(const Address& address) const
   const std::filesystem::path path = data_dir / "http.token";
   auto token = read_secret(path);
   if (!token || token->size() >= kCharactersMin) return token;
-  if (token->empty() && is_loopback(address.host)) return token;
+  if (token->empty() && address.is_loopback()) return token;
   return Error{ErrorCode::configuration,
                path.string() + ": found no token of at least 16 characters, which protects " +
                    address.http()};
@@ -504,6 +506,32 @@ Result<std::string> read_text(const std::filesystem::path& file) {
   return text.str();
 }
 
+Result<void> take_newest_nodes(Configuration& configuration) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(configuration.nodes_file(), ignored)) return {};
+  const auto replicated = read_text(configuration.nodes_file());
+  if (!replicated) return replicated.error();
+  // If the file is damaged, the node writes it again.
+  auto newest = parse_configuration(*replicated, configuration.nodes_file());
+  if (newest && newest->cluster == configuration.cluster &&
+      newest->nodes_version > configuration.nodes_version) {
+    configuration.nodes = std::move(newest->nodes);
+    configuration.nodes_version = newest->nodes_version;
+  }
+  return {};
+}
+
+void take_moves(Configuration& configuration, const AddressBook& stored) {
+  configuration.book = stored;
+  for (const std::string& warning :
+       configuration.book.take_edits(configuration.written_nodes, configuration.written_version,
+                                     configuration.nodes, configuration.nodes_version)) {
+    configuration.warnings.push_back(configuration.file.string() + ": " + warning);
+  }
+  configuration.is_book_changed = configuration.book != stored;
+  configuration.nodes = configuration.book.moved(configuration.nodes);
+}
+
 }  // namespace
 
 Result<Configuration> read_configuration(const std::filesystem::path& file) {
@@ -516,20 +544,12 @@ Result<Configuration> read_configuration(const std::filesystem::path& file) {
     const auto is_private = read_secret(file);
     return is_private ? configuration : is_private.error();
   }
-  std::error_code ignored;
-  if (!configuration->has_keys() ||
-      !std::filesystem::exists(configuration->nodes_file(), ignored)) {
-    return configuration;
-  }
-  const auto replicated = read_text(configuration->nodes_file());
-  if (!replicated) return replicated.error();
-  // After a power loss the file may be damaged; the node writes it again.
-  auto newest = parse_configuration(*replicated, configuration->nodes_file());
-  if (newest && newest->cluster == configuration->cluster &&
-      newest->nodes_version > configuration->nodes_version) {
-    configuration->nodes = std::move(newest->nodes);
-    configuration->nodes_version = newest->nodes_version;
-  }
+  if (!configuration->has_keys()) return configuration;
+  // The book first: a node removes a move from it after it has stored the list that has the move.
+  const auto book = AddressBook::read(configuration->book_file());
+  if (!book) return book.error();
+  if (auto taken = take_newest_nodes(*configuration); !taken) return taken.error();
+  take_moves(*configuration, *book);
   return configuration;
 }
 

@@ -16,28 +16,9 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "engine/settings.hpp"
+#include "node/address_book.hpp"
 
 namespace paxledger::node {
-
-// Where something listens. The host is an IPv4 address in dotted form.
-struct Address {
-  std::string host;
-  std::uint16_t port = 0;
-
-  auto operator<=>(const Address&) const = default;
-
-  [[nodiscard]] std::string text() const { return host + ":" + std::to_string(port); }
-  [[nodiscard]] std::string tcp() const { return "tcp://" + text(); }    // for ZeroMQ
-  [[nodiscard]] std::string http() const { return "http://" + text(); }  // for browsers
-};
-
-struct NodeEntry {
-  NodeId id;
-  Address peer;     // for other nodes
-  Address client;   // for clients
-  Address http;     // for /metrics and the like
-  std::string key;  // public; empty in a cluster without keys
-};
 
 // Settings of the daemon around the replica; those of the replica are engine::Settings.
 struct ServiceSettings {
@@ -67,6 +48,12 @@ struct Configuration {
   // Rises with each command that changes the nodes of a cluster with keys. They are replicated
   // then, and each node keeps the newest in nodes_file(); that of the highest version counts.
   std::uint64_t nodes_version = 0;
+  // Those of the file itself; `nodes` may be newer, or have moved.
+  std::vector<NodeEntry> written_nodes;
+  std::uint64_t written_version = 0;
+  AddressBook book;              // `nodes` has its moves
+  bool is_book_changed = false;  // it differs from book_file(), by an edit of this file
+  std::string listen;  // the host where this machine's nodes listen for peers and clients, or empty
   std::string secret_key;  // of the user whose credentials the file is; empty otherwise
   engine::Timing timing;
   engine::Limits limits;
@@ -79,14 +66,19 @@ struct Configuration {
 
   // Null if no node has this id.
   [[nodiscard]] const NodeEntry* find(NodeId id) const;
-  // The node with the addresses where it listens. Precondition: it exists.
+  // The node with the addresses where it listens. For a name, which may stand for other addresses
+  // tomorrow, that is all of the machine. Precondition: it exists.
   [[nodiscard]] NodeEntry listening(NodeId id) const;
+  // Where a client on this machine finds the node: a translated address may not work from inside.
+  // Precondition: it exists.
+  [[nodiscard]] Address client_address(NodeId id) const;
   // Null if no node has this public key.
   [[nodiscard]] const NodeEntry* find_key(std::string_view key) const;
   [[nodiscard]] std::filesystem::path node_directory(NodeId id) const;  // data_dir/node-ID
   // archive_dir/node-ID, or empty.
   [[nodiscard]] std::filesystem::path archive_directory(NodeId id) const;
   [[nodiscard]] std::filesystem::path nodes_file() const { return data_dir / "nodes.yaml"; }
+  [[nodiscard]] std::filesystem::path book_file() const { return data_dir / "addresses.yaml"; }
   // The cluster and its nodes as a configuration, without any secret.
   [[nodiscard]] std::string nodes_text() const;
   [[nodiscard]] bool has_keys() const { return !nodes.front().key.empty(); }
@@ -103,8 +95,8 @@ struct Configuration {
   [[nodiscard]] engine::Settings engine_settings(NodeId self) const;
 };
 
-// With the nodes of nodes_file(), if they are newer. Errors: configuration, as "file:line:column:
-// what was found, what was expected".
+// With the nodes of nodes_file(), if they are newer, and the moves of book_file(). Errors:
+// configuration, as "file:line:column: what was found, what was expected".
 [[nodiscard]] Result<Configuration> read_configuration(const std::filesystem::path& file);
 
 // The same of a text; `file` only names it and anchors a relative data_dir.

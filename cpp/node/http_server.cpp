@@ -1,8 +1,6 @@
 #include "node/http_server.hpp"
 
-#include <arpa/inet.h>
 #include <microhttpd.h>
-#include <netinet/in.h>
 #include <openssl/crypto.h>
 #include <sys/socket.h>
 
@@ -82,13 +80,12 @@ class HttpServer::Impl {
 
   Result<void> open(const Address& address, const std::string& token) {
     if (!token.empty()) authorization_ = "Bearer " + token;
-    sockaddr_in name{};
-    name.sin_family = AF_INET;
-    name.sin_port = htons(address.port);
-    if (::inet_pton(AF_INET, address.host.c_str(), &name.sin_addr) == 1) {
+    if (const auto name = net::SocketAddress::of(address)) {
+      unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD;
+      if (address.is_ipv6()) flags |= MHD_USE_DUAL_STACK;
       daemon_.reset(MHD_start_daemon(
-          MHD_USE_EPOLL_INTERNAL_THREAD, address.port, nullptr, nullptr, &on_request, this,
-          MHD_OPTION_SOCK_ADDR, reinterpret_cast<const sockaddr*>(&name),
+          flags, address.port, nullptr, nullptr, &on_request, this, MHD_OPTION_SOCK_ADDR,
+          name->raw(),
           // A quarter more, because it accepts several before it notices closed ones.
           MHD_OPTION_CONNECTION_LIMIT, connections_max_ + connections_max_ / 4,
           MHD_OPTION_CONNECTION_TIMEOUT, static_cast<unsigned>(kTimeout.count()),

@@ -43,8 +43,13 @@ void declare(CLI::App& app, Options& options) {
                  "Id of the node to run; default: the only one whose secret key is here")
       ->check(CLI::PositiveNumber);
   app.add_option("--bind", options.bind,
-                 "Listen at this IPv4 address, not at those of the configuration")
-      ->check(CLI::ValidIPV4);
+                 "Listen at this address or name, not at those of the configuration; :: is all")
+      ->type_name("HOST")
+      ->transform([](const std::string& text) {
+        const auto host = net::parse_host(text);
+        if (!host) throw CLI::ValidationError(text + ": " + host.error().message);
+        return *host == "localhost" ? "127.0.0.1" : *host;
+      });
   app.add_flag("--initialise", options.initialise,
                "Found a new cluster: all its nodes start with this flag, once. Without it, a node "
                "with an empty data directory fetches the history from the others");
@@ -112,6 +117,16 @@ Result<std::vector<node::FaultRequest>> faults_of(const Options& options,
   return faults;
 }
 
+// Replaces a name by the address that it has on this machine.
+Result<void> resolve_own(std::string& host) {
+  const net::Address address{host, 0};
+  if (host.empty() || !address.is_name()) return {};
+  const auto local = net::resolve_local(address);
+  if (!local) return local.error();
+  host = local->host;
+  return {};
+}
+
 int run(Options options) {
   if (options.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -133,6 +148,11 @@ int run(Options options) {
     return node::kExitUsage;
   }
   configuration->bind = options.bind;
+  std::string& own_host = options.bind.empty() ? configuration->listen : configuration->bind;
+  if (const auto resolved = resolve_own(own_host); !resolved) {
+    spdlog::critical("cannot listen: {}", resolved.error().message);
+    return node::kExitUnavailable;
+  }
   const NodeId self(options.node);
   if (configuration->find(self) == nullptr) {
     std::string known;

@@ -20,6 +20,7 @@
 #include "net/peer_transport.hpp"
 #include "net/poller.hpp"
 #include "net/wakeup.hpp"
+#include "node/address_keeper.hpp"
 #include "node/admin.hpp"
 #include "node/block_reads.hpp"
 #include "node/client_server.hpp"
@@ -220,6 +221,7 @@ class Node {
   net::Poller poller_;
   PendingRequests pending_requests_;
   std::unique_ptr<HttpServer> http_;
+  std::unique_ptr<AddressKeeper> address_keeper_;  // with keys
 
   // Collected within one poll.
   Instant now_;

@@ -7,7 +7,6 @@
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
-#include "node/replace_file.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -15,6 +14,38 @@ namespace {
 StartFailure port_failure(const Error& error) {
   return {error.code == ErrorCode::configuration ? kExitConfiguration : kExitUnavailable,
           error.message};
+}
+
+// The same, with advice if the address is not one of this machine.
+StartFailure port_failure(const Error& error, const Address& address,
+                          const Configuration& configuration, NodeId self) {
+  StartFailure failure = port_failure(error);
+  if (!configuration.has_keys() || net::is_local(address)) return failure;
+  failure.message += ". " + address.host + " is not an address of this machine";
+  if (!configuration.bind.empty()) {
+    failure.message += "; correct --bind";
+  } else if (address.host == configuration.listen) {
+    failure.message += "; correct `listen` in " + configuration.file.string();
+  } else {
+    failure.message += ". If the machine has a new one, run `paxledger member move " +
+                       std::to_string(self.value()) +
+                       "=HOST`. Behind address translation, write `listen: 0.0.0.0` into " +
+                       configuration.file.string();
+  }
+  return failure;
+}
+
+// Notes as moves the addresses that somebody edited in a list of this version. Without that, the
+// next version would bring the old ones back. Returns whether there are any.
+bool note_edited_list(Configuration& configuration, const std::vector<NodeEntry>& replicated) {
+  const std::size_t before = configuration.book.moves.size();
+  for (const NodeEntry& node : configuration.book.moved(replicated)) {
+    if (const NodeEntry* const used = configuration.find_key(node.key);
+        used && used->id == node.id) {
+      configuration.book.add(node, *used);
+    }
+  }
+  return configuration.book.moves.size() > before;
 }
 
 // Nothing in a cluster without keys. Errors: configuration.
@@ -63,11 +94,12 @@ std::optional<StartFailure> Node::open_ports() {
     if (!authenticator) return port_failure(authenticator.error());
     authenticator_.emplace(std::move(*authenticator));
   }
+  const NodeEntry own = configuration_.listening(self_);
   auto peers = net::PeerTransport::open(context_, peer_settings(configuration_, self_, *keys));
-  if (!peers.ok()) return port_failure(peers.error());
+  if (!peers.ok()) return port_failure(peers.error(), own.peer, configuration_, self_);
   peers_.emplace(std::move(*peers));
   auto clients = ClientServer::open(context_, configuration_, self_, *keys, counters_);
-  if (!clients.ok()) return port_failure(clients.error());
+  if (!clients.ok()) return port_failure(clients.error(), own.client, configuration_, self_);
   clients_.emplace(std::move(*clients));
   // In the order of wait().
   poller_.add(peers_->pollable());
@@ -77,11 +109,10 @@ std::optional<StartFailure> Node::open_ports() {
   }
   if (authenticator_) poller_.add(authenticator_->descriptor());
   http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); });
-  const Address http = configuration_.listening(self_).http;
-  const auto token = configuration_.read_http_token(http);
+  const auto token = configuration_.read_http_token(own.http);
   if (!token) return port_failure(token.error());
-  if (auto listening = http_->open(http, *token); !listening.ok()) {
-    return port_failure(listening.error());
+  if (auto listening = http_->open(own.http, *token); !listening.ok()) {
+    return port_failure(listening.error(), own.http, configuration_, self_);
   }
   return std::nullopt;
 }
@@ -106,24 +137,36 @@ void Node::admit_connections() {
 
 void Node::update_nodes() {
   if (!configuration_.has_keys()) return;
+  if (!address_keeper_) address_keeper_ = std::make_unique<AddressKeeper>(configuration_, self_);
   const auto entry = replica_->applied().store().find(kv::kNodesKey);
   if (!entry || entry->revision == nodes_revision_) return;
   nodes_revision_ = entry->revision;
   auto newest = parse_configuration(entry->value, configuration_.nodes_file());
   if (!newest) return spdlog::error("ignored the new nodes: {}", newest.error().message);
+  if (newest->nodes_version == configuration_.nodes_version &&
+      note_edited_list(configuration_, newest->nodes)) {
+    address_keeper_->publish(configuration_);
+  }
   // A node that fetches the history finds older ones first.
   if (newest->nodes_version <= configuration_.nodes_version) return;
   if (newest->find(self_) == nullptr) {
     return spdlog::warn("this node was removed from the cluster; stop it");
   }
-  configuration_.nodes = std::move(newest->nodes);
+  const NodeEntry listened = configuration_.listening(self_);
+  configuration_.book.settle(newest->nodes);
+  configuration_.nodes = configuration_.book.moved(newest->nodes);
   configuration_.nodes_version = newest->nodes_version;
   if (auto connected = peers_->set_peers(peers_of(configuration_, self_)); !connected) {
     spdlog::error("{}", connected.error().message);
   }
   nodes_changed_ = true;
-  if (auto written = replace_file(configuration_.nodes_file(), entry->value); !written)
-    spdlog::error("{}", written.error().message);
+  newest->data_dir = configuration_.data_dir;
+  address_keeper_->store(std::move(*newest));
+  const NodeEntry own = configuration_.listening(self_);
+  if (own.peer != listened.peer || own.client != listened.client || own.http != listened.http) {
+    spdlog::warn("this node was moved to {}; restart it, so that it listens there",
+                 own.peer.text());
+  }
   std::string names;
   for (const NodeId node : configuration_.node_ids()) names += " " + std::to_string(node.value());
   spdlog::info("the nodes of the cluster are now{}", names);

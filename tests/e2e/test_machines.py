@@ -77,6 +77,24 @@ def test_the_guide_to_several_machines(machines: Machines, tmp_path: Path) -> No
         return machines.run("m1", "paxledger member list").count(" yes ") == 3
 
     wait_until("the new machine votes", votes)
+    machines.change_address("m3", "10.0.0.13")
+    guide.follow()
+    machines.run("m3", "paxledger get greeting --endpoint 10.0.0.13:7101 -f cluster.yaml")
+    for number in "123":
+        machines.run(f"m{number}", "paxledger down")
+        machines.change_address(f"m{number}", f"10.0.1.{number}")
+    guide.follow()
+
+    def knows_all_moves() -> bool:
+        return (tmp_path / "m2/data/nodes.yaml").read_text().count("10.0.1.") == 6
+
+    wait_until("the list has the moves", knows_all_moves)
+    machines.change_address("laptop", "10.0.1.4")
+    machines.run(
+        "laptop",
+        'secret=$(grep ^secret: alice.credentials); echo "$secret" |'
+        " cat - ../m2/data/nodes.yaml > alice.credentials",
+    )
     machines.pull_cable("m1")
     read = "paxledger get greeting --timeout 20s --credentials alice.credentials"
     assert machines.run("laptop", read) == "hello\n"
@@ -147,7 +165,8 @@ def test_machines_that_were_prepared_with_files(machines: Machines, tmp_path: Pa
         f" <<< '{old_key.strip()}'; paxledger member renew-key; paxledger put k v",
     )
     machines.run("m1", "paxledger member remove 3")
-    assert "node 3" not in machines.run("m2", "paxledger status")
+    assert "node 3" not in machines.run("m1", "paxledger status")
+    wait_until("m2 hears of it", lambda: "node 3" not in machines.run("m2", "paxledger status"))
     assert machines.run("m2", "paxledger member list").count(" yes ") == 2
 
     machines.run("m1", "paxledger put k v")
@@ -230,7 +249,8 @@ def test_mistakes_while_joining_are_refused(machines: Machines) -> None:
     assert "belongs to a cluster already" in machines.fail("laptop", second)
     machines.run("laptop", "paxledger down; rm -r *")
     machines.run("m2", second)
-    machines.run("m2", third)  # does nothing, and leaves the token for its machine
+    machines.run("m2", second)  # as after an interruption
+    assert "belongs to a cluster already" in machines.fail("m2", third)
     machines.run("m3", third)
 
     machines.run("m3", "paxledger down; rm -r *")

@@ -234,11 +234,19 @@ TEST(Configuration, RefusesAnIdOrPortThatIsNone) {
 }
 
 TEST(Configuration, RefusesEveryAddressButLoopbackAndSaysWhy) {
-  for (const char* host : {"0.0.0.0", "192.168.1.5", "*", "example.org", "128.0.0.1", "127.0.0",
-                           "127.0.0.256", "127.0.0.1.1", "127.0.0."}) {
+  for (const char* host : {"0.0.0.0", "192.168.1.5", "*", "example.org", "128.0.0.1", "[fd00::1]",
+                           "127.example.org"}) {
     expect_refusal("cluster: demo\nnodes:\n" + node_line(1, "'" + std::string(host) + ":7201'",
                                                          "127.0.0.1:7101", "127.0.0.1:7301"),
                    "3:19", {host, "without keys", "`paxledger keygen FILE`"});
+  }
+}
+
+TEST(Configuration, RefusesANumberThatIsNoAddressOrWouldBeMisread) {
+  for (const char* host : {"127.0.0", "127.0.0.256", "127.0.0.1.1", "127.0.0.", "127.0.0.010"}) {
+    expect_refusal("cluster: demo\nnodes:\n" + node_line(1, std::string(host) + ":7201",
+                                                         "127.0.0.1:7101", "127.0.0.1:7301"),
+                   "3:19", {host, std::string_view(host).ends_with("010") ? "octal" : "four"});
   }
 }
 
@@ -260,6 +268,26 @@ TEST(Configuration, NodesWithKeysMayBeOnSeveralMachines) {
   EXPECT_EQ(parsed->find_key(std::string(40, '}')), parsed->find(NodeId(2)));
   EXPECT_EQ(parsed->find_key(""), nullptr);
   EXPECT_TRUE(parsed->nodes_here().empty()) << "there is no secret key";
+}
+
+TEST(Configuration, ANodeWithANameListensEverywhereUnlessTheFileSaysWhere) {
+  const std::string text =
+      "cluster: demo\nnodes:\n  - {id: 1, peer: DB1:7201, client: 'tcp://[fd00:0::1]:7101', "
+      "http: '[::1]:7301'" +
+      key_entry('a') + "}\n";
+  const auto parsed = parse(text);
+  ASSERT_TRUE(parsed.ok()) << parsed.error().message;
+  EXPECT_EQ(parsed->nodes[0].peer.tcp(), "tcp://db1:7201");
+  EXPECT_EQ(parse(parsed->nodes_text())->nodes, parsed->nodes);
+  EXPECT_TRUE(parsed->listening(NodeId(1)).peer.is_wildcard());
+  EXPECT_EQ(parsed->listening(NodeId(1)).client.text(), "[fd00::1]:7101");
+
+  const auto told = parse(text + "listen: 172.17.0.2\n");
+  EXPECT_EQ(told->listening(NodeId(1)).peer.text(), "172.17.0.2:7201");
+  EXPECT_EQ(told->listening(NodeId(1)).http.text(), "[::1]:7301");
+  EXPECT_EQ(told->nodes_text(), parsed->nodes_text()) << "it is for this machine alone";
+  expect_refusal(text + "listen: 10.0.0.1:7101\n", "4:9", {"without a port"});
+  expect_refusal_of("listen: 0.0.0.0\n", "6:9", {"with keys"});
 }
 
 TEST(Configuration, RefusesAKeyThatIsNoneAndANodeWithoutOne) {

@@ -1,0 +1,10 @@
+// member move.
+#pragma once
+
+#include "cli/commands.hpp"
+
+namespace paxledger::cli {
+
+void add_move_command(CommandLine& line, CLI::App& member);
+
+}  // namespace paxledger::cli

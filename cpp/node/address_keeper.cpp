@@ -1,0 +1,116 @@
+#include "node/address_keeper.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <future>
+#include <map>
+#include <mutex>
+#include <utility>
+
+#include "kv/user.hpp"
+#include "node/node_list.hpp"
+
+namespace paxledger::node {
+namespace {
+
+constexpr Duration kPublishPauseMin = std::chrono::milliseconds(100);
+constexpr Duration kPublishPauseMax = std::chrono::seconds(5);
+
+// Until somebody uses `paxledger member`, cluster.yaml alone counts. An edit must not end that.
+bool needs_no_list(client::Client& client, const Configuration& known) {
+  return known.nodes_version == 0 && known.nodes == known.book.seen &&
+         client.get(kv::kNodesKey).get().code == ErrorCode::not_found;
+}
+
+Result<void> forget_moves(const Configuration& replicated, const std::vector<Move>& settled) {
+  // The list first, or a power loss would bring the old addresses back.
+  if (replicated.nodes_version > 0) {
+    if (auto stored = store_nodes(replicated); !stored) return stored;
+  }
+  auto book = AddressBook::read(replicated.book_file());  // a command may have added moves
+  if (!book) return book.error();
+  std::erase_if(book->moves, [&](const Move& move) {
+    return std::find(settled.begin(), settled.end(), move) != settled.end();
+  });
+  return book->write(replicated.book_file());
+}
+
+void log_failure(const Result<void>& done) {
+  if (!done) spdlog::error("{}", done.error().message);
+}
+
+}  // namespace
+
+AddressKeeper::AddressKeeper(const Configuration& configuration, NodeId self) : self_(self) {
+  if (configuration.is_book_changed) {
+    files_.run([book = configuration.book, file = configuration.book_file()] {
+      log_failure(book.write(file));
+    });
+  }
+  if (!configuration.book.moves.empty()) publish(configuration);
+}
+
+AddressKeeper::~AddressKeeper() {
+  publisher_ = {};
+  const auto idle = std::make_shared<std::promise<void>>();
+  files_.run([idle] { idle->set_value(); });
+  idle->get_future().wait();
+}
+
+void AddressKeeper::store(Configuration replicated) {
+  files_.run([replicated = std::move(replicated)] { log_failure(store_nodes(replicated)); });
+}
+
+void AddressKeeper::publish(Configuration configuration) {
+  publisher_ = std::jthread([this, known = std::move(configuration)](const std::stop_token& stop) {
+    publish_until_settled(stop, known);
+  });
+}
+
+void AddressKeeper::publish_until_settled(const std::stop_token& stop, Configuration known) {
+  const auto secret_key = known.read_secret_key(self_);
+  const auto client = secret_key ? connect_with(known, *secret_key) : secret_key.error();
+  if (!client) return log_failure(client.error());
+  const std::stop_callback interrupt(stop, [&] { (*client)->begin_close(true); });
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any never;
+  bool has_warned = false;
+  for (Duration pause = kPublishPauseMin;; pause = std::min(2 * pause, kPublishPauseMax)) {
+    const auto replicated =
+        needs_no_list(**client, known) ? known : publish_moves(**client, known, self_);
+    if (replicated) settle(known, *replicated);
+    if (known.book.moves.empty() || stop.stop_requested()) return;
+    if (!replicated && !std::exchange(has_warned, true)) {
+      spdlog::warn("cannot write the new addresses into the list of nodes yet: {}",
+                   replicated.error().message);
+    }
+    never.wait_for(lock, stop, pause, [] { return false; });
+  }
+}
+
+void AddressKeeper::settle(Configuration& known, const Configuration& replicated) {
+  auto settled = known.book.settle(replicated.nodes);
+  if (settled.empty()) return;
+  std::map<NodeId, NodeEntry> wanted;
+  for (const Move& move : settled) wanted.insert_or_assign(move.to.id, move.to);
+  for (const auto& [id, node] : wanted) {
+    const NodeEntry* const listed = replicated.find(id);
+    if (listed == nullptr) continue;
+    if (listed->peer == node.peer && listed->client == node.client && listed->http == node.http) {
+      spdlog::info("node {} has moved to {}", id.value(), node.peer.text());
+    } else {
+      spdlog::warn(
+          "the move of node {} does not count, because another machine changed it to {} meanwhile; "
+          "to override that, run `{}`",
+          id.value(), listed->text(), node.move_command());
+    }
+  }
+  files_.run([replicated, settled = std::move(settled)] {
+    log_failure(forget_moves(replicated, settled));
+  });
+}
+
+}  // namespace paxledger::node

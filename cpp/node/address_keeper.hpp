@@ -1,0 +1,39 @@
+// Keeps the list of nodes on this machine and the replicated one in step, in the background.
+#pragma once
+
+#include <stop_token>
+#include <thread>
+
+#include "base/ids.hpp"
+#include "node/configuration.hpp"
+#include "storage/background_thread.hpp"
+
+namespace paxledger::node {
+
+// For a cluster with keys. No call waits for a disk or for another node.
+class AddressKeeper {
+ public:
+  // Notes the edits of cluster.yaml on disk, and begins to publish the moves.
+  AddressKeeper(const Configuration& configuration, NodeId self);
+  // Waits for the files.
+  ~AddressKeeper();
+  AddressKeeper(const AddressKeeper&) = delete;
+  AddressKeeper& operator=(const AddressKeeper&) = delete;
+
+  // Writes data/nodes.yaml.
+  void store(Configuration replicated);
+  // Tries until the replicated list has the moves of `configuration`. It does so as a client, since
+  // a node that has moved hears no peer before the list has its address.
+  void publish(Configuration configuration);
+
+ private:
+  void publish_until_settled(const std::stop_token& stop, Configuration known);
+  // Removes from `known`, and from the disk, the moves that `replicated` has or overrides.
+  void settle(Configuration& known, const Configuration& replicated);
+
+  const NodeId self_;
+  storage::BackgroundThread files_{"addresses"};
+  std::jthread publisher_;
+};
+
+}  // namespace paxledger::node
