@@ -26,10 +26,15 @@ spec:
             - |
               node=${HOSTNAME##*-}
               cp /etc/paxledger/cluster.yaml .
-              install -D -m 600 -t data /etc/paxledger/http.token "/etc/paxledger/node-$node.key"
+              install -D -m 600 -t data /etc/paxledger/http.token
+              # Those on the volume may be newer than the secret.
+              for file in "node-$node.key" nodes.yaml; do
+                [ -s "data/$file" ] || [ ! -e "/etc/paxledger/$file" ] || install -m 600 "/etc/paxledger/$file" data
+              done
+              chmod 600 "data/node-$node.key"  # fsGroup opens it at each mount
               found=
               [ -e "data/node-$node" ] || found=$(cat /etc/paxledger/found 2>/dev/null || true)
-              exec paxledgerd --bind 0.0.0.0 --node "$node" $found
+              exec paxledgerd --bind :: --node "$node" $found
           ports:
             - {name: http, containerPort: 7301}
           startupProbe:  # a node reads its snapshot before it listens
@@ -58,7 +63,7 @@ kind: Service
 metadata: {name: paxledger}
 spec: {clusterIP: None, selector: {app: paxledger}, ports: [{name: http, port: 7301}]}
 ---
-# Each node keeps its address when its pod moves.
+# The nodes find each other by the names of these Services.
 apiVersion: v1
 kind: Service
 metadata: {name: paxledger-1}

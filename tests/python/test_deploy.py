@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
 from pathlib import Path
 
 import pytest
-import yaml
 
-from cluster import BIN_DIR, DAEMON, ROOT
+from cluster import ROOT
 from cluster_fixtures import MakeCluster
 
 DEPLOY = ROOT / "deploy"
@@ -50,24 +48,3 @@ def test_the_service_of_the_debian_package_runs(make_cluster: MakeCluster, tmp_p
     node = cluster.node(1)
     node.process = subprocess.Popen(words)
     node.wait_ready()
-
-
-def test_kubernetes_found_writes_a_valid_configuration(tmp_path: Path) -> None:
-    manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text(encoding="utf-8")))
-    services = [each["metadata"]["name"] for each in manifest if each["kind"] == "Service"]
-    kubectl = tmp_path / "kubectl"
-    kubectl.write_text(
-        f"""#!/bin/bash
-case "$1 $2" in
-  "get service") [[ " {" ".join(services)} " == *" $3 "* ]] && echo "10.96.0.${{3##*-}}" ;;
-  "create secret") cp -r "${{5#--from-file=}}" {tmp_path}/secret ;;
-esac
-"""
-    )
-    kubectl.chmod(0o755)
-    path = f"{tmp_path}:{BIN_DIR}:{os.environ['PATH']}"
-    subprocess.run([DEPLOY / "kubernetes-found"], check=True, env={**os.environ, "PATH": path})
-    # A node that is not in the file: the configuration is read, and nothing is started.
-    start = [DAEMON, "--config", tmp_path / "secret/cluster.yaml", "--node", "4000"]
-    done = subprocess.run(start, capture_output=True, text=True, check=False)
-    assert "found no node 4000, expected one of 1 2 3" in done.stderr, done.stderr

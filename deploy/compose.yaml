@@ -1,0 +1,50 @@
+# Three nodes on one machine, which find each other by name: docker compose -f deploy/compose.yaml up --wait
+name: paxledger
+
+x-node: &node
+  image: paxledger:0.1.0
+  pull_policy: never
+  depends_on: {found: {condition: service_completed_successfully}}
+  entrypoint: [sh, -euc]
+  command:
+    - |
+      # Once only: a node that loses its data must not vote as if it were new.
+      if rm found 2>/dev/null; then exec paxledgerd --initialise; fi
+      exec paxledgerd
+  healthcheck: {test: [CMD, paxledger, member, list], interval: 5s, timeout: 10s, start_period: 1h}
+  restart: unless-stopped
+  stop_grace_period: 30s
+  ulimits: {nofile: 32768}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+services:
+  # Makes the keys and cluster.yaml, unless a node has data.
+  found:
+    image: paxledger:0.1.0
+    build: {context: .., dockerfile: deploy/Containerfile}
+    user: root
+    network_mode: none
+    working_dir: /nodes
+    volumes: ["data-1:/nodes/1", "data-2:/nodes/2", "data-3:/nodes/3"]
+    entrypoint: [sh, -euc]
+    command:
+      - |
+        for data in */data/node-*/; do [ ! -e "$$data" ] || exit 0; done
+        printf 'cluster: paxledger\nnodes:\n' >1/cluster.yaml
+        for node in 1 2 3; do
+          host=paxledger-$$node
+          key=$$(paxledger keygen "$$node/data/node-$$node.key")
+          echo "  - {id: $$node, peer: $$host:7201, client: $$host:7101, http: 127.0.0.1:7301, key: \"$$key\"}" >>1/cluster.yaml
+        done
+        cp 1/cluster.yaml 2
+        cp 1/cluster.yaml 3
+        touch 1/found 2/found 3/found
+        chown --recursive paxledger: 1 2 3
+        sync --file-system 1 2 3
+  paxledger-1: {<<: *node, volumes: ["data-1:/var/lib/paxledger"]}
+  paxledger-2: {<<: *node, volumes: ["data-2:/var/lib/paxledger"]}
+  paxledger-3: {<<: *node, volumes: ["data-3:/var/lib/paxledger"]}
+
+volumes: {data-1: {}, data-2: {}, data-3: {}}

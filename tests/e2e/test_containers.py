@@ -1,0 +1,140 @@
+"""The scripts of the Kubernetes manifest and of the Compose file, run in namespaces."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import json
+import os
+import shlex
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import yaml
+
+from cluster import BIN_DIR, ROOT
+from machines import Machines, finish
+from waiting import wait_until
+
+DEPLOY = ROOT / "deploy"
+
+
+class Containers:
+    """Runs the scripts of a manifest on machines, each in its folder, as its containers would."""
+
+    NAMES = ("paxledger-1", "paxledger-2", "paxledger-3")
+
+    def __init__(self, machines: Machines, script: str, domain: str = "") -> None:
+        self._machines, self._script, self._domain = machines, script, domain
+        self._running: dict[str, subprocess.Popen[str]] = {}
+
+    def start(self, name: str) -> None:
+        command = f"HOSTNAME={name} exec sh -euc {shlex.quote(self._script)}"
+        self._running[name] = self._machines.start(name, command)
+
+    def stop(self, name: str) -> None:
+        self._running[name].terminate()
+        finish(self._running.pop(name))
+
+    def give_addresses(self, network: str) -> None:
+        hosts = {name + self._domain: f"{network}{name[-1]}" for name in self.NAMES}
+        for name in self.NAMES:
+            self._machines.change_address(name, hosts[name + self._domain])
+        self._machines.set_hosts(hosts)
+
+    def wait_ready(self) -> None:
+        """Each node serves the value."""
+
+        def serves(name: str) -> bool:
+            return self._machines.run(name, f"paxledger get k --node {name[-1]} || true") == "v\n"
+
+        wait_until("all nodes serve", lambda: all(map(serves, self.NAMES)), 30)
+
+
+@pytest.fixture
+def pods(tmp_path: Path) -> Iterator[Machines]:
+    with contextlib.closing(Machines(tmp_path, Containers.NAMES)) as machines:
+        yield machines
+
+
+def test_kubernetes_survives_new_services_and_new_keys(pods: Machines, tmp_path: Path) -> None:
+    manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text(encoding="utf-8")))
+    services = {each["metadata"]["name"] for each in manifest if each["kind"] == "Service"}
+    assert services >= set(Containers.NAMES)
+    secret = tmp_path / "secret"
+    kubectl = tmp_path / "kubectl"
+    kubectl.write_text(
+        f"""#!/bin/bash
+case "$1 $2" in
+  "get service") echo -n shop ;;
+  "create secret") cp -r "${{5#--from-file=}}" {secret} ;;
+  "patch secret") [[ $5 != --patch-file=* ]] || cat "${{5#*=}}" > {tmp_path}/patch ;;
+  "exec paxledger-2") exec {shlex.join(pods.inside("paxledger-2"))} "${{@:4}}" ;;
+esac
+"""
+    )
+    kubectl.chmod(0o755)
+    environment = {**os.environ, "PATH": f"{tmp_path}:{BIN_DIR}:{os.environ['PATH']}"}
+    subprocess.run([DEPLOY / "kubernetes-found"], check=True, env=environment)
+    (script,) = manifest[0]["spec"]["template"]["spec"]["containers"][0]["args"]
+    nodes = Containers(pods, script.replace("/etc/paxledger", str(secret)), ".shop.svc")
+    nodes.give_addresses("10.0.0.")
+    for name in nodes.NAMES:
+        nodes.start(name)
+    wait_until("the pod has started", (tmp_path / "paxledger-1/data/node-1").exists)
+    pods.run("paxledger-1", "paxledger put k v --timeout 20s")
+    nodes.wait_ready()
+    (secret / "found").unlink()
+
+    # The secret keeps the old key.
+    pods.run("paxledger-3", "paxledger member renew-key")
+    nodes.stop("paxledger-3")
+    pods.run("paxledger-3", "chmod -R g+rw data")  # as fsGroup does
+    nodes.start("paxledger-3")
+    nodes.wait_ready()
+
+    # The secret gets the new key, and the pod loses its volume.
+    subprocess.run([DEPLOY / "kubernetes-renew-key", "2"], check=True, env=environment)
+    for file, content in json.loads((tmp_path / "patch").read_text())["data"].items():
+        (secret / file).write_bytes(base64.b64decode(content))
+    nodes.stop("paxledger-2")
+    pods.run("paxledger-2", "rm -r *")
+    nodes.start("paxledger-2")
+    nodes.wait_ready()
+
+    nodes.give_addresses("fd00::")  # while they run
+    nodes.wait_ready()
+    probe = r"exec 3<>/dev/tcp/fd00::1/7301; printf 'GET /livez HTTP/1.0\r\n\r\n' >&3; cat <&3"
+    assert " 200 " in pods.run("paxledger-2", probe)
+
+
+def test_compose_founds_the_cluster_once(pods: Machines, tmp_path: Path) -> None:
+    text = (DEPLOY / "compose.yaml").read_text(encoding="utf-8")
+    assert "$" not in text.replace("$$", ""), "Compose would replace it"
+    services = yaml.safe_load(text.replace("$$", "$"))["services"]
+    volumes = tmp_path / "nodes"
+    volumes.mkdir()
+    for name in Containers.NAMES:
+        (volumes / name[-1]).symlink_to(tmp_path / name)
+    found = services["found"]["command"][0].replace(" paxledger: ", " root: ")
+    nodes = Containers(pods, services["paxledger-1"]["command"][0])
+
+    def up(network: str) -> None:
+        pods.run("paxledger-1", f"cd {volumes}; sh -euc {shlex.quote(found)}")
+        nodes.give_addresses(network)
+        for name in nodes.NAMES:
+            nodes.start(name)
+
+    up("10.0.0.")
+    pods.run("paxledger-1", "paxledger put k v --timeout 20s")
+    nodes.wait_ready()
+    for name in nodes.NAMES:
+        pods.run(name, shlex.join(services[name]["healthcheck"]["test"][1:]))
+    for name in nodes.NAMES:
+        nodes.stop(name)
+    pods.run("paxledger-3", "rm -r data/node-3")
+    up("10.0.7.")
+    assert not list(volumes.glob("*/found"))
+    nodes.wait_ready()
