@@ -117,7 +117,6 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   if (!is_new) {
     if (auto failure = open_ports()) return failure;
   }
-  poller_.add(peers_->connections_descriptor());
   auto signer = Signer::start(configuration_, self_);
   if (!signer) return StartFailure{kExitConfiguration, signer.error().message};
   signer_ = std::move(*signer);
@@ -180,8 +179,8 @@ Node::Ready Node::wait() {
           poller_.readable(2),
           poller_.readable(3),
           poller_.readable(4) && !stop_by_,
-          authenticator_ && poller_.readable(5),
-          poller_.readable(authenticator_ ? 6 : 5)};
+          poller_.readable(5),
+          authenticator_ && poller_.readable(6)};
 }
 
 void Node::warn_if_late(Duration late) const {

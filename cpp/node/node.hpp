@@ -99,8 +99,8 @@ class Node {
     bool log_durable = false;
     bool events = false;
     bool stop = false;
-    bool connections = false;  // someone with a key wants to connect
     bool dialers = false;      // a connection to a peer needs attention
+    bool connections = false;  // someone with a key wants to connect
   };
   [[nodiscard]] Ready wait();
   void warn_if_late(Duration late) const;

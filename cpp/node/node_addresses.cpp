@@ -107,6 +107,7 @@ std::optional<StartFailure> Node::open_ports() {
   for (const int descriptor : {log_durable_event_.fd(), events_->fd(), stop_descriptor_}) {
     poller_.add(descriptor);
   }
+  poller_.add(peers_->connections_descriptor());
   if (authenticator_) poller_.add(authenticator_->descriptor());
   http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); });
   const auto token = configuration_.read_http_token(own.http);
