@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 import pytest
+
 from cluster import DAEMON
 from plain_client import (
     GET,
