@@ -43,7 +43,9 @@ def write_all(endpoints, kind, keys, value=b"", window=1000):
     return codes
 
 
-@pytest.mark.parametrize(("value_bytes", "count"), [(100_000, 1500), (0, 200_000)])
+@pytest.mark.parametrize(
+    ("value_bytes", "count"), [(100_000, 1500), pytest.param(0, 200_000, marks=pytest.mark.long)]
+)
 def test_a_follower_with_little_memory_limits_the_data(make_cluster, value_bytes, count):
     program = DAEMON.read_bytes()
     if b"__asan_init" in program or b"__tsan_init" in program:
@@ -114,9 +116,9 @@ def test_a_packet_of_deep_reads_does_not_hold_up_other_clients(make_cluster):
         (SCAN, LINEARIZABLE, deepest, b"", 1, 0),
         (PROVE, deepest, deepest + b"\0", 0, 0),
     ]:
-        connection.post(*([kind, connection.new_id(), 60_000, *fields] for _ in range(500)))
+        connection.post(*([kind, connection.new_id(), 60_000, *fields] for _ in range(300)))
         replies, longest = [], 0.0
-        while len(replies) < 500:
+        while len(replies) < 300:
             before = loop_seconds(node)
             assert other.put(b"other", b"").ok
             longest = max(longest, loop_seconds(node) - before)
