@@ -106,10 +106,13 @@ def packets(rng: random.Random) -> Iterator[tuple[bytes, ...]]:
     yield tuple([b"x"] * 3)
 
 
-def garbage_over_zmq(port: int, rng: random.Random) -> None:
+def garbage_over_zmq(node: Node, port: int, rng: random.Random) -> None:
+    before = refused(node)
     with dealer(port) as sender:
         for frames in packets(rng):
             sender.send_multipart(frames)
+        # A reply to a closed socket resets the connection, and the node loses what it has not read.
+        wait_until("it is counted", lambda: refused(node) >= before + 100)
 
 
 def refused(node: Node) -> float:
@@ -130,7 +133,7 @@ def test_garbage_on_a_zeromq_port_is_counted_and_changes_nothing(
         load.wait_progress(50)
         for _ in range(3):
             raw_bytes(port, rng)
-            garbage_over_zmq(port, rng)
+            garbage_over_zmq(node, port, rng)
         wait_until("it is counted", lambda: refused(node) >= before + 300)
         load.wait_progress(100)
         assert cluster.leader() is node, "not even the leader changes"

@@ -36,6 +36,9 @@ def pruning(make_cluster):
 def test_a_node_that_prunes_every_file_during_the_audit_is_intact(pruning):
     node = pruning.node(1)
     height = node.status()["height"]
+    wait_until(
+        "its blocks are written", lambda: audit.audit_node(node.directory).head.height >= height
+    )
     old = [*snapshots(node), *node.files("blocks/*.blocks")]
 
     def prune_all():

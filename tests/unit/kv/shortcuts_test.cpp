@@ -104,7 +104,7 @@ TEST(DeepTree, ChangesFewNodesPerWriteInAnyOrder) {
     tree.put({key, "v"});
   }
   const std::uint64_t node_bytes_per_change = (tree.changed_bytes() / keys.size() / 4);
-  EXPECT_LT(node_bytes_per_change, 64 * 2 * Shortcuts::kStride);
+  EXPECT_LT(node_bytes_per_change, Shortcuts::kStride * 64 * 2);
   EXPECT_EQ(tree.digest(), copy.digest());
 }
 
