@@ -27,10 +27,11 @@ class Sample {
     const unsigned byte = position / kBitsPerKeyByte;
     const unsigned bit = position % kBitsPerKeyByte;
     if (key_.size() < byte + (bit == 0 ? 0 : 1)) return true;
-    if (compare(range_->from, differs_from_, position, side) > 0) return false;
+    if (std::is_gt(compare(range_->from, differs_from_, position, side))) return false;
     const std::string_view to = range_->to;
     if (to.empty()) return true;
-    if (const auto order = compare(to, differs_to_, position, side); order != 0) return order > 0;
+    const auto order = compare(to, differs_to_, position, side);
+    if (std::is_neq(order)) return std::is_gt(order);
     // The child could have `to`, which is not in the range. Could it have a lower key?
     if (bit == 0 && side == 0) return false;
     return to.size() > byte + 1 || static_cast<std::uint8_t>(to[byte]) % (256U >> bit) != 0;

@@ -205,7 +205,7 @@ void Simulation::move_message(const Fault& fault) {
   }
   const Instant due = std::max(world_->now(), flight->second.due) + fault.duration;
   world_->delay(id, due);
-  arrive_at(due, id);
+  at_time(due, [this, id] { arrive(id); });
 }
 
 // --- healing --------------------------------------------------------------------------------

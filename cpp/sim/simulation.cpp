@@ -119,19 +119,15 @@ void Simulation::sent(InFlight& flight) {
   if (writes_large_value_) check_not_resent(flight);
   flight.due = world_->now() + *fate.arrives_after;
   flight.delayed = fate.is_queued;
-  arrive_at(flight.due, id);
+  at_time(flight.due, [this, id] { arrive(id); });
   if (!fate.copy_after) return;
   const Duration later = *fate.copy_after;
   after(Duration::zero(), [this, id, later] {
     if (!world_->in_flight().contains(id)) return;
     duplicated_ = true;
-    arrive_at(world_->now() + later, world_->duplicate(id));
+    const std::uint64_t copy = world_->duplicate(id);
+    after(later, [this, copy] { arrive(copy); });
   });
-}
-
-void Simulation::arrive_at(Instant when, std::uint64_t id) {
-  last_arrival_ = std::max(last_arrival_, when);
-  at_time(when, [this, id] { arrive(id); });
 }
 
 template <class What>

@@ -96,7 +96,6 @@ class Simulation {
   bool hold_while_paused(NodeId node, What what);
 
   void sent(InFlight& flight);
-  void arrive_at(Instant when, std::uint64_t id);
   void arrive(std::uint64_t id);
   void process_ended(NodeId node);
   // The sender of the link sees its connection closed.
@@ -168,7 +167,6 @@ class Simulation {
   Instant restores_from_ = Instant::never();  // when restore_voters() may begin
   // A node that lost its disk gets no vote while its earlier messages still arrive.
   Instant old_incarnation_heard_at_;
-  Instant last_arrival_;             // of all messages that were sent so far
   bool calm_ = false;                // no faults any more, and a fast network
   bool clients_stopped_ = false;     // they do not even open or close sessions
   bool writes_large_value_ = false;  // in await_slow_links()

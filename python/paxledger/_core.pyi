@@ -20,6 +20,7 @@ __all__: list[str] = [
     "ReadMode",
     "Simulation",
     "Spool",
+    "assess",
     "await_waiters",
     "draw_plan",
     "random_fault_kinds",

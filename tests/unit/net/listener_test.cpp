@@ -65,7 +65,7 @@ class ListenerTest : public testing::TestWithParam<bool> {
 
 TEST_P(ListenerTest, ClosesAConnectionWhoseMessageHasTooManyLargeOrTinyFrames) {
   Listener listener = listen();
-  for (const auto& [frames, frame_bytes] : {std::pair{16, kMebibyte}, {120'000, 1}}) {
+  for (const auto& [frames, frame_bytes] : {std::pair{std::size_t{16}, kMebibyte}, {120'000, 1}}) {
     Sender sender(*this, listener);
     sender.say(frames, frame_bytes);
     EXPECT_TRUE(sender.is_closed_soon());
