@@ -17,7 +17,6 @@ bool FrameMeter::feed(std::string_view bytes) {
 }
 
 bool FrameMeter::take_greeting() {
-  constexpr std::size_t kVersionAt = 10;
   constexpr std::size_t kMechanismAt = 12;
   constexpr std::size_t kGreetingBytes = 64;
   // libzmq takes everything else for ZMTP 1, which has other frames.

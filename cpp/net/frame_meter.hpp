@@ -32,8 +32,12 @@ class FrameMeter {
 
   // A frame counts with its whole size from its header on, since libzmq allocates it then.
   [[nodiscard]] std::size_t held() const { return held_; }
+  // Whether the version was fed, and not the mechanism after it.
+  [[nodiscard]] bool expects_mechanism() const { return !greeted_ && head_.size() > kVersionAt; }
 
  private:
+  static constexpr std::size_t kVersionAt = 10;  // in the greeting
+
   [[nodiscard]] bool take_greeting();
   [[nodiscard]] bool take_header();
 

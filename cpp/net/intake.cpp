@@ -1,6 +1,7 @@
 #include "net/intake.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace paxledger::net {
 
@@ -40,6 +41,11 @@ Intake::Verdict Intake::before_read(int connection, Instant now) {
   }
   it.waiting_since = Instant::never();
   return Verdict::read;
+}
+
+bool Intake::writes_first(int connection) {
+  Connection& it = connections_.at(connection);
+  return it.meter.expects_mechanism() && !std::exchange(it.wrote_first, true);
 }
 
 bool Intake::after_read(int connection, std::string_view bytes, Instant now) {

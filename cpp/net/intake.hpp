@@ -37,8 +37,11 @@ class Intake {
   void remove(int connection);
   [[nodiscard]] bool has(int connection) const { return connections_.contains(connection); }
 
-  // Precondition of both: has(connection).
+  // Precondition of these three: has(connection).
   [[nodiscard]] Verdict before_read(int connection, Instant now);
+  // True once per connection, within its greeting: let libzmq write before it reads on. It closes
+  // at once if only one side has keys, and without its own greeting the other side cannot tell why.
+  [[nodiscard]] bool writes_first(int connection);
   // False: close it.
   [[nodiscard]] bool after_read(int connection, std::string_view bytes, Instant now);
   // As FrameMeter::delivered.
@@ -53,6 +56,7 @@ class Intake {
   struct Connection {
     FrameMeter meter;
     bool closed = false;
+    bool wrote_first = false;
     std::size_t reserved = 0;
     std::size_t unrewarded_bytes = 0;  // read since `progressed`
     Instant progressed;

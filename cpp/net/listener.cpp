@@ -66,6 +66,7 @@ struct Listener::State {
 
   // Only on libzmq's I/O thread, which cannot close a descriptor meanwhile.
   Intake::Verdict before_read(int connection) {
+    if (intake.writes_first(connection)) return Intake::Verdict::wait;
     const Instant now = intake_time();
     const Intake::Verdict verdict = intake.before_read(connection, now);
     if (verdict != Intake::Verdict::wait) return verdict;

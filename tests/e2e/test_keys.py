@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import socket
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -55,6 +56,13 @@ def run_as(file: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
         text=True,
         check=False,
     )
+
+
+def test_a_client_without_a_key_is_told_so_however_fast_it_greets(keyed: Cluster) -> None:
+    with socket.create_connection(("127.0.0.1", keyed.node(1).client_port), 15) as connection:
+        connection.sendall(b"\xff" + bytes(8) + b"\x7f\x03\x00NULL" + bytes(48))
+        with connection.makefile("rb") as answer:
+            assert b"CURVE" in answer.read(64)
 
 
 def test_nobody_without_a_known_key_is_heard(keyed: Cluster) -> None:
