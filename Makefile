@@ -8,7 +8,7 @@ help:
 	@echo "make down               stop the nodes; their data stays"
 	@echo "make notebooks          install the Python package and JupyterLab, and open the examples"
 	@echo "make wheel              build dist/*.whl for machines that have only Python and pip"
-	@echo "make package            build dist/*.deb with the programs and the systemd service"
+	@echo "make package            build dist/*.deb with the programs, the systemd service and the C++ client"
 	@echo
 	@echo "make test               build, and run the tests that you need before a commit"
 	@echo "make verify             run everything else that CI runs: lint, docs and their examples"

@@ -41,6 +41,9 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "wire/peer_messages.hpp",
         }
     ),
+    "paxledger": frozenset(
+        {"base", "client", "ledger", "control/client_options.hpp", "node/configuration.hpp"}
+    ),
     "console": frozenset(
         {"base", "client", "control", "ledger", "kv", "net/address.hpp", "node/configuration.hpp"}
     ),

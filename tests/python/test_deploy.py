@@ -7,6 +7,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from outside_project import build_project, example_of_the_guide
 
 from cluster import ROOT
 from cluster_fixtures import MakeCluster
@@ -30,7 +31,9 @@ def test_each_alert_fires_when_it_should() -> None:
 
 
 @pytest.mark.slow  # it needs the packages that scripts/package installs
-def test_the_service_of_the_debian_package_runs(make_cluster: MakeCluster, tmp_path: Path) -> None:
+def test_the_service_and_the_client_of_the_debian_package_run(
+    make_cluster: MakeCluster, tmp_path: Path
+) -> None:
     pack = ["cpack", "--config", ROOT / "build/release/CPackConfig.cmake", "-B", tmp_path]
     subprocess.run(pack, check=True)
     (package,) = tmp_path.glob("*.deb")
@@ -48,3 +51,7 @@ def test_the_service_of_the_debian_package_runs(make_cluster: MakeCluster, tmp_p
     node = cluster.node(1)
     node.process = subprocess.Popen(words)
     node.wait_ready()
+
+    example = build_project(example_of_the_guide(), tmp_path / "app", installed / "usr")
+    subprocess.run([example], cwd=cluster.root, check=True)
+    assert cluster.command("get", "visits").stdout == "1\n"

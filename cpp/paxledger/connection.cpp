@@ -1,0 +1,77 @@
+#include "paxledger/connection.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <string_view>
+
+#include "control/client_options.hpp"
+#include "ledger/block.hpp"
+#include "node/configuration.hpp"
+
+namespace paxledger {
+namespace {
+
+bool names_a_file(const std::string& address) {
+  if (address.find("://") != std::string::npos) return false;
+  std::error_code ignored;
+  return address.find('/') != std::string::npos || address.ends_with(".yaml") ||
+         address.ends_with(".yml") || address.ends_with(".credentials") ||
+         (address.find(':') == std::string::npos && std::filesystem::exists(address, ignored));
+}
+
+Result<client::Options> connection_of_file(const std::string& file) {
+  const auto configuration = node::read_configuration(file);
+  if (!configuration) return configuration.error();
+  return control::client_options(*configuration);
+}
+
+std::string endpoint_of(std::string address) {
+  constexpr std::string_view kSpaces = " \t\r\n";
+  address.erase(0, address.find_first_not_of(kSpaces));
+  address.erase(address.find_last_not_of(kSpaces) + 1);
+  return address.find("://") == std::string::npos ? "tcp://" + address : address;
+}
+
+client::Options connection_of_nodes(const std::vector<std::string>& addresses) {
+  client::Options options;
+  for (const std::string& list : addresses) {
+    for (std::size_t begin = 0; begin <= list.size();) {
+      const std::size_t end = std::min(list.find(',', begin), list.size());
+      options.endpoints.push_back(endpoint_of(list.substr(begin, end - begin)));
+      begin = end + 1;
+    }
+  }
+  return options;
+}
+
+bool is_cluster_name(std::string_view name) {
+  constexpr std::string_view kAllowed =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._";
+  return name.size() <= 64 && name.find_first_not_of(kAllowed) == std::string_view::npos;
+}
+
+}  // namespace
+
+Result<client::Options> connection_to(const std::vector<std::string>& addresses,
+                                      const std::string& cluster) {
+  if (!is_cluster_name(cluster)) {
+    return Error{ErrorCode::bad_request, "invalid cluster name: '" + printable(cluster) +
+                                             "'; use up to 64 letters, digits, '-._'"};
+  }
+  const bool is_one = addresses.size() == 1;
+  const bool is_file = is_one && names_a_file(addresses.front());
+  if (is_one && !is_file && addresses.front().find(':') == std::string::npos) {
+    return Error{ErrorCode::bad_request,
+                 "'" + printable(addresses.front()) +
+                     "' is neither a file nor an address like 127.0.0.1:7101"};
+  }
+  auto options = is_file ? connection_of_file(addresses.front())
+                         : Result<client::Options>(connection_of_nodes(addresses));
+  if (options && !cluster.empty()) {
+    options->cluster = ledger::cluster_id(cluster);
+    options->cluster_name = cluster;
+  }
+  return options;
+}
+
+}  // namespace paxledger

@@ -1,0 +1,81 @@
+// The exceptions of paxledger::Client, named as in Python.
+//
+// A write that throws Timeout may have been applied. After every other exception, nothing was
+// changed.
+#pragma once
+
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+
+#pragma GCC visibility push(default)
+namespace paxledger {
+
+// The base of all. what() names the call, the key and the cause.
+class Exception : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+  // Whether a write may have been applied nevertheless, or may yet be.
+  [[nodiscard]] virtual bool outcome_unknown() const { return false; }
+};
+
+// No answer came in time.
+class Timeout : public Exception {
+ public:
+  Timeout(const std::string& message, bool outcome_unknown)
+      : Exception(message), outcome_unknown_(outcome_unknown) {}
+  [[nodiscard]] bool outcome_unknown() const override { return outcome_unknown_; }
+
+ private:
+  bool outcome_unknown_;
+};
+
+// The key has another revision than `if_revision`.
+class CompareFailed : public Exception {
+ public:
+  CompareFailed(const std::string& message, std::uint64_t revision)
+      : Exception(message), revision_(revision) {}
+  // The revision that the key has; 0 if it does not exist.
+  [[nodiscard]] std::uint64_t revision() const { return revision_; }
+
+ private:
+  std::uint64_t revision_;
+};
+
+// clang-format off
+// The key does not exist.
+struct NotFound : Exception { using Exception::Exception; };
+// No node can be reached, or none can reach a majority.
+struct NoQuorum : Exception { using Exception::Exception; };
+// A queue is full. Ask again later.
+struct Overloaded : Exception { using Exception::Exception; };
+// A key has over 4 KiB, a value over 1 MiB, or the data is at its limit.
+struct TooLarge : Exception { using Exception::Exception; };
+// The cluster no longer knows the client's session.
+struct SessionExpired : Exception { using Exception::Exception; };
+// The user may not do this.
+struct Unauthorized : Exception { using Exception::Exception; };
+// An address, a key or an option is invalid.
+struct BadRequest : Exception { using Exception::Exception; };
+// The node, or this client, is stopping.
+struct ShuttingDown : Exception { using Exception::Exception; };
+// The node repairs its history and serves no reads.
+struct Repairing : Exception { using Exception::Exception; };
+// The nodes no longer have the state or the checkpoint that the call needs.
+struct Pruned : Exception { using Exception::Exception; };
+// A proof is wrong, or the history has changed since the last one.
+struct VerificationError : Exception { using Exception::Exception; };
+// A file or a socket failed.
+struct ProcessError : Exception { using Exception::Exception; };
+// Stored data is damaged.
+struct CorruptionError : Exception { using Exception::Exception; };
+// A cluster.yaml, credentials file or cluster.pub is missing or invalid.
+struct ConfigurationError : Exception { using Exception::Exception; };
+// The client was closed or moved from.
+struct ClosedError : Exception { using Exception::Exception; };
+// The client was used in a fork of the process that opened it.
+struct ForkedError : Exception { using Exception::Exception; };
+// clang-format on
+
+}  // namespace paxledger
+#pragma GCC visibility pop

@@ -1,0 +1,196 @@
+// The installed client against real nodes. tests/python/test_cpp_client.py starts them, builds this
+// file as a project of its own, and runs it in their folder.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmath>
+#include <csignal>
+#include <cstdlib>
+#include <filesystem>
+#include <paxledger/client.hpp>
+#include <ranges>
+#include <thread>
+
+namespace {
+
+using namespace std::chrono_literals;
+using paxledger::BadRequest;
+using paxledger::Client;
+using paxledger::CompareFailed;
+using paxledger::Consistency;
+using testing::HasSubstr;
+using testing::Property;
+using testing::Throws;
+using testing::ThrowsMessage;
+
+static_assert(std::ranges::input_range<paxledger::Scan>);
+
+std::string given(const char* name) {
+  const char* value = std::getenv(name);
+  if (value == nullptr) throw std::runtime_error(std::string(name) + " is not set");
+  return value;
+}
+
+std::vector<std::string> keys_of(const paxledger::Scan& scan) {
+  std::vector<std::string> keys;
+  for (const auto& entry : scan) keys.push_back(entry.key);
+  return keys;
+}
+
+TEST(InstalledClient, StoresAnyBytes) {
+  Client db("cluster.yaml");
+  const std::string key("k\0\xff", 3);
+  const std::string value("\0\n\xfe", 3);
+  const auto revision = db.put(key, value);
+  for (const auto mode : {Consistency::linearizable, Consistency::local, Consistency::ledger}) {
+    EXPECT_EQ(db.get(key, {.consistency = mode}), value);
+  }
+  EXPECT_EQ(db.entry(key).revision, revision);
+  db.put(key, "");
+  EXPECT_EQ(db.get(key), "");
+  EXPECT_TRUE(db.remove(key));
+  EXPECT_FALSE(db.remove(key));
+  EXPECT_EQ(db.get(key), std::nullopt);
+  EXPECT_THROW(db.entry(key), paxledger::NotFound);
+}
+
+TEST(InstalledClient, WritesOnlyAtTheGivenRevision) {
+  Client db("cluster.yaml");
+  const auto first = db.put("once", "1", {.if_revision = 0});
+  const auto fails = Throws<CompareFailed>(Property(&CompareFailed::revision, first));
+  EXPECT_THAT([&] { db.put("once", "2", {.if_revision = 0}); }, fails);
+  EXPECT_THAT([&] { db.remove("once", {.if_revision = first + 1}); }, fails);
+  EXPECT_THROW(db.remove("once", {.if_revision = 0}), BadRequest);
+  EXPECT_EQ(db.get("once"), "1");
+  EXPECT_TRUE(db.remove("once", {.if_revision = db.put("once", "3", {.if_revision = first})}));
+}
+
+TEST(InstalledClient, ScansManyPagesThatThreadsHaveWritten) {
+  Client db("cluster.yaml");
+  std::vector<std::string> keys;
+  keys.reserve(1200);
+  for (int number = 0; number < 1200; ++number) {
+    keys.push_back("many/" + std::to_string(1000 + number));
+  }
+  std::vector<std::jthread> writers;
+  for (std::size_t first = 0; first < 40; ++first) {
+    writers.emplace_back([&, first] {
+      for (std::size_t index = first; index < keys.size(); index += 40) db.put(keys[index], "v");
+    });
+  }
+  writers.clear();
+  EXPECT_EQ(keys_of(db.scan("many/", {.verify = true})), keys);
+  EXPECT_EQ(keys_of(db.scan("many/", {.limit = 2})), std::vector({keys[0], keys[1]}));
+  EXPECT_THAT(keys_of(db.scan("none/")), testing::IsEmpty());
+
+  const auto scan = db.scan("many/");
+  db.remove(keys.back());
+  db.close();
+  auto second = scan.begin();
+  EXPECT_EQ((*second++).key, keys[0]);
+  EXPECT_EQ(second->key, keys[1]);
+  EXPECT_EQ(keys_of(scan), std::vector(keys.begin() + 1, keys.end()));
+}
+
+TEST(InstalledClient, VerifiesWithTheGivenKeys) {
+  Client db("cluster.yaml", {.keys = "cluster.pub", .trust_file = "trust"});
+  db.put("proven", "yes");
+  EXPECT_EQ(db.get("proven", {.verify = true}), "yes");
+  EXPECT_EQ(db.get("absent", {.verify = true}), std::nullopt);
+  EXPECT_TRUE(std::filesystem::exists("trust"));
+  Client misled("cluster.yaml", {.keys = "other.pub"});
+  EXPECT_THROW(misled.get("proven", {.verify = true}), paxledger::VerificationError);
+  EXPECT_THROW(misled.scan("proven", {.verify = true}), paxledger::VerificationError);
+}
+
+TEST(InstalledClient, TakesAddressesInEveryForm) {
+  const std::string node = given("NODE");
+  const std::string silent = given("SILENT");
+  Client(std::filesystem::path("cluster.yaml")).put("form", "v");
+  EXPECT_EQ(Client{"cluster.yaml"}.get("form"), "v");
+  EXPECT_EQ(Client(node).get("form"), "v");
+  EXPECT_EQ(Client(silent + ", " + node + "\n").get("form"), "v");
+  EXPECT_EQ(Client({"tcp://" + node, silent}, {.cluster = "e2e"}).get("form"), "v");
+  EXPECT_EQ(Client(std::vector{node}).get("form"), "v");
+  EXPECT_THROW(Client(node, {.cluster = "another"}).get("form"), BadRequest);
+}
+
+TEST(InstalledClient, IsTheUserOfItsCredentials) {
+  Client db(given("CREDENTIALS"));
+  db.put("app/a", "1");
+  EXPECT_EQ(db.get("app/a"), "1");
+  EXPECT_THAT([&] { db.put("other", "1"); },
+              ThrowsMessage<paxledger::Unauthorized>(HasSubstr("put 'other': ")));
+}
+
+TEST(InstalledClient, RefusesMistakes) {
+  EXPECT_THAT([] { Client("missing.yaml").close(); },
+              ThrowsMessage<paxledger::ConfigurationError>(HasSubstr("missing.yaml")));
+  EXPECT_THAT([] { Client("missing").close(); },
+              ThrowsMessage<BadRequest>(HasSubstr("neither a file nor an address")));
+  EXPECT_THROW(Client("").close(), BadRequest);
+  EXPECT_THROW(Client("127.0.0.1:1,").close(), BadRequest);
+  EXPECT_THROW(Client(std::vector<std::string>()).close(), BadRequest);
+  EXPECT_THROW(Client("cluster.yaml", {.cluster = "a b"}).close(), BadRequest);
+  Client db("cluster.yaml");
+  EXPECT_THROW(db.put("", "v"), BadRequest);
+  EXPECT_THROW(db.put("k", std::string((1 << 20) + 1, 'v')), paxledger::TooLarge);
+  EXPECT_THROW(db.get("k", {.timeout = -1s}), BadRequest);
+  EXPECT_THROW(db.get("k", {.timeout = 1.0s * std::nan("")}), BadRequest);
+  EXPECT_THROW(db.get("k", {.verify = true, .consistency = Consistency::local}), BadRequest);
+  EXPECT_THROW(db.scan("", {.limit = 0}), BadRequest);
+  EXPECT_THROW(db.scan("", {.consistency = Consistency::ledger}), BadRequest);
+}
+
+TEST(InstalledClient, KnowsThatAWriteWhichWasNeverSentHadNoEffect) {
+  Client db(given("SILENT"), {.timeout = 60s});
+  const auto begin = std::chrono::steady_clock::now();
+  EXPECT_THAT(
+      [&] { db.put("k", "v", {.timeout = 0.1s}); },
+      Throws<paxledger::Exception>(Property(&paxledger::Exception::outcome_unknown, false)));
+  EXPECT_LT(std::chrono::steady_clock::now() - begin, 30s);
+}
+
+TEST(InstalledClient, ReportsTheUnknownOutcomeOfAWriteThatGetsNoAnswer) {
+  Client db("cluster.yaml");
+  db.put("late", "1");
+  const pid_t node = std::stoi(given("NODE_PID"));
+  ASSERT_EQ(::kill(node, SIGSTOP), 0);
+  std::this_thread::sleep_for(100ms);
+  EXPECT_THAT([&] { db.put("late", "2", {.timeout = 200ms}); },
+              Throws<paxledger::Timeout>(Property(&paxledger::Timeout::outcome_unknown, true)));
+  ASSERT_EQ(::kill(node, SIGCONT), 0);
+}
+
+TEST(InstalledClient, MovesAndCloses) {
+  Client db(given("SILENT"));
+  db = Client("cluster.yaml");
+  db.put("moved", "v");
+  db.close();
+  db.close();
+  EXPECT_THROW(db.get("moved"), paxledger::ClosedError);
+}
+
+TEST(InstalledClient, NeitherServesNorHangsInAFork) {
+  std::optional<Client> db(std::in_place, "cluster.yaml");
+  db->put("forked", "no");
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(20);
+    try {
+      db->put("forked", "yes");
+    } catch (const paxledger::ForkedError&) {
+      db.reset();
+      ::_exit(0);
+    }
+    ::_exit(1);
+  }
+  int status = -1;
+  ASSERT_EQ(::waitpid(child, &status, 0), child);
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(db->get("forked"), "no");
+}
+
+}  // namespace
