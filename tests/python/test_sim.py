@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import _thread
 import json
+import os
 import re
+import subprocess
 import sys
 import threading
 from collections.abc import Callable
-from concurrent.futures import Executor, ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from types import SimpleNamespace
 from typing import Any
 
 import matplotlib.pyplot as plt
@@ -232,7 +235,7 @@ def test_a_planted_bug_without_its_module_says_what_to_build(
 # ---- many runs
 
 
-def sweep(executor: Executor | None) -> pd.DataFrame:
+def sweep(executor: Any) -> pd.DataFrame:
     parameters = {"timing.election_timeout": [0.2, 0.4], "nodes": [3, 5]}
     settings: dict[str, Any] = {
         "duration": 2.0,
@@ -251,6 +254,40 @@ def test_every_executor_returns_the_same_rows() -> None:
         pd.testing.assert_frame_equal(sweep(threads), expected)
     with ProcessPoolExecutor(2) as processes:
         pd.testing.assert_frame_equal(sweep(processes), expected)
+
+
+@pytest.mark.slow  # the workers are new processes
+def test_a_dask_client_is_an_executor() -> None:
+    from dask.distributed import Client
+
+    expected = sweep(None)
+    with Client(n_workers=2, threads_per_worker=1, dashboard_address="127.0.0.1:0") as client:
+        pd.testing.assert_frame_equal(sweep(client), expected)
+        pd.testing.assert_frame_equal(sweep(client.get_executor()), expected)
+        rows = sim.sweep([1, 1], None, client, lambda world: {"pid": os.getpid()}, duration=0.5)
+        assert len(rows) == 2 and set(rows["pid"]) <= set(client.run(os.getpid).values())
+        assert sim.sweep([], executor=client).empty
+        with pytest.raises(ValueError, match="nodes: expected 1 to 9"):
+            sim.sweep([1], {"nodes": [10]}, client)
+        with pytest.raises(TypeError, match=r"a Dask Client .* not LocalCluster"):
+            sim.sweep([1], executor=client.cluster)
+
+
+def test_what_is_no_executor_is_refused() -> None:
+    with ThreadPoolExecutor(1) as pool:
+        lazy = SimpleNamespace(map=lambda work, runs, **_: [pool.submit(work, r) for r in runs])
+        for wrong in (4, lazy):
+            with pytest.raises(TypeError, match="executor must be"):
+                sim.sweep([1], executor=wrong, duration=0.1)
+
+
+@pytest.mark.parametrize("module", ["sim", "lab"])
+def test_without_the_extra_the_import_says_what_to_install(module: str) -> None:
+    code = f"import sys; sys.modules['matplotlib'] = None; from paxledger import {module}"
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    last = done.stderr.splitlines()[-1]
+    assert last.startswith(f"ImportError: paxledger.{module}: ")
+    assert "pip install pandas pyarrow matplotlib pydantic" in last
 
 
 def lose_two_disks(world: Any) -> None:

@@ -7,6 +7,12 @@
 See docs/guide/simulation.md.
 """
 
+try:
+    import paxledger.lab  # noqa: F401
+except ImportError as _error:  # it names the packages that both need
+    _message = str(_error).replace("paxledger.lab:", "paxledger.sim:", 1)
+    raise ImportError(_message, name=_error.name) from _error.__cause__
+
 from paxledger.sim.plan import Clients, Network, Timing, draw_plan
 from paxledger.sim.planted import bugs
 from paxledger.sim.records import Event, Request

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Protocol, runtime_checkable
 
 import pandas as pd
 
@@ -24,6 +24,14 @@ Measure = Callable[[World], Mapping[str, Any]]
 
 _GROUPS = {"timing": Timing, "network": Network, "clients": Clients}
 _CHUNK_MAX = 64
+
+
+@runtime_checkable
+class DaskClient(Protocol):
+    """What `sweep` uses of a `dask.distributed.Client`."""
+
+    def get_executor(self, **options: Any) -> Executor:
+        """Return an executor that runs on the client's cluster."""
 
 
 def run(
@@ -86,7 +94,7 @@ def run_world(
 def sweep(
     seeds: Iterable[int],
     parameters: Mapping[str, Sequence[Any]] | None = None,
-    executor: Executor | None = None,
+    executor: Executor | DaskClient | None = None,
     measure: Measure | None = None,
     **fixed: Any,
 ) -> pd.DataFrame:
@@ -99,14 +107,17 @@ def sweep(
         seeds: Such as `range(100)`.
         parameters: Arguments of `run` with all their values. A dot names a part of one, as in
             `{"nodes": [3, 5], "timing.election_timeout": [0.2, 0.4]}`.
-        executor: Runs in parallel: a ThreadPoolExecutor or ProcessPoolExecutor, or
-            `client.get_executor()` of Dask.
+        executor: Runs in parallel: a ThreadPoolExecutor, a ProcessPoolExecutor, or a `Client` of
+            Dask, whose workers need this package.
         measure: Returns the columns for a finished `World`; by default `measure_run`.
         **fixed: Arguments of `run` that are the same in all runs.
 
     Returns:
         A row for each run: `seed`, the parameters, `verdict`, `failure` and
             the columns of `measure`.
+
+    Raises:
+        TypeError: `executor` is none of these.
 
     Example:
         >>> table = sweep(range(2), {"nodes": [3, 5]}, duration=1.0)
@@ -121,12 +132,29 @@ def sweep(
         for seed in listed
     ]
     work = partial(_run_row, measure or measure_run, fixed)
-    if executor is None:
-        rows = list(map(work, runs))
-    else:
-        chunk = max(1, min(_CHUNK_MAX, len(runs) // (8 * (os.cpu_count() or 1))))
-        rows = list(executor.map(work, runs, chunksize=chunk))
+    rows = list(map(work, runs)) if executor is None else _map_on(executor, work, runs)
     return pd.DataFrame(rows)
+
+
+def _map_on(
+    executor: Executor | DaskClient, work: Callable[[Any], dict[str, Any]], runs: Sequence[Any]
+) -> list[dict[str, Any]]:
+    wrong = TypeError(
+        "executor must be a concurrent.futures.Executor or a Dask Client that is not "
+        f"asynchronous, not {type(executor).__qualname__}"
+    )
+    if getattr(executor, "asynchronous", False):
+        raise wrong
+    if isinstance(executor, DaskClient):
+        # Its own `map` returns futures. Not pure: `measure` may do more than return columns.
+        executor = executor.get_executor(pure=False)
+    if not hasattr(executor, "map"):
+        raise wrong
+    chunk = max(1, min(_CHUNK_MAX, len(runs) // (8 * (os.cpu_count() or 1))))
+    rows = list(executor.map(work, runs, chunksize=chunk))
+    if not all(isinstance(row, dict) for row in rows):  # such as futures
+        raise wrong
+    return rows
 
 
 def _run_row(
