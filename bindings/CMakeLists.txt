@@ -17,3 +17,7 @@ install(TARGETS paxledger_core LIBRARY DESTINATION paxledger COMPONENT python)
 install(FILES ${PROJECT_SOURCE_DIR}/cpp/console/page/console.js
               ${PROJECT_SOURCE_DIR}/cpp/console/page/console.css
         DESTINATION paxledger COMPONENT python)
+# What `paxledger notebooks` copies: the notebooks, and the pages that they link to.
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/examples ${PROJECT_SOURCE_DIR}/docs
+        DESTINATION paxledger/course COMPONENT course EXCLUDE_FROM_ALL
+        FILES_MATCHING REGEX "\\.(ipynb|md|png|svg)$" PATTERN .ipynb_checkpoints EXCLUDE)

@@ -5,11 +5,15 @@ from __future__ import annotations
 import os
 import sys
 
+from paxledger import notebooks
 from paxledger.programs import find_program
 
 
 def main() -> None:
-    """Replaces this process by the program, with the same arguments."""
+    """Replaces this process by the program, with the same arguments. `notebooks` is done here."""
+    if sys.argv[1:2] == ["notebooks"]:
+        notebooks.main(sys.argv[2:])
+        return
     program = find_program("paxledger")
     os.execv(program, [program, *sys.argv[1:]])
 

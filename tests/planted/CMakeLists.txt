@@ -17,7 +17,13 @@ add_custom_command(OUTPUT ${copies}
                    COMMENT "Planting bugs into copies of the sources" VERBATIM)
 # `paxledger explore` has no planted bugs.
 list(FILTER copies EXCLUDE REGEX "/sim/(explorer|small_[a-z_]+)\\.cpp$")
-add_library(planted OBJECT ${copies})
+if(PAXLEDGER_PREBUILT_PLANTED)
+  set(generated ${PAXLEDGER_PREBUILT_PLANTED}/planted)
+  add_library(planted STATIC ${stand_in})
+  target_link_libraries(planted INTERFACE ${PAXLEDGER_PREBUILT_PLANTED}/tests/planted/libplanted.a)
+else()
+  add_library(planted STATIC ${copies})
+endif()
 target_include_directories(planted BEFORE PUBLIC ${generated} ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::Threads
                                      paxledger::crc32c paxledger::msgpack paxledger::json paxledger::sodium)
@@ -28,9 +34,11 @@ target_compile_options(planted PUBLIC -fmacro-prefix-map=${generated}/=cpp/)
 # No other module of the same process may get a function with a bug.
 set_target_properties(planted PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
-add_executable(planted_sim main.cpp)
-target_link_libraries(planted_sim PRIVATE planted)
-set_target_properties(planted_sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+if(NOT DEFINED SKBUILD)
+  add_executable(planted_sim main.cpp)
+  target_link_libraries(planted_sim PRIVATE planted)
+  set_target_properties(planted_sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()
 
 if(PAXLEDGER_PYTHON)
   find_package(Python 3.10 REQUIRED COMPONENTS Interpreter Development.Module)

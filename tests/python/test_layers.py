@@ -11,7 +11,7 @@ PACKAGE = ROOT / "python/paxledger"
 # From low to high.
 LAYERS = (
     "_core errors programs ports audit codecs display status chain _connection operations client "
-    "aio faults base_cluster widget cluster lab sim __init__ __main__"
+    "aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
 ).split()
 
 

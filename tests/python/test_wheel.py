@@ -1,60 +1,161 @@
-"""The wheel for other machines, in a fresh virtual environment, away from the source tree."""
+"""The package as pip installs it, from a wheel and from git, away from the source tree."""
 
 from __future__ import annotations
 
+import fcntl
+import http.client
+import json
 import os
 import re
 import subprocess
 import sys
 import tarfile
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-pytestmark = pytest.mark.long  # it compiles and installs
+from waiting import wait_until
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]  # it compiles and installs
 
 ROOT = Path(__file__).resolve().parents[2]
+NOTEBOOKS = sorted(file.name for file in (ROOT / "examples").glob("*.ipynb"))
+OURS = ("PYTHONPATH", "VIRTUAL_ENV", "PAXLEDGER_BIN_DIR", "MPLBACKEND")
+# What a command sees: nothing of the Python that runs the tests.
+OUTSIDE = {
+    **{name: value for name, value in os.environ.items() if name not in OURS},
+    "PATH": "/usr/bin:/bin",
+}
+both_ways = pytest.mark.parametrize("way", ["wheel", "git"])
+Install = Callable[[str], Path]
 
 
-def run(*command: str | Path, cwd: Path, timeout: float = 240) -> str:
-    """The output of a command that must succeed. It sees nothing of this environment's Python."""
-    environment = {
-        name: value
-        for name, value in os.environ.items()
-        if name not in ("PYTHONPATH", "VIRTUAL_ENV", "PAXLEDGER_BIN_DIR")
-    }
-    environment["PATH"] = "/usr/bin:/bin"
+def run(*command: str | Path, cwd: Path, code: int = 0) -> str:
+    """The output of a command; if it is to fail, its error output."""
     done = subprocess.run(
-        [str(word) for word in command],
-        cwd=cwd,
-        env=environment,
-        capture_output=True,
-        text=True,
-        timeout=timeout,
-        check=False,
+        command, cwd=cwd, env=OUTSIDE, capture_output=True, text=True, check=False
     )
-    assert done.returncode == 0, f"{command}: {done.stdout}\n{done.stderr}"
-    return done.stdout
+    assert done.returncode == code, f"{command}: {done.stdout}\n{done.stderr}"
+    return done.stderr if code else done.stdout
 
 
 @pytest.fixture(scope="module")
-def environment(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder of a fresh virtual environment with the wheel and what it needs by itself."""
-    folder = tmp_path_factory.mktemp("wheel")
-    pip = (sys.executable, "-m", "pip", "--disable-pip-version-check")
-    settings = "--config-settings=build-dir=build/release"
-    options = ("--quiet", "--no-build-isolation", "--no-deps", settings)
-    subprocess.run(
-        [*pip, "wheel", *options, "--wheel-dir", folder, ROOT], check=True, cwd=ROOT, timeout=240
+def install(tmp_path_factory: pytest.TempPathFactory, worker_id: str) -> Install:
+    """Gives a fresh virtual environment: "wheel" and "git" have the extra `lab`, "bare" has not.
+
+    Each is made once, by the process of pytest-xdist that needs it first.
+    """
+    base = tmp_path_factory.getbasetemp()
+    shared = base if worker_id == "master" else base.parent
+
+    @contextmanager
+    def once(name: str) -> Iterator[bool]:
+        with (shared / f"{name}.made").open("a") as mark:
+            fcntl.flock(mark, fcntl.LOCK_EX)
+            yield os.fstat(mark.fileno()).st_size == 0
+            mark.write("made")
+
+    def wheel() -> Path:
+        major, minor = sys.version_info[:2]
+        with once("dist") as missing:
+            if missing:
+                subprocess.run([ROOT / "scripts/wheel", f"{major}.{minor}"], check=True)
+        (file,) = ROOT.glob(f"dist/paxledger-*-cp{major}{minor}-*manylinux*.whl")
+        return file
+
+    def environment(way: str) -> Path:
+        folder = shared / way
+        with once(way) as missing:
+            if missing:
+                # git has the last commit, without the changes of the working tree.
+                source = f"git+{ROOT.as_uri()}" if way == "git" else wheel().as_uri()
+                wanted = f"paxledger{'' if way == 'bare' else '[lab]'} @ {source}"
+                pins = ("--constraint", ROOT / "tests/requirements-lab.txt")
+                run(sys.executable, "-m", "venv", folder, cwd=shared)
+                run(folder / "bin/pip", "install", "--no-compile", *pins, wanted, cwd=shared)
+        return folder
+
+    return environment
+
+
+@pytest.fixture
+def environment(install: Install) -> Path:
+    """With the wheel and what it needs by itself."""
+    return install("bare")
+
+
+def ask_jupyter(server: dict[str, Any], path: str) -> Any:
+    with closing(http.client.HTTPConnection("127.0.0.1", server["port"], timeout=60)) as connection:
+        connection.request("GET", path, headers={"Authorization": f"token {server['token']}"})
+        answer = connection.getresponse()
+        assert answer.status == 200, path
+        return json.load(answer)
+
+
+@both_ways
+def test_the_first_minute(install: Install, way: str, tmp_path: Path) -> None:
+    paxledger, folder, home = install(way) / "bin/paxledger", tmp_path / "new", tmp_path / "home"
+    folder.mkdir()
+    try:
+        run(paxledger, "up", "--nodes", "3", cwd=folder)
+        run(paxledger, "put", "alice", "555-0100", cwd=folder)
+        code = "import paxledger; print(paxledger.Client('cluster.yaml').get('alice', node=3))"
+        assert run(paxledger.with_name("python"), "-c", code, cwd=folder) == "b'555-0100'\n"
+    finally:
+        if (folder / "cluster.yaml").exists():
+            run(paxledger, "down", cwd=folder)
+
+    # In place of a browser, a program that notes what it is asked to open.
+    browser = tmp_path / "browser"
+    browser.write_text('#!/bin/sh\necho "$1" >"$0.opened"\n')
+    browser.chmod(0o755)
+    outside = {"PATH": OUTSIDE["PATH"], "HOME": str(home), "BROWSER": str(browser)}
+    with subprocess.Popen([paxledger, "notebooks"], cwd=folder, env=outside) as jupyter:
+        try:
+            opened = wait_until("a browser opens", (tmp_path / "browser.opened").read_text, 120)
+            page = Path(opened.strip().removeprefix("file://")).read_text(encoding="utf-8")
+            assert f"/lab/tree/{NOTEBOOKS[0]}" in page
+            (file,) = home.rglob("jpserver-*.json")
+            server = json.loads(file.read_text(encoding="utf-8"))
+            for name in (*NOTEBOOKS, "paxledger-docs/guide/experiments.md"):
+                assert ask_jupyter(server, f"/api/contents/{name}")["content"]
+            settings = "/lab/api/settings/@jupyterlab/apputils-extension:kernels-settings"
+            subshells = ask_jupyter(server, settings)["schema"]["properties"]["commsOverSubshells"]
+            assert subshells["default"] == "perCommTarget"
+        finally:
+            jupyter.terminate()
+
+
+@pytest.mark.parametrize(
+    ("way", "notebook"),
+    [*(("wheel", name) for name in NOTEBOOKS), ("git", "04_consensus_step_by_step.ipynb")],
+)
+def test_a_copied_notebook_runs(install: Install, way: str, notebook: str, tmp_path: Path) -> None:
+    run(install(way) / "bin/paxledger", "notebooks", "--copy-only", cwd=tmp_path)
+    run(install(way) / "bin/jupyter-execute", notebook, cwd=tmp_path)
+
+
+@both_ways
+def test_only_the_module_for_exercises_has_planted_bugs(install: Install, way: str) -> None:
+    (packages,) = install(way).glob("lib/python3*/site-packages")
+    contents = {
+        file.name.partition(".")[0]: file.read_bytes()
+        for pattern in ("paxledger/bin/*", "paxledger*/**/*.so*")
+        for file in packages.glob(pattern)
+    }
+    assert {"paxledgerd", "paxledger", "paxledger-sim", "_core"} <= contents.keys()
+    mark = b"compiled with planted bugs"  # of tests/planted/planted.hpp
+    assert [name for name, content in contents.items() if mark in content] == ["_planted"]
+    code = (
+        "import sys; from paxledger import sim; sim.run(duration=1); "
+        "print('paxledger._planted' in sys.modules); "
+        "print(sim.run_world(duration=3, faults='all', bug=12).failure)"
     )
-    (wheel,) = folder.glob("paxledger-*.whl")
-    repair = (sys.executable, "-m", "auditwheel", "repair", "--wheel-dir", folder / "dist", wheel)
-    path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"  # of patchelf
-    subprocess.run(repair, check=True, env={**os.environ, "PATH": path}, timeout=240)
-    (wheel,) = (folder / "dist").glob("paxledger-*manylinux*.whl")
-    run(sys.executable, "-m", "venv", folder / "env", cwd=folder)
-    run(folder / "env/bin/python", "-m", "pip", "install", "--quiet", wheel, cwd=folder)
-    return folder / "env"
+    said = run(install(way) / "bin/python", "-c", code, cwd=install(way))
+    assert said.startswith("False\nproposal: ")
 
 
 def test_brings_both_programs_and_the_libraries_that_they_need(environment: Path) -> None:
@@ -82,12 +183,11 @@ def test_runs_an_example_outside_of_the_source_tree(environment: Path, tmp_path:
 
 
 def test_names_the_packages_that_the_laboratory_needs(environment: Path, tmp_path: Path) -> None:
-    code = "import paxledger.lab"
-    done = subprocess.run(
-        [environment / "bin/python", "-c", code], cwd=tmp_path, capture_output=True, text=True
-    )
-    assert done.returncode != 0
-    assert "pip install pandas pyarrow matplotlib pydantic" in done.stderr
+    for code in ("import paxledger.lab", "from paxledger import sim"):
+        said = run(environment / "bin/python", "-c", code, cwd=tmp_path, code=1)
+        assert "pip install pandas pyarrow matplotlib pydantic" in said
+    said = run(environment / "bin/paxledger", "notebooks", cwd=tmp_path, code=1)
+    assert f"{environment}/bin/python" in said and "-m pip install jupyterlab " in said
 
 
 def test_the_source_distribution_holds_the_sources_and_nothing_that_was_built(
@@ -100,8 +200,10 @@ def test_the_source_distribution_holds_the_sources_and_nothing_that_was_built(
     (file,) = tmp_path.glob("paxledger-*.tar.gz")
     with tarfile.open(file) as archive:
         names = {each.name.partition("/")[2] for each in archive.getmembers()}
+    sources = "cpp bindings cmake python CMakeLists.txt LICENSE"
+    course = "examples docs tests/planted scripts/plant.py"
     wanted = subprocess.run(
-        ["git", "ls-files", "cpp", "bindings", "cmake", "python", "CMakeLists.txt", "LICENSE"],
+        ["git", "ls-files", *sources.split(), *course.split()],
         capture_output=True,
         check=True,
         cwd=ROOT,

@@ -1,7 +1,7 @@
 """Simulations with a planted bug, for exercises.
 
-A C++ module of its own contains the bugs, and scripts/install-planted builds it. No program and no
-other module has them.
+A C++ module of its own contains the bugs; no program and no other module has them. Wheels bring it
+along, and scripts/install-planted adds it to the .venv of a checkout.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def bugs() -> pd.DataFrame:
         A row for each number: `name`, and `breaks`, the rule that the bug breaks.
 
     Raises:
-        ImportError: The module with the bugs is missing. `make notebooks` builds it.
+        ImportError: The package was built without planted bugs.
     """
     table = pd.DataFrame(_bugs()).set_index("number")
     return table[["name", "why"]].rename(columns={"why": "breaks"})
@@ -55,8 +55,10 @@ def _module() -> Any:
     try:
         return importlib.import_module("paxledger._planted")
     except ModuleNotFoundError:
-        message = "the simulator with planted bugs is missing; build it with `make notebooks`"
-        raise ImportError(message) from None
+        raise ImportError(
+            "this package was built without the simulator with planted bugs; "
+            "install a wheel, or run `make notebooks` in the checkout"
+        ) from None
 
 
 @cache
