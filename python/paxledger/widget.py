@@ -99,6 +99,8 @@ class ConsoleWidget(_PageWidget):
         self.end = weakref.finalize(self, _end, self._process)
         assert self._process.stdout is not None
         self._url: str = json.loads(self._process.stdout.readline())["url"]
+        # The console is on this machine, whatever `http_proxy` says.
+        self._http = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         self._events = 0  # how often the page began to read them
         super().__init__(cluster)
 
@@ -107,7 +109,7 @@ class ConsoleWidget(_PageWidget):
         reading = self._events
         with (
             contextlib.suppress(OSError),
-            urllib.request.urlopen(f"{self._url}/events", timeout=_TIMEOUT_S) as stream,
+            self._http.open(f"{self._url}/events", timeout=_TIMEOUT_S) as stream,
         ):
             for line in stream:
                 if reading != self._events:
@@ -121,7 +123,7 @@ class ConsoleWidget(_PageWidget):
             json.dumps(command).encode(),
             {"Content-Type": "application/json"},
         )
-        with urllib.request.urlopen(request, timeout=_TIMEOUT_S) as reply:
+        with self._http.open(request, timeout=_TIMEOUT_S) as reply:
             return json.load(reply)
 
 

@@ -19,6 +19,8 @@ from waiting import scaled
 
 Event = dict[str, Any]
 
+_DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignores `http_proxy`
+
 
 class Console:
     """`paxledger console`, or the page of a simulated cluster."""
@@ -43,9 +45,7 @@ class Console:
         given = {name.replace("_", "-"): value for name, value in headers.items()}
         sent = {"Content-Type": "application/json"} | given
         try:
-            with urllib.request.urlopen(
-                urllib.request.Request(url, data, sent), timeout=scaled(40)
-            ) as reply:
+            with _DIRECT.open(urllib.request.Request(url, data, sent), timeout=scaled(40)) as reply:
                 return reply.status, reply.read().decode()
         except urllib.error.HTTPError as refused:
             return refused.code, refused.read().decode()
@@ -66,7 +66,7 @@ class Console:
 
 class Events:
     def __init__(self, url: str) -> None:
-        self._stream = urllib.request.urlopen(url, timeout=scaled(30))
+        self._stream = _DIRECT.open(url, timeout=scaled(30))
         self._events: queue.Queue[Event] = queue.Queue()
         threading.Thread(target=self._read, daemon=True).start()
 

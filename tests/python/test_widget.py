@@ -4,10 +4,16 @@ from __future__ import annotations
 
 import json
 import queue
+import re
+import socket
+import urllib.request
 from typing import Any
 from urllib.parse import unquote
 
+import pytest
+
 import paxledger
+from cluster import ROOT
 from paxledger.sim import World
 from paxledger.widget import ConsoleWidget, WorldWidget
 from waiting import scaled
@@ -59,6 +65,26 @@ def test_the_page_shows_events_and_injects_faults_through_the_cluster() -> None:
         assert cluster.faults() == []
         assert page.order("put", key="61", value="31")["revision"] > 0
         assert "unknown node" in page.order("kill", node=7)["error"]
+
+
+def test_a_proxy_of_the_environment_is_not_used(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.socket() as proxy, paxledger.Cluster(nodes=1) as cluster:
+        proxy.bind(("127.0.0.1", 0))  # it refuses every connection
+        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{proxy.getsockname()[1]}")
+        for name in ("no_proxy", "NO_PROXY"):
+            monkeypatch.delenv(name, raising=False)
+        monkeypatch.setattr(urllib.request, "_opener", None)  # it reads the environment once
+        page = Page(cluster)
+        page._on_message(page, {"start": True}, [])
+        assert page.wait_event("cluster")["nodes"] == [1]
+        assert page.order("put", key="61", value="31")["revision"] > 0
+
+
+def test_no_code_sends_requests_in_a_way_that_obeys_http_proxy() -> None:
+    obeys = re.compile(r"\burl(open|retrieve)\(|^(import|from) (requests|httpx)\b", re.MULTILINE)
+    folders = ("python", "scripts", "tests", "bench", "examples")
+    files = [file for folder in folders for file in (ROOT / folder).rglob("*.py")]
+    assert files and not [file for file in files if obeys.search(file.read_text(encoding="utf-8"))]
 
 
 def test_a_cluster_shows_its_widget_once_and_ends_it() -> None:
