@@ -174,25 +174,34 @@ Result<Json> verify(const Context& context) {
               {"tree", to_hex(proof->tree)}};
 }
 
+// Counts only the keys of the pages that it reads anyway.
 Result<Json> scan(const Context& context) {
   const auto limit = context.command.value("limit", std::size_t{20});
   const std::string prefix = bytes_of(context.command, "prefix");
   std::string after = bytes_of(context.command, "after");
   Json entries = Json::array();
-  for (bool more = true; more;) {  // a page of long values may have one
+  std::size_t count = 0;
+  bool has_unread = true;
+  while (has_unread && count <= limit) {  // a page of long values may have one
     const auto page = context.db.scan(prefix, after).get();
     if (!page) return page.error();
     for (const wire::ScanItem& item : page->items) {
-      if (entries.size() == limit) return Json{{"entries", std::move(entries)}, {"more", true}};
+      if (entries.size() == limit) break;
       entries.push_back({{"key", to_hex(item.key.view())},
                          {"value", to_hex(item.value.view().substr(0, kValueBytesShown))},
                          {"value_bytes", item.value.size()},
                          {"revision", item.revision.value()}});
     }
-    more = page->more;
-    if (more) after = page->items.back().key.view();
+    count += page->items.size();
+    has_unread = page->more;
+    if (has_unread) after = page->items.back().key.view();
   }
-  return Json{{"entries", std::move(entries)}, {"more", false}};
+  Json answer{{"entries", std::move(entries)}, {"more", count > limit}};
+  if (context.command.value("count", false)) {
+    answer["count"] = count;
+    answer["counted_all"] = !has_unread;
+  }
+  return answer;
 }
 
 // The changes of a key in a block, the newest first.

@@ -299,8 +299,12 @@ void Watcher::add_blocks() {
 
 void Watcher::add_sample(Clock::time_point now) {
   std::uint64_t revision = 0;
+  std::uint64_t keys = 0;
   for (const Node& node : nodes_) {
-    revision = std::max(revision, field(node.status, "revision", std::uint64_t{0}));
+    const auto its_revision = field(node.status, "revision", std::uint64_t{0});
+    if (its_revision <= revision) continue;
+    revision = its_revision;
+    keys = field(node.status, "keys", std::uint64_t{0});
   }
   const std::uint64_t writes = revision_ && revision > *revision_ ? revision - *revision_ : 0;
   const std::chrono::duration<double> passed = now - sampled_;
@@ -309,7 +313,9 @@ void Watcher::add_sample(Clock::time_point now) {
               {{"writes", static_cast<double>(writes) / passed.count()},
                {"p50_ms", latency_at(sample.latencies_ms, 0.5)},
                {"p99_ms", latency_at(sample.latencies_ms, 0.99)},
-               {"failed", sample.failed}},
+               {"max_ms", latency_at(sample.latencies_ms, 1.0)},
+               {"failed", sample.failed},
+               {"keys", keys}},
               Keep::history);
   if (revision > 0) revision_ = revision;
   sampled_ = now;

@@ -69,7 +69,8 @@ def test_each_command_does_what_it_says(
     assert cluster.command("down").returncode == 0
     assert order("heal") == {}, "it starts what was stopped, too"
     assert order("workload", on=True) == {}
-    events.wait("sample", lambda event: event["p50_ms"] is not None)
+    sample = events.wait("sample", lambda event: event["p50_ms"] is not None)
+    assert sample["p50_ms"] <= sample["p99_ms"] <= sample["max_ms"]
 
     wrong_key = {"action": "put", "key": "6"}
     for wrong in ({"action": "x"}, {}, {"action": "kill"}, wrong_key, 7, "text"):
@@ -96,6 +97,32 @@ def test_other_websites_and_strangers_are_refused(
     assert "can only watch" in json.loads(answer)["error"]
     assert console.request(f"{base}/command?{token}", {"action": "scan"})[0] == 200
     assert cluster.node(1).running
+
+
+def test_keys_are_counted_and_read_in_pages(
+    make_cluster: Callable[..., Cluster], open_console: OpenConsole
+) -> None:
+    cluster = make_cluster(1)
+    assert cluster.command("up").returncode == 0
+    console, client = open_console(cluster), cluster.client()
+    for number in range(7):
+        assert client.put(b"a%d" % number, b"v").ok
+        assert client.put(b"b%d" % number, bytes(1 << 20)).ok  # the node sends few at once
+    console.events().wait("sample", lambda event: event["keys"] == 14)
+
+    def scan(prefix: bytes, after: bytes, limit: int) -> tuple[list[bytes], bool, int, bool]:
+        answer = console.order(
+            "scan", prefix=prefix.hex(), after=after.hex(), limit=limit, count=True
+        )
+        keys = [bytes.fromhex(entry["key"]) for entry in answer["entries"]]
+        return keys, answer["more"], answer["count"], answer["counted_all"]
+
+    assert scan(b"a", b"", 2) == ([b"a0", b"a1"], True, 7, True)
+    assert scan(b"a", b"a4", 2) == ([b"a5", b"a6"], False, 2, True)
+    assert scan(b"c", b"", 2) == ([], False, 0, True)
+    assert scan(b"b", b"", 7) == ([b"b%d" % number for number in range(7)], False, 7, True)
+    keys, more, count, counted_all = scan(b"b", b"", 1)
+    assert (keys, more, counted_all) == ([b"b0"], True, False) and 1 < count < 7
 
 
 def test_a_port_in_use_is_named(cluster: Cluster, open_console: OpenConsole) -> None:

@@ -23,6 +23,7 @@ pytestmark = pytest.mark.long
 expect.set_options(timeout=scaled(15) * 1000)
 
 OpenPage = Callable[..., Page]
+LAPTOP = {"width": 1366, "height": 768}
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +41,7 @@ def open_page(browser: Browser) -> Iterator[OpenPage]:
     pages = []
 
     def open_one(url: str, **options: Any) -> Page:
-        page = browser.new_page(viewport={"width": 1440, "height": 900}, **options)
+        page = browser.new_page(**{"viewport": {"width": 1440, "height": 900}, **options})
         pages.append(page)
         page.on("pageerror", lambda error: errors.append(str(error)))
         page.on("console", lambda line: errors.append(line.text) if line.type == "error" else None)
@@ -203,6 +204,76 @@ def test_keys_are_written_compared_and_deleted(cluster: Cluster, page: Page) -> 
     assert b"zoe" not in client.scan()
 
 
+def test_a_laptop_counts_the_keys_and_reaches_all(
+    cluster: Cluster, console: Console, open_page: OpenPage
+) -> None:
+    client, keys = cluster.client(), [f"key/{number:02}" for number in range(11)]
+    for key in keys:
+        assert client.put(key.encode(), b"v").ok
+    page = open_page(console.url, viewport=LAPTOP)
+    count, rows = page.locator(".data .count"), page.locator(".data td button")
+
+    def expect_page(text: str, shown: list[str]) -> None:
+        expect(count).to_have_text(text)
+        expect(rows).to_have_text(shown)
+        for place in (count, *rows.all()):
+            expect(place).to_be_in_viewport(ratio=0.99)
+
+    expect_page("1–5 of 11 keys", keys[:5])
+    assert page.evaluate("document.body.scrollHeight") <= LAPTOP["height"]
+    expect(button(page, "Previous page")).to_be_disabled()
+    button(page, "Next page").click()
+    expect_page("6–10 of 11 keys", keys[5:10])
+    button(page, "Next page").click()
+    expect_page("11–11 of 11 keys", keys[10:])
+    expect(button(page, "Next page")).to_be_disabled()
+    assert cluster.command("delete", keys.pop()).returncode == 0
+    expect_page("6–10 of 10 keys", keys[5:])
+    button(page, "Previous page").click()
+    expect_page("1–5 of 10 keys", keys[:5])
+    button(page, "Show more").click()
+    expect_page("10 keys", keys)
+    button(page, "Show fewer").click()
+    page.get_by_label("Key").fill("key/03")
+    expect_page("1 key found", ["key/03"])
+
+
+def test_more_keys_than_one_scan_gives_are_counted(cluster: Cluster, page: Page) -> None:
+    client, count = cluster.client(), page.locator(".data .count")
+    for number in range(1100):
+        assert client.put(b"%04d" % number, b"").ok
+    expect(count).to_have_text("1–6 of 1,100 keys")
+    assert client.put(b"0x", b"").ok
+    page.get_by_label("Key").fill("0")
+    expect(count).to_have_text("1–6 of more than 1,000 keys found")
+
+
+@pytest.mark.parametrize("fault", ["Kill", "Pause", "Isolate"])
+def test_a_laptop_shows_a_failover(console: Console, open_page: OpenPage, fault: str) -> None:
+    page = open_page(console.url, viewport=LAPTOP)
+    page.get_by_role("switch").check()
+    expect(page.locator(".chart b").first).to_have_text(re.compile("^[12].$"))
+    old = page.locator(".leader").get_attribute("data-id")
+    choose(page, f"Node {old}", fault)
+    expect(page.locator("text.failover")).to_have_text(re.compile(rf"failover {old} → \d"))
+    if fault != "Kill":
+        expect(page.locator(".peak")).to_contain_text("slowest write")
+    for shown in ("30 s", "2 min"):
+        page.get_by_label("Time shown").select_option(label=shown)
+        expect(page.locator(".chart svg")).to_contain_text(f"{shown} ago")
+        band = page.evaluate("document.querySelector('rect.failover').getBoundingClientRect()")
+        assert band["width"] >= 15.9 and band["height"] > 100
+
+
+def test_ballots_have_one_notation(cluster: Cluster, page: Page) -> None:
+    cluster.client().put(b"a", b"1")
+    open_block(page, "a")
+    ballots = re.findall(r"ballot (\d[\d.]*\d)", page.locator("main").inner_text())
+    assert ballots and all(ballot.count(".") == 2 for ballot in ballots)
+    _, number, leader = cluster.node(1).status()["ballot"].split(".")
+    expect(page.locator(".proposer")).to_have_text(f"node {leader}, in round {number}")
+
+
 def test_a_key_is_verified_against_a_checkpoint(cluster: Cluster, page: Page) -> None:
     client, proof = cluster.client(), page.locator(".proof")
     for name in (b"alice", b"alina", b"bob", b"carol"):
@@ -337,6 +408,17 @@ def test_colours_are_readable(cluster: Cluster, console: Console, open_page: Ope
             low, high = sorted([luminance(colour), luminance(background)])
             assert (high + 0.05) / (low + 0.05) >= 4.5, f"{text}: {colour} on {background}"
         assert (luminance(page.evaluate(COLOURS)[0][2]) > 0.5) == (scheme == "light")
+
+
+def test_the_theme_of_jupyterlab_counts_more_than_that_of_the_system(
+    open_console: OpenConsole, open_page: OpenPage
+) -> None:
+    url = open_console(None).url
+    for system, is_light in (("light", False), ("dark", True)):
+        page = open_page(url, color_scheme=system)
+        expect(node(page, 1)).to_be_visible()
+        page.evaluate("is => document.documentElement.dataset.jpThemeLight = is", is_light)
+        assert (luminance(page.evaluate(COLOURS)[0][2]) > 0.5) == is_light
 
 
 def test_an_audience_only_watches(cluster: Cluster, console: Console, open_page: OpenPage) -> None:

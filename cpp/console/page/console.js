@@ -13,10 +13,10 @@
 
 const FLIGHT_MS = 250;        // how long a message is seen on its way; a real one takes less than a millisecond
 const ROUND_MS = 1300;        // how often a round of ordinary messages is shown
-const WINDOW_MS = 120_000;    // what the chart shows
+const HISTORY_MS = 120_000;   // what the chart can show
 const SILENCE_MS = 10_000;    // the server sends a sample every second
 const BLOCKS_KEPT = 100, BLOCKS_SHOWN = 24, BLOCK_WIDTH = 144;
-const OPERATIONS_SHOWN = 100, KEYS_SHOWN = 5, CHANGES_SHOWN = 50, LOG_LENGTH = 100;
+const OPERATIONS_SHOWN = 100, CHANGES_SHOWN = 50, LOG_LENGTH = 100;
 const EDITED_BYTES_MAX = 16_384;
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 
@@ -139,7 +139,8 @@ class Cluster {
   links = new Map();         // "1>2" → the fault of this direction
   #voters = new Set();       // empty until it is known
   #health = {};              // as `paxledger status` judges a live cluster
-  #ballot = "";              // of the latest leader
+  #leader = {};              // the latest one: {node, ballot}
+  #lostAt = null;            // since when no leader has a majority
   #tops = [0, 0];            // the greatest height at the last two samples
 
   constructor({nodes, read_only, plan}, address = "http://127.0.0.1:7301/") {
@@ -158,6 +159,7 @@ class Cluster {
     if (event.type === "links") marks = this.#applyLinks(event);
     if (event.type === "heights") for (const node of this.nodes.values()) node.height = event.heights[node.node] ?? 0;
     if (event.type === "sample") this.#tops = [this.#tops[1], this.top];
+    if (["node", "links"].includes(event.type)) this.#lostAt = this.leader ? null : this.#lostAt ?? event.time;
     return [event, ...marks.map(mark => ({type: "mark", time: event.time, ...mark}))];
   }
 
@@ -168,10 +170,16 @@ class Cluster {
     const verb = {killed: "kill", paused: "pause", stopped: "stop"}[state]
       ?? (before.state === "paused" ? "resume" : "start");
     if (before.state && before.state !== state) marks.push({label: `${verb} ${node}`, text: `Node ${node}: ${state}.`});
-    if (before.state && role === "leader" && ballot !== this.#ballot)
-      marks.push({label: `node ${node} leads`, text: `Node ${node} leads with ballot ${ballot}.`, leader: true});
-    if (role === "leader") this.#ballot = ballot;
+    if (before.state && role === "leader" && ballot !== this.#leader.ballot) marks.push(this.#markLeader(event));
+    if (role === "leader") this.#leader = {node, ballot};
     return marks;
+  }
+
+  // A failover lasts from `since` until the time of its mark.
+  #markLeader({node, ballot, time}) {
+    const old = this.#leader.node, text = `Node ${node} leads with ballot ${ballot}.`;
+    if (!old || old === node || !this.votes(old)) return {label: `node ${node} leads`, text, leader: true};
+    return {label: `failover ${old} → ${node}`, text, leader: true, since: Math.min(this.#lostAt ?? time, time)};
   }
 
   #applyVoters({voters}) {
@@ -220,11 +228,18 @@ class Cluster {
     return (groups.find(group => group.leads && group.ids.length >= this.majority) ?? largest).ids;
   }
 
+  // The leader, if it reaches a majority.
+  get leader() {
+    const group = this.connected();
+    return group.length < this.majority ? undefined
+      : this.voters.find(({role, node}) => role === "leader" && group.includes(node));
+  }
+
   // What is going on, in two plain sentences.
   describe() {
     if (this.#health.warning) return this.#health.warning;
     const all = this.voters, total = all.length, majority = this.majority, group = this.connected();
-    const leader = all.find(({role, node}) => role === "leader" && group.includes(node)), apart = {};
+    const {leader} = this, apart = {};
     for (const {node, state, role} of all) {
       const why = state === "paused" ? state : state !== "running" ? "down" : role ? "cut off" : "not answering";
       if (!group.includes(node)) (apart[why] ??= []).push(node);
@@ -337,7 +352,8 @@ class RingPanel {
     const hint = cluster.canChange ? "Click a node or link. Drag across links to cut them." : "";
     this.view = h("section", {class: "ring"}, h("div", {class: "stage"}, h("p", {}, hint), this.svg, this.#dots),
       this.#menu, h("footer", {}, ...LEGEND.map(kinds =>
-        h("span", {}, ...kinds.slice(0, -1).map(kind => h("i", {class: kind})), kinds.at(-1)))));
+        h("span", {}, ...kinds.slice(0, -1).map(kind => h("i", {class: kind})), kinds.at(-1))),
+        h("span", {}, "ballot: epoch.round.node")));
   }
 
   electionLeft() { return this.#electionEnd - performance.now(); }
@@ -630,6 +646,9 @@ class TimePanel {
 // ---------------------------------------------------------------------------------------------- throughput, latency
 
 const CHART = {top: 36, bottom: 20, margin: 52};       // room for the labels of marks, time and scales
+const WINDOWS = {30_000: "30 s", [HISTORY_MS]: "2 min"};
+const FAILOVER_WIDTH_MIN = 16;                         // pixels; after a kill it takes some milliseconds
+const PEAK_MS_MIN = 100;                               // the slowest write is named from here on
 
 class ChartPanel {
   #samples = [];
@@ -639,16 +658,18 @@ class ChartPanel {
   #rate = h("b");
   #latency = h("b");
   #note = h("span");
-  #svg = h("svg", {role: "img", "aria-label": "Throughput and latency of the last two minutes",
+  #window = h("select", {"aria-label": "Time shown", onchange: () => this.#draw()},
+              ...Object.entries(WINDOWS).map(([value, name]) => h("option", {value}, name)));
+  #svg = h("svg", {role: "img", "aria-label": "Throughput and latency",
                    onpointermove: event => this.#point(event.offsetX), onpointerleave: () => this.#point(null)});
-  view = h("section", {class: "chart"}, this.#svg,
+  view = h("section", {class: "chart"}, this.#window, this.#svg,
            h("p", {}, this.#rate, "writes/s"), h("p", {}, this.#latency, this.#note));
 
   workload({on, time}) { this.#workloadStart = on ? time : Infinity; }
   mark(event) { this.#marks.push(event); this.#update(); }
   sample(event) {
     this.#samples.push({...event, isOutage: !event.writes && event.time > this.#workloadStart + 2000});
-    for (const list of [this.#samples, this.#marks]) while (list[0]?.time < event.time - WINDOW_MS) list.shift();
+    for (const list of [this.#samples, this.#marks]) while (list[0]?.time < event.time - HISTORY_MS) list.shift();
     this.#update();
   }
 
@@ -656,11 +677,12 @@ class ChartPanel {
   #point(x) { this.#cursor = x; this.#draw(); }
 
   #draw() {
-    const samples = this.#samples, cursor = this.#cursor;
+    if (!this.#samples.length) return;
+    const span = Number(this.#window.value), now = Math.max(this.#samples.at(-1).time, this.#marks.at(-1)?.time ?? 0);
+    const samples = this.#samples.filter(({time}) => time >= now - span), cursor = this.#cursor;
     if (!samples.length) return;
     const width = this.#svg.clientWidth - CHART.margin, height = this.#svg.clientHeight - CHART.bottom;
-    const half = (height - CHART.top) / 2, now = samples.at(-1).time;
-    const x = time => width * (1 - (now - time) / WINDOW_MS);
+    const half = (height - CHART.top) / 2, x = time => width * (1 - (now - time) / span);
     const most = niceCeiling(Math.max(10, ...samples.map(({writes}) => writes)));
     const rateY = value => CHART.top + half - (half - 16) * value / most;
     const latencyY = ms => height - (half - 16) * Math.log10(Math.min(Math.max(ms, 1), 10_000)) / 4;
@@ -678,8 +700,9 @@ class ChartPanel {
     this.#svg.replaceChildren(
       h("path", {class: "outage", d: outages}), ...grid(rateY(0), "0"), ...grid(rateY(most), `${formatShort(most)}/s`),
       ...grid(latencyY(1), "1 ms"), ...grid(latencyY(100), "100 ms"), ...grid(latencyY(10_000), "10 s"),
-      ...this.#drawMarks(x, width, height), line("writes", rateY), line("p99_ms", latencyY), line("p50_ms", latencyY),
-      ...cursor === null ? [label(0, height + 16, "2 minutes ago"), label(width, height + 16, "now", "end")]
+      ...this.#drawMarks(x, width, height), line("writes", rateY), line("max_ms", latencyY), line("p50_ms", latencyY),
+      ...this.#drawPeak(samples, x, latencyY, width),
+      ...cursor === null ? [label(0, height + 16, `${WINDOWS[span]} ago`), label(width, height + 16, "now", "end")]
         : [h("line", {class: "cursor", x1: at, x2: at, y1: CHART.top, y2: height}),
            label(at, height + 16, ago, cursor < width / 2 ? "start" : "end")]);
     this.#describe(shown);
@@ -692,14 +715,27 @@ class ChartPanel {
       : p50_ms !== null || this.#workloadStart < Infinity ? "latency" : "latency: workload is off";
   }
 
-  // One thin line for each fault and each new leader; a label where there is room for it.
+  #drawPeak(samples, x, y, width) {
+    const {time, max_ms} = samples.reduce((a, b) => b.max_ms > a.max_ms ? b : a), flip = x(time) > width / 2;
+    if (!(max_ms >= PEAK_MS_MIN)) return [];
+    return [h("circle", {cx: x(time), cy: y(max_ms), r: 3}),
+            h("text", {class: "peak", x: x(time) + (flip ? -8 : 8), y: y(max_ms) - 2,
+                       "text-anchor": flip ? "end" : "start"}, `slowest write ${formatMs(max_ms)}`)];
+  }
+
+  // A thin line for each fault and each new leader, a band for each failover; a label where there is room for it.
   #drawMarks(x, width, height) {
     const free = [Infinity, Infinity], lines = [], labels = [];           // where the labels of each row begin
-    for (const {time, label, leader} of this.#marks.toReversed()) {
-      const at = x(time), length = 6.5 * label.length + 12, kind = `mark ${leader ? "" : "fault"}`;
+    for (const {time, label, leader, since} of this.#marks.filter(mark => x(mark.time) >= 0).reverse()) {
+      const at = x(time), length = 6.5 * label.length + 12, kind = `mark ${since ? "failover" : leader ? "" : "fault"}`;
+      if (since) {
+        const begin = Math.max(0, x(since)), wide = Math.max(at - begin, FAILOVER_WIDTH_MIN);
+        lines.unshift(h("rect", {class: kind, x: (begin + at - wide) / 2, width: wide, y: CHART.top,
+                                 height: height - CHART.top}));
+      }
       const flip = at + length > width + CHART.margin, left = flip ? at - length : at;
       const row = free.findIndex(end => left + length <= end);
-      lines.push(h("line", {class: kind, x1: at, x2: at, y1: row === 1 ? 18 : 2, y2: height}));
+      lines.push(h("line", {class: kind, x1: at, x2: at, y1: row < 0 ? CHART.top : 2 + 16 * row, y2: height}));
       if (row < 0) continue;
       free[row] = left;
       labels.push(h("text", {class: kind, x: at + (flip ? -5 : 5), y: 12 + 16 * row,
@@ -933,7 +969,7 @@ const HEADER = {
   withRoot: (header, root) => header.slice(0, 168) + root,
   describe: header => ({
     time: new Date(Number(integer(header, 24, 8) / 1000n)).toLocaleString("en-GB"),
-    proposer: `node ${integer(header, 40, 4)}, ballot ${integer(header, 32, 8)}.${integer(header, 40, 4)}`,
+    proposer: `node ${integer(header, 40, 4)}, in round ${integer(header, 32, 8)}`,       // a header has no epoch
     nonce: integer(header, 16, 8), previous: HEADER.previous(header),
   }),
 };
@@ -1039,6 +1075,73 @@ const preview = hex => hex.length > 400 ? `${toText(hex.slice(0, 400), {isCut: t
 // ---------------------------------------------------------------------------------------------- keys
 
 const SEARCH_HINT = "Type to search, click a key to open it.";
+const ROW_HEIGHT = 24;       // as in console.css
+
+// Which keys are shown: as many as fit into `list`, of how many, and buttons for the others.
+class KeyPager {
+  #pages = [{after: "", skipped: 0}];      // up to the one that is shown
+  #following = null;                       // the page after it
+  #size = 0;
+  #total = 0;                              // all keys of the cluster
+  #shown = null;                           // the arguments of show()
+  #count = h("span", {class: "count"});
+  #previous = h("button", {"aria-label": "Previous page", disabled: true, onclick: () =>
+    this.#turn(this.#pages.slice(0, -1))}, "‹");
+  #next = h("button", {"aria-label": "Next page", disabled: true, onclick: () =>
+    this.#turn([...this.#pages, this.#following])}, "›");
+  #enlarge = h("button", {class: "enlarge", "aria-expanded": "false", onclick: () => this.#toggle()}, "Show more");
+  view = h("footer", {}, this.#count, this.#previous, this.#next, this.#enlarge);
+
+  constructor(list, scan) {
+    this.scan = scan;
+    new ResizeObserver(([{contentRect}]) => {
+      const size = Math.floor(contentRect.height / ROW_HEIGHT);
+      if (!size || size === this.#size) return;
+      this.#size = size;
+      if (!this.view.hidden) this.#turn(this.#pages.slice(0, 1));
+    }).observe(list);
+  }
+
+  get request() { return {after: this.#pages.at(-1).after, limit: this.#size, count: true}; }
+  rewind() { this.#pages.length = 1; }
+
+  setTotal(keys) {
+    this.#total = keys;
+    if (this.#shown) this.#describe();
+  }
+
+  // Takes the answer to `request`.
+  show(answer, isSearch) {
+    const {entries, more} = answer, {skipped} = this.#pages.at(-1);
+    if (!entries.length && skipped) return this.#turn(this.#pages.slice(0, -1));         // its keys were deleted
+    this.#following = more ? {after: entries.at(-1).key, skipped: skipped + entries.length} : null;
+    this.#shown = {...answer, skipped, isSearch};
+    this.#previous.disabled = !skipped;
+    this.#next.disabled = !more;
+    this.#describe();
+  }
+
+  #describe() {
+    const {entries, more, count: counted, counted_all, skipped, isSearch} = this.#shown, known = skipped + counted;
+    const all = counted_all ? count(known, "key")
+      : !isSearch && this.#total > known ? count(this.#total, "key") : `more than ${count(known, "key")}`;
+    const part = more || skipped ? `${format(skipped + 1)}–${format(skipped + entries.length)} of ` : "";
+    setText(this.#count, `${part}${all}${isSearch ? " found" : ""}`);
+  }
+
+  #turn(pages) {
+    if (!pages.at(-1)) return;                         // a second click, before the answer to the first
+    this.#pages = pages;
+    this.#following = null;
+    this.scan();
+  }
+
+  #toggle() {
+    const isLarge = this.#enlarge.ariaExpanded !== "true";
+    this.#enlarge.ariaExpanded = isLarge;
+    this.#enlarge.textContent = isLarge ? "Show fewer" : "Show more";
+  }
+}
 
 class DataPanel {
   #key = h("input", {placeholder: "key", "aria-label": "Key", spellcheck: "false", autocomplete: "off",
@@ -1049,6 +1152,10 @@ class DataPanel {
   #actions = h("span", {hidden: true}, h("button", {onclick: () => this.#showHistory()}, "History"),
                h("button", {title: "Verify this key", onclick: () => this.#verify()}, "Verify"));
   #rows = h("tbody");
+  #list = h("div", {}, h("table", {}, this.#rows));
+  #pager = new KeyPager(this.#list, () => this.#scan());
+  #scans = 0;                // how many were sent
+  #answered = 0;             // the latest of them that was answered
   #prefix = "";
   #opened = null;            // {key, revision}: what the fields were filled from
   #isWriting = false;
@@ -1067,9 +1174,10 @@ class DataPanel {
       this.#actions.append(h("button", {onclick: () => this.#write("delete")}, "Delete"));
     }
     this.view = h("section", {class: "data"},
-                  form, h("p", {}, this.#answer, this.#actions), h("div", {}, h("table", {}, this.#rows)));
+                  form, h("p", {}, this.#answer, this.#actions), this.#list, this.#pager.view);
   }
 
+  sample({keys}) { this.#pager.setTotal(keys); }
   block() { this.#refresh(); }
   node({role}) { if (role === "leader") this.#refresh(); }
   #refresh = atMost(2000, () => {
@@ -1099,18 +1207,24 @@ class DataPanel {
     this.#prefix = fromText(this.#key.value);
     this.#opened = null;
     this.#actions.hidden = !this.#prefix;
+    this.#pager.rewind();
     return this.#scan();
   }
 
   async #scan() {
-    const prefix = this.#prefix;
+    const prefix = this.#prefix, {request} = this.#pager, scan = ++this.#scans;
     this.#history = null;
-    const {entries, error} = await this.send({action: "scan", prefix, after: "", limit: KEYS_SHOWN});
-    if (this.#history !== null || prefix !== this.#prefix) return;
+    this.#pager.view.hidden = false;
+    if (!request.limit) return;                        // the list has no size yet
+    const answer = await this.send({action: "scan", prefix, ...request}), {entries, error} = answer;
+    const isOutdated = prefix !== this.#prefix || request.after !== this.#pager.request.after || scan < this.#answered;
+    if (this.#history !== null || isOutdated) return;
+    this.#answered = scan;
     if (error) return this.#say(this.#searchError = error, true);
     if (this.#answer.textContent === this.#searchError) this.#say(SEARCH_HINT);
     this.#fill(entries.map(entry =>
       [() => this.#open(entry), keyText(entry.key), preview(entry.value), format(entry.revision)]));
+    this.#pager.show(answer, prefix !== "");
   }
 
   // Each row is what a click does, and the texts of its cells.
@@ -1183,6 +1297,7 @@ class DataPanel {
       `block ${format(height)}`,
       (kind === "delete" ? "deleted" : preview(value)) + (revision ? ` (if revision ${format(revision)})` : ""),
       clock(time)]);
+    this.#pager.view.hidden = true;
     if (below > 1) rows.push([() => this.#showHistory(key, below), "Older changes"]);
     this.#fill([...rows, [() => this.#scan(), "Back to the keys"]]);
   }
@@ -1202,7 +1317,7 @@ class LogPanel {
 
 // ---------------------------------------------------------------------------------------------- elements and words
 
-const SVG = new Set(["svg", "g", "line", "circle", "path", "text", "tspan"]);
+const SVG = new Set(["svg", "g", "line", "circle", "path", "rect", "text", "tspan"]);
 
 function h(tag, attributes = {}, ...children) {
   const space = SVG.has(tag) ? "http://www.w3.org/2000/svg" : "http://www.w3.org/1999/xhtml";
