@@ -168,7 +168,7 @@ class Block(audit.Block):
 
 
 class Chain(Sequence[Block]):
-    """Consecutive blocks, like a list. In a notebook it draws itself.
+    """Consecutive blocks, like a list. A notebook shows it as a table.
 
     Attributes:
         genesis: What block 1 must link to, if that is known.
@@ -275,20 +275,18 @@ class Chain(Sequence[Block]):
 
     def _repr_html_(self) -> str:
         first = max(0, len(self) - _BLOCKS_SHOWN)
-        cards = [f"… {first:,} more"] if first else []
+        rows = [["…", "", "", f"{first:,} more"]] if first else []
         for index, block in enumerate(self._blocks[first:], first):
             operations = [repr(each) for each in block.operations]
             if len(operations) > _OPERATIONS_SHOWN:
                 operations[_OPERATIONS_SHOWN:] = [f"… {len(operations) - _OPERATIONS_SHOWN:,} more"]
-            cards.append(
-                display.card(
-                    f"Block {block.height:,}",
-                    {"hash": block.hash, "previous": block.previous},
-                    operations or ["no-op"],
-                    block.problem() or self._link_problem(index),
-                )
-            )
-        return display.page(f"Chain of height {self.height:,}", display.row(cards))
+            content = "".join(map(display.code, operations or ["no-op"]))
+            if problem := block.problem() or self._link_problem(index):
+                content += display.warning(problem)
+            hashes = map(display.short_hash, (block.previous, block.hash))
+            rows.append([f"{block.height:,}", *hashes, content])
+        columns = ("block", "previous", "hash", "operations")
+        return display.page(f"Chain of height {self.height:,}", display.table(columns, rows))
 
     def __repr__(self) -> str:
         if not self._blocks:

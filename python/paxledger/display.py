@@ -1,40 +1,49 @@
-"""Shows clusters and chains in notebooks and terminals."""
+"""Shows clusters and chains in notebooks and terminals.
+
+GitHub, and JupyterLab until a notebook is trusted, remove style sheets and inline SVG. So the HTML
+is complete without any style, and `style` attributes only add colour and alignment.
+"""
 
 from __future__ import annotations
 
+import base64
+import colorsys
 import html
 import itertools
 import math
-from collections.abc import Iterable, Mapping, Sequence
+import re
+from collections.abc import Iterable, Sequence
 from typing import Any
 
-# Colours are translucent, for light and dark pages.
-_STYLE = """<style>
-.pxl{font:13px/1.5 system-ui,sans-serif}
-.pxl b{display:block;margin:2px 0 6px}
-.pxl code{font:12px/1.5 ui-monospace,monospace;background:none;color:inherit}
-.pxl table td,.pxl table th{padding:3px 12px 3px 4px;text-align:left;white-space:nowrap}
-.pxl .warning{background:rgba(240,70,60,.24);padding:1px 6px;border-radius:4px}
-.pxl .row{display:flex;align-items:center;gap:8px;overflow-x:auto;padding-bottom:8px}
-.pxl .card{flex:none;width:210px;padding:6px 10px;border:1px solid rgba(128,128,128,.4);
- border-radius:6px;overflow:hidden}
-.pxl .card div{white-space:nowrap;overflow:hidden;text-overflow:ellipsis}
-</style>"""
 _HASH_DIGITS = 10
+
+
+def text(plain: str) -> str:
+    """Return HTML that shows a text as it is."""
+    # Notebooks typeset what stands between $…$ or \(…\), but never across elements.
+    return re.sub(r"[$\\]", r"<span>\g<0></span>", html.escape(plain))
 
 
 def page(title: str, *parts: str) -> str:
     """Return HTML with a title; the parts are HTML."""
-    return f'{_STYLE}<div class="pxl"><b>{html.escape(title)}</b>{"".join(parts)}</div>'
+    heading = f"<p><b>{text(title)}</b></p>" if title else ""
+    return f"<div>{heading}{''.join(parts)}</div>"
 
 
 def html_table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     """Return an HTML table of plain text."""
+    return table(columns, ([text(cell) for cell in row] for row in rows))
+
+
+def table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    """Return a table; names of columns and cells are HTML."""
 
     def line(cells: Sequence[str], tag: str) -> str:
-        return "<tr>" + "".join(f"<{tag}>{html.escape(cell)}</{tag}>" for cell in cells) + "</tr>"
+        parts = (f'<{tag} style="text-align:left">{cell}</{tag}>' for cell in cells)
+        return f"<tr>{''.join(parts)}</tr>\n"
 
-    return f"<table>{line(columns, 'th')}{''.join(line(row, 'td') for row in rows)}</table>"
+    body = "".join(line(row, "td") for row in rows)
+    return f"<table><thead>{line(columns, 'th')}</thead><tbody>{body}</tbody></table>"
 
 
 def text_table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -45,29 +54,25 @@ def text_table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join(line.rstrip() for line in padded)
 
 
-def warning(text: str) -> str:
+# Colours are translucent, for light and dark pages.
+def warning(problem: str) -> str:
     """Return HTML that highlights a problem."""
-    return f'<div><span class="warning">{html.escape(text)}</span></div>'
+    style = "background-color:rgba(240,70,60,0.24);padding:1px 6px"
+    return f'<div><b class="warning" style="{style}">⚠ {text(problem)}</b></div>'
 
 
-def row(cards: Iterable[str]) -> str:
-    """Return cards next to each other, each pointing to the one before."""
-    return f'<div class="row">{"<span>←</span>".join(cards)}</div>'
+def code(line: str) -> str:
+    """Return a line of code."""
+    return f'<div><code style="background-color:transparent">{html.escape(line)}</code></div>'
 
 
-def card(title: str, hashes: Mapping[str, bytes], lines: Iterable[str], problem: str | None) -> str:
-    """Return a block as a card."""
-    parts = [f"<b>{html.escape(title)}</b>"]
-    parts += [f"<div>{name} {_short_hash(digest)}</div>" for name, digest in hashes.items()]
-    parts += [f"<div><code>{html.escape(line)}</code></div>" for line in lines]
-    parts += [] if problem is None else [warning(problem)]
-    return f'<div class="card">{"".join(parts)}</div>'
-
-
-def _short_hash(digest: bytes) -> str:
+def short_hash(digest: bytes) -> str:
     """Return the start of a hash, with a colour that shows where the same hash appears again."""
-    colour = f"hsla({digest[0] * 360 // 256},68%,52%,.3)"
-    return f'<code style="background:{colour}">{digest.hex()[:_HASH_DIGITS]}</code>'
+    colour = ",".join(
+        f"{255 * part:.0f}" for part in colorsys.hls_to_rgb(digest[0] / 256, 0.5, 0.7)
+    )
+    style = f"background-color:rgba({colour},0.3);white-space:nowrap"
+    return f'<code style="{style}">{digest.hex()[:_HASH_DIGITS]}</code>'
 
 
 def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
@@ -96,6 +101,11 @@ def ring(status: Any, cut: Iterable[tuple[int, int]]) -> str:
             f'<text x="{x:.0f}" y="{y + 7:.0f}" text-anchor="middle" font-size="20" '
             f'fill="{colours[1]}">{node.id}</text>'
             f'<text x="{x + side * (radius + 8):.0f}" y="{y + 5:.0f}" text-anchor="{anchor}" '
-            f'font-size="14" fill="#777">{html.escape(label)}</text>'
+            f'font-size="14" fill="#808080">{html.escape(label)}</text>'
         )
-    return f'<svg width="{2 * centre}" height="260">{"".join(parts)}</svg>'
+    svg = (
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{2 * centre}" height="260" '
+        f'font-family="sans-serif">{"".join(parts)}</svg>'
+    )
+    # Where the source of an image is removed, nothing is left; of inline SVG, its words would be.
+    return f'<img alt="" src="data:image/svg+xml;base64,{base64.b64encode(svg.encode()).decode()}">'

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import html
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -39,7 +38,7 @@ class NodeStatus:
         role: "leader", "follower" or "candidate". This and what follows is None if the node did
             not answer.
         leader: The leader that it follows.
-        ballot: The highest ballot that it promised, as round.node.
+        ballot: The highest ballot that it promised, as epoch.round.node.
         height: The height of its chain.
         lag: How many blocks it is behind the highest chain.
         head: The hash of its newest block.
@@ -189,7 +188,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
 
     def to_html(self) -> str:
         """Return an HTML table, and the verdict."""
-        return f"{display.html_table(_COLUMNS, self._rows())}<p>{html.escape(self.summary)}</p>"
+        return f"{display.html_table(_COLUMNS, self._rows())}<p>{display.text(self.summary)}</p>"
 
 
 def _unlisted_voters(

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import base64
+import re
 from dataclasses import replace
+from xml.etree import ElementTree
 
 from paxledger import sim
 from paxledger.chain import Chain
@@ -24,6 +27,22 @@ def test_broken_blocks_are_marked() -> None:
     assert 'class="warning"' not in Chain(blocks)._repr_html_()
     blocks[2] = replace(blocks[2], previous=bytes(32))
     assert Chain(blocks)._repr_html_().count('class="warning"') == 1
+
+
+def test_html_is_complete_without_styles_and_pictures() -> None:
+    world = sim.World(clients=sim.Clients())
+    world.run(1.0)
+    world.cut(1, 2)
+    blocks = list(world.chain()[:3])
+    forged = Chain([*blocks[:2], replace(blocks[2], previous=bytes(32))])
+    for shown in (world, world.status(), forged, world.result()):
+        html = shown._repr_html_()
+        assert "<table" in html and not re.search("<(style|svg|script)", html)
+    assert "⚠" in forged._repr_html_(), "a colour alone may be removed"
+    assert "⚠ cut 1" in world._repr_html_()
+    (picture,) = re.findall(r'src="data:image/svg\+xml;base64,(.*?)"', world._repr_html_())
+    svg = ElementTree.fromstring(base64.b64decode(picture))
+    assert svg.tag == "{http://www.w3.org/2000/svg}svg" and "leader" in svg.itertext()
 
 
 def test_a_status_says_what_is_wrong() -> None:

@@ -15,6 +15,8 @@ from matplotlib import get_backend, pyplot
 from matplotlib.figure import Figure
 from matplotlib.transforms import offset_copy
 
+from paxledger.lab import literal
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -29,6 +31,7 @@ _FONT = 12
 _WIDTH_INCHES = 10.0
 _LETTER_INCHES = 0.09
 _LANE_INCHES = 0.25  # the height of a line of faults
+_NAME_MAX, _FAULT_MAX = 24, 80  # letters; longer ones leave no room for the panels
 _BINS = 60  # of throughput and latency
 
 
@@ -71,15 +74,22 @@ def plot(result: Result, *panels: str, title: str = "", by: str | None = None) -
         ax.spines[["top", "right"]].set_visible(False)
         ax.tick_params(labelsize=_FONT)
         ax.yaxis.label.set_size(_FONT)
-        if ax.get_legend_handles_labels()[0]:
-            ax.legend(loc="upper left", bbox_to_anchor=(1, 1.1), frameon=False, fontsize=_FONT)
+        _draw_legend(ax)
     _draw_faults(figure, axes[0, 0], result)
     axes[-1, 0].set_xlim(0, result.duration)
     axes[-1, 0].set_xlabel("time (s)", fontsize=_FONT)
-    figure.suptitle(title, fontsize=_FONT + 4)
+    figure.suptitle(literal.lines(title), fontsize=_FONT + 4, **literal.LITERAL)
     if "inline" in get_backend():
         pyplot.close(figure)  # Jupyter shows the returned figure; pyplot would show it again.
     return figure
+
+
+def _draw_legend(ax: Axes) -> None:
+    if not ax.get_legend_handles_labels()[0]:
+        return
+    legend = ax.legend(loc="upper left", bbox_to_anchor=(1, 1.1), frameon=False, fontsize=_FONT)
+    for text in legend.get_texts():
+        text.set(text=text.get_text().removeprefix(" "), **literal.LITERAL)  # see _groups
 
 
 def _shade_gaps(ax: Axes, result: Result, *, named: bool) -> None:
@@ -100,7 +110,8 @@ def _draw_faults(figure: Figure, ax: Axes, result: Result) -> None:
     free_from: list[float] = []
     faults = result.faults
     ends = faults["end"].fillna(result.duration).clip(upper=result.duration)
-    for start, end, text in zip(faults["start"], ends, faults["text"], strict=True):
+    texts = [literal.line(text, _FAULT_MAX) for text in faults["text"]]
+    for start, end, text in zip(faults["start"], ends, texts, strict=True):
         width = (len(text) + 1) * letter
         left = max(0.0, min(start, result.duration - width))  # the legend is on the right
         free = [lane for lane, time in enumerate(free_from) if time <= left]
@@ -111,12 +122,14 @@ def _draw_faults(figure: Figure, ax: Axes, result: Result) -> None:
             ax.get_xaxis_transform(), figure, y=(lane + 0.6) * _LANE_INCHES
         )
         ax.plot([start, end], [1, 1], color="#DDDDDD", lw=15, solid_capstyle="butt", **above)
-        ax.text(left, 1, f" {text}", va="center_baseline", fontsize=_FONT, **above)
+        ax.text(
+            left, 1, f" {text}", va="center_baseline", fontsize=_FONT, **above, **literal.LITERAL
+        )
     figure.set_figheight(figure.get_figheight() + len(free_from) * _LANE_INCHES)
 
 
 def _groups(result: Result, by: str | None) -> Iterator[tuple[str, str, pd.DataFrame]]:
-    """Return the name, the colour and the answered requests of each group."""
+    """Return the label, the colour and the answered requests of each group."""
     table = result.operations
     keys = table[by] if by else np.where(table["kind"] == "get", "reads", "writes")
     names = sorted(set(keys)) if by else ["writes", "reads"]
@@ -124,7 +137,10 @@ def _groups(result: Result, by: str | None) -> Iterator[tuple[str, str, pd.DataF
         raise ValueError(f"{by!r} has {len(names)} values; a plot shows at most {len(_GROUPS)}")
     for name, colour in zip(names, _GROUPS, strict=False):
         if (keys == name).any():
-            yield str(name), colour, table[(keys == name) & (table["outcome"] == "ok")]
+            label = literal.line(str(name), _NAME_MAX)
+            # A legend leaves out labels that are empty or begin with an underscore.
+            label = f" {label}" if label[:1] in ("", "_", " ") else label
+            yield label, colour, table[(keys == name) & (table["outcome"] == "ok")]
 
 
 def _draw_throughput(ax: Axes, result: Result, by: str | None) -> None:

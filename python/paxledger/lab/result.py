@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import html
 import json
 import os
 from pathlib import Path
@@ -13,6 +12,7 @@ import pandas as pd
 import pyarrow as pa
 from pyarrow import parquet
 
+from paxledger import display
 from paxledger.lab import plots
 
 if TYPE_CHECKING:
@@ -204,7 +204,7 @@ class Result:
         return f"<paxledger.lab.Result: {self._headline()}>"
 
     def _repr_html_(self) -> str:
-        lines = "<br>".join(map(html.escape, self._lines()))
+        lines = "<br>".join(map(display.text, self._lines()))
         return f"<p>{lines}</p>{self.summary().to_html()}"
 
     # --- files
@@ -247,7 +247,7 @@ class Result:
         Args:
             panels: "throughput", "latency", "roles" or "lag" (how many blocks each node is
                 behind); by default the first three.
-            title: The title.
+            title: The title. Like names of workloads, it is plain text, never TeX.
             by: Split requests by this column of `operations`, such as "workload"; by default into
                 reads and writes.
 

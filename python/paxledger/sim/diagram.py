@@ -9,10 +9,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 import matplotlib.pyplot as plt
+from matplotlib.font_manager import FontProperties
 from matplotlib.lines import Line2D
 from matplotlib.patheffects import withStroke
-from matplotlib.textpath import TextPath
+from matplotlib.textpath import text_to_path
 
+from paxledger.lab import literal
 from paxledger.lab.plots import SvgFigure
 from paxledger.sim.records import DOWN, Event
 from paxledger.sim.time_axis import TimeAxis
@@ -55,6 +57,8 @@ _MESSAGES_LABELLED = 120
 # Faults are drawn as a line with a word, except those that are marked at their node, and clocks.
 _NO_LINE = (*DOWN, "start", "pause", "resume", "clock_jump", "clock_rate")
 _WORDS_MAX = 110
+_KEY_MAX = 32
+_NOTE_LINES = 3
 _HALO = [withStroke(linewidth=2.4, foreground="white", alpha=0.9)]
 # How far a message gets that is lost at once, and one that finds nobody, of its whole way.
 _LOST_AT = 0.22
@@ -146,6 +150,7 @@ class _Picture:
         self.points_x = box.width * width * 72 / self.axis.length
         self.points_y = box.height * height * 72 / (len(world.ids) + 0.15)
         self.lanes = 0  # of words about faults, above the picture
+        self.notes: list[tuple[int, int, float, float]] = []  # node, lift, left and right in points
         self.taken: list[tuple[float, float, float]] = []  # middles and radii of labels, in points
 
     def spot(self, x: float, y: float) -> tuple[float, float]:
@@ -217,15 +222,20 @@ class _Picture:
         return [span for span in found if span[2] >= self.first and span[1] <= self.last]
 
     def note(self, x: float, node: int, text: str, colour: str, *, below: bool = True) -> None:
-        """Writes a word beside the line of a node."""
+        """Writes a word beside the line of a node, further away if another word is there."""
+        left, along = self.spot(x, node)
+        width = 1.15 * _points(text)  # it is bold
+        right = left + width + 4
+        used = {lift for at, lift, a, b in self.notes if at == node and a < right and left < b}
+        lifts = [-12 - 10 * line if below else 14 + 10 * line for line in range(_NOTE_LINES)]
+        lift = next((each for each in lifts if each not in used), lifts[-1])
+        self.notes.append((node, lift, left, right))
         self.ax.annotate(
-            text, (x, node), xytext=(4, -12 if below else 7), textcoords="offset points",
-            color=colour, fontsize=_FONT, fontweight="bold", path_effects=_HALO, zorder=7,
+            text, (x, node), xytext=(4, lift), textcoords="offset points", color=colour,
+            fontsize=_FONT, fontweight="bold", path_effects=_HALO, zorder=7, **literal.LITERAL,
         )  # fmt: skip
-        across, along = self.spot(x, node)
-        width = _points(text)
         for part in range(int(width // 10) + 1):
-            self.taken.append((across + 4 + part * 10, along + (8 if below else -10), 6.0))
+            self.taken.append((left + 4 + part * 10, along - lift - 3, 6.0))
 
     # ---- faults of links
 
@@ -241,8 +251,7 @@ class _Picture:
         lane = 0
         for (x, colour), names in together.items():
             self.ax.axvline(x, color=colour, lw=1, ls=(0, (4, 3)), alpha=0.8, zorder=1)
-            line = ", ".join(names)
-            line = line if len(line) <= _WORDS_MAX else line[: _WORDS_MAX - 1] + "…"
+            line = literal.line(", ".join(names), _WORDS_MAX)
             here, _ = self.spot(x, 0)
             lane = lane + 1 if here < until else 0
             until = max(until, here + _points(line) + 12)
@@ -250,7 +259,7 @@ class _Picture:
             self.ax.annotate(
                 line, (x, 1), xycoords=("data", "axes fraction"), xytext=(3, 3 + 10 * lane),
                 textcoords="offset points", color=colour, fontsize=_FONT + 0.5,
-                annotation_clip=False,
+                annotation_clip=False, **literal.LITERAL,
             )  # fmt: skip
 
     # ---- messages
@@ -357,8 +366,8 @@ class _Picture:
             start, end = request.start * 1000, request.end
             if self.inside(start):
                 self.ax.plot(start, request.node - 0.1, "v", color=_GOOD, ms=7, zorder=6)
-                text = f"{request.kind} {request.key.decode(errors='replace')}"
-                self.note(start, request.node, text, _GOOD, below=False)
+                key = literal.line(request.key.decode(errors="surrogateescape"), _KEY_MAX)
+                self.note(start, request.node, f"{request.kind} {key}", _GOOD, below=False)
             if end is not None and self.inside(end * 1000):
                 good = request.outcome in ("ok", "not_found")
                 colour = _GOOD if good else _FAULT
@@ -377,7 +386,10 @@ class _Picture:
         ax.grid(axis="x", color="#E4E4E4", lw=0.6, zorder=0)
         ax.set_axisbelow(True)
         if title:
-            ax.set_title(title, loc="left", fontsize=11, fontweight="bold", pad=8 + 10 * self.lanes)
+            ax.set_title(
+                literal.lines(title), loc="left", fontsize=11, fontweight="bold",
+                pad=8 + 10 * self.lanes, **literal.LITERAL,
+            )  # fmt: skip
         found = {message.event.name for message in shown}
         names: dict[str, list[str]] = {}
         for kind in KINDS:
@@ -405,4 +417,5 @@ class _Picture:
 
 
 def _points(text: str) -> float:
-    return float(TextPath((0, 0), text, size=_FONT).get_extents().width) if text else 0.0
+    font = FontProperties(size=_FONT)
+    return float(text_to_path.get_text_width_height_descent(text, font, ismath=False)[0])

@@ -23,7 +23,7 @@ class Event(NamedTuple):
         peer: The other node of a message.
         id: Of the message, the log write or the request.
         name: Of the message, the role or the fault.
-        ballot: As round.node.
+        ballot: As epoch.round.node.
         slot: The slot; for a block its height.
         text: A description.
     """

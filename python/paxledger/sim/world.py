@@ -93,7 +93,7 @@ class World(BaseCluster):
 
         Raises:
             BadRequest: A setting is invalid.
-            ImportError: `bug` is given, but its module is missing. `make notebooks` builds it.
+            ImportError: `bug` is given, but the package was built without planted bugs.
         """
         super().__init__()
         if plan is None:
@@ -298,7 +298,7 @@ class World(BaseCluster):
         node = self._id(node)
         if self._states()[node] == "stopped":
             raise BadRequest(f"node {node} is stopped")
-        key = key.encode() if isinstance(key, str) else key
+        key = key.encode("utf-8", "surrogateescape") if isinstance(key, str) else key
         value = value.encode() if isinstance(value, str) else value
         place = self._simulation.request(node, kind, key, value, timeout)
         self.requests.append(Request(self._simulation, node, kind, key, place))
@@ -573,7 +573,7 @@ class World(BaseCluster):
             end: By default now.
             kinds: Which messages, such as ["Prepare", "Promise"]; by default all but heartbeats.
             ax: Where to draw; by default in a new figure.
-            title: The title.
+            title: The title. Like keys, it is plain text, never TeX.
 
         Example:
             >>> axes = world.diagram(0.15, 0.25)
