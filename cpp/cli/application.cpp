@@ -7,14 +7,15 @@
 #include <cstring>
 #include <filesystem>
 #include <iostream>
-#include <utility>
+#include <set>
 
 #include "cli/commands.hpp"
 #include "cli/escape.hpp"
+#include "cli/progress.hpp"
 #include "cli/report.hpp"
 #include "client/client.hpp"
 #include "ledger/block.hpp"
-#include "node/quantities.hpp"
+#include "node/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -45,7 +46,8 @@ std::string explain(const CLI::App& app, const CLI::ParseError& error) {
   return fmt::format("{}\nSee '{} --help'.", problem, help);
 }
 
-void add_common_options(CLI::App& app, CommonOptions& common) {
+void add_common_options(CommandLine& line, CommonOptions& common) {
+  CLI::App& app = line.app;
   app.set_version_flag(
       "--version",
       fmt::format("paxledger {} (chain format {}, client protocol {})", PAXLEDGER_VERSION,
@@ -54,7 +56,7 @@ void add_common_options(CLI::App& app, CommonOptions& common) {
   app.option_defaults()->always_capture_default();
   app.fallthrough();  // the options of every command may follow it
   app.footer("Options of every command: paxledger --help");
-  app.add_option("-f,--file,--credentials", common.file,
+  line.add_input(app, "-f,--file,--credentials", common.file,
                  "Configuration of the cluster [./cluster.yaml]");
   app.add_option("--endpoint,--endpoints", common.endpoints,
                  "Client address of a node, HOST:PORT; repeatable")
@@ -66,11 +68,24 @@ void add_common_options(CLI::App& app, CommonOptions& common) {
       ->check(CLI::IsMember({"table", "json"}));
 }
 
+// The `paxledger` of the Python package runs this command before it starts this program.
+void add_notebooks_command(CommandLine& line) {
+  const auto explain_package = [](const CommonOptions&) -> Result<ExitCode> {
+    return Error{ErrorCode::configuration,
+                 "the notebooks come with the Python package, and its command `paxledger "
+                 "notebooks`. In a clone of the repository, run `make notebooks`"};
+  };
+  line.add(line.app, "notebooks", "Copy the course of notebooks, and open it in JupyterLab",
+           explain_package)
+      ->fallthrough(false)
+      ->allow_extras();
+}
+
 int parse_and_run(const std::vector<std::string>& arguments) {
   CommandLine line;
   CommonOptions common;
   common.arguments = arguments;
-  add_common_options(line.app, common);
+  add_common_options(line, common);
   add_cluster_commands(line);
   add_join_commands(line);
   add_member_commands(line);
@@ -86,9 +101,14 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_bench_command(line);
   add_sim_command(line);
   add_explore_command(line);
+  add_notebooks_command(line);
   line.app.footer(kExitCodes);
+  // An empty prefix means all keys. The client refuses an empty key, with its own exit code.
+  const std::set<std::string> may_be_empty{"key", "value", "prefix", "--prefix"};
+  node::check_arguments(line.app, may_be_empty);
   try {
-    line.app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
+    line.app.parse(node::parser_input(arguments, may_be_empty));
+    common.is_output_taken = line.claim_streams();
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return line.app.exit(error);  // help, or the version
     std::cerr << "paxledger: " << escape_message(explain(line.app, error)) << "\n";
@@ -104,31 +124,13 @@ int parse_and_run(const std::vector<std::string>& arguments) {
 
 }  // namespace
 
-CLI::App* CommandLine::add(CLI::App& parent, const char* name, const char* description,
-                           Action action) {
-  CLI::App* command = parent.add_subcommand(name, description);
-  command->callback([this, action = std::move(action)] { chosen = action; });
-  return command;
-}
-
-CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
-                          const std::string& description) {
-  const auto parse = [&target, name](const std::string& text) {
-    const auto duration = node::parse_duration(text);
-    if (!duration) throw CLI::ValidationError(name, duration.error().message);
-    target = *duration;
-  };
-  auto* option = app.add_option_function<std::string>(name, parse, description);
-  option->type_name("DURATION");
-  if (target > Duration::zero()) option->default_str(node::format_duration(target));
-  return option;
-}
-
 int run(const std::vector<std::string>& arguments) {
   const int code = parse_and_run(arguments);
+  end_progress();
   // A result that was not written, e.g. to a full disk, is a failure.
   std::cout.flush();
   if (std::cout && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
+  if (code == static_cast<int>(ExitCode::other)) return code;  // report() has said why
   std::cerr << "paxledger: cannot write to standard output: " << std::strerror(errno) << "\n";
   return code == 0 ? static_cast<int>(ExitCode::other) : code;
 }

@@ -1,14 +1,15 @@
 // backup and restore.
 #include <fmt/format.h>
 
-#include <iostream>
 #include <memory>
 
 #include "cli/backup_file.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/escape.hpp"
+#include "cli/file_kind.hpp"
 #include "cli/new_cluster.hpp"
+#include "cli/progress.hpp"
+#include "cli/streams.hpp"
 #include "client/scan.hpp"
 #include "client/trust.hpp"
 #include "kv/state_keys.hpp"
@@ -23,7 +24,7 @@ struct BackupArguments {
   bool lower_revisions = false;
 };
 
-Result<BackupSummary> check_backup(const std::string& file, const std::string& keys_file) {
+Result<BackupSummary> check_backup(net::InputFile& file, const std::string& keys_file) {
   if (keys_file.empty()) return read_backup(file, std::nullopt);
   const auto keys = client::read_keys(keys_file);
   if (!keys) return keys.error();
@@ -63,21 +64,27 @@ Result<client::Proven> check_history(client::Verifier& verifier) {
 }
 
 Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
+  if (auto checked = check_not_terminal(arguments.file, "a backup"); !checked)
+    return checked.error();
   auto connection = connect(options);
   if (!connection) return connection.error();
   auto verifier = connection->verifier(arguments.keys);
   if (!verifier) return verifier.error();
+  show_progress("waiting for a checkpoint");
   // Not the scan itself, which also ends with `pruned` if nodes drop the state that it reads.
   const auto linked = check_history(**verifier);
   const client::Trust trust = (*verifier)->trust();
   if (!linked) {
     if (linked.error().code != ErrorCode::pruned || trust.note.empty()) return linked.error();
-    std::cerr << "warning: checking only the signatures of this backup: "
-              << escape_message(linked.error().message) << "\n";
+    say("warning: checking only the signatures of this backup: " + linked.error().message);
     *verifier = std::make_shared<client::Verifier>(*connection->client, trust.keys);
   }
+  const auto progress = [](std::size_t keys) {
+    show_progress(fmt::format("fetching: {} keys", keys));
+  };
   const auto scanned = client::scan(
-      *connection->client, {.verifier = *verifier, .range = kv::KeyRange{}, .keep_proofs = true});
+      *connection->client,
+      {.progress = progress, .verifier = *verifier, .range = kv::KeyRange{}, .keep_proofs = true});
   if (!scanned) return scanned.error();
   if (!linked && scanned->height <= trust.checkpoint.height) {
     return Error{ErrorCode::unverified,
@@ -123,19 +130,33 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   const auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
   if (auto unused = check_unused(**cluster); !unused) return unused.error();
-  const auto summary = check_backup(arguments.file, arguments.keys);
+  auto file = net::InputFile::open(arguments.file);
+  if (!file) return file.error();
+  // Nothing changes before all of it is checked, so it is read twice.
+  if (auto kept = file->keep(); !kept) return kept.error();
+  const auto start = file->peek(kFileStartBytes);
+  if (!start) return start.error();
+  if (const FileKind kind = kind_of_file(*start); kind != FileKind::backup) {
+    return Error{ErrorCode::unverified,
+                 fmt::format("invalid backup: {} is {}, not a file of `paxledger backup`",
+                             file->name(), describe(kind))};
+  }
+  const auto summary = check_backup(*file, arguments.keys);
   if (!summary) return summary.error();
+  if (auto rewound = file->rewind(); !rewound) return rewound.error();
   const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
-    const auto again = read_backup(arguments.file, std::nullopt, [&](const kv::Entry& entry) {
+    const auto again = read_backup(*file, std::nullopt, [&](const kv::Entry& entry) {
       return is_restored(entry) ? put(entry.key, entry.value) : Result<void>();
     });
     if (!again) return again.error();
     if (again->checkpoint == summary->checkpoint) return {};
-    return Error{ErrorCode::unverified, arguments.file + " was replaced during the restore"};
+    return Error{ErrorCode::unverified, file->name() + " was replaced during the restore"};
   };
-  const auto name = found_cluster(
-      (*cluster)->configuration(),
-      {.revision = summary->revision, .lower_revisions = arguments.lower_revisions, .copy = copy});
+  const auto name =
+      found_cluster((*cluster)->configuration(), {.revision = summary->revision,
+                                                  .keys = summary->keys,
+                                                  .lower_revisions = arguments.lower_revisions,
+                                                  .copy = copy});
   if (!name) return name.error();
   Json json = backup_json(*summary, !arguments.keys.empty());
   json["cluster"] = *name;
@@ -146,7 +167,7 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
 
 }  // namespace
 
-Result<ExitCode> verify_backup(const CommonOptions& options, const std::string& file,
+Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
                                const std::string& keys_file) {
   const auto summary = check_backup(file, keys_file);
   if (!summary) return summary.error();
@@ -156,17 +177,21 @@ Result<ExitCode> verify_backup(const CommonOptions& options, const std::string& 
 
 void add_backup_commands(CommandLine& line) {
   const auto arguments = std::make_shared<BackupArguments>();
-  for (CLI::App* app :
-       {line.add(line.app, "backup", "Save all keys and users, with their proofs, to a file",
-                 [=](const CommonOptions& options) { return backup(options, *arguments); }),
-        line.add(line.app, "restore", "Make a new cluster of a backup",
-                 [=](const CommonOptions& options) { return restore(options, *arguments); })}) {
-    app->add_option("backup", arguments->file, "The file of the backup")->required();
-    app->add_option("--keys", arguments->keys, "cluster.pub: a majority must have signed the data")
-        ->check(CLI::ExistingFile);
+  auto* const backup_app =
+      line.add(line.app, "backup", "Save all keys and users, with their proofs, to a file",
+               [=](const CommonOptions& options) { return backup(options, *arguments); });
+  line.add_output(*backup_app, "backup", arguments->file, "The file; - is standard output")
+      ->required();
+  auto* const restore_app =
+      line.add(line.app, "restore", "Make a new cluster of a backup",
+               [=](const CommonOptions& options) { return restore(options, *arguments); });
+  line.add_input(*restore_app, "backup", arguments->file, "The file; - is standard input")
+      ->required();
+  for (CLI::App* const app : {backup_app, restore_app}) {
+    add_keys_option(line, *app, arguments->keys,
+                    "cluster.pub: a majority must have signed the data");
   }
-  line.app.get_subcommand("restore")->add_flag("--lower-revisions", arguments->lower_revisions,
-                                               kLowerRevisionsHelp);
+  restore_app->add_flag("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
 }
 
 }  // namespace paxledger::cli

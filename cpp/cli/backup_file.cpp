@@ -1,14 +1,17 @@
 #include "cli/backup_file.hpp"
 
+#include <fmt/format.h>
 #include <unistd.h>
 #include <zstd.h>
 
 #include <cstdlib>
-#include <fstream>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/byte_reader.hpp"
+#include "cli/progress.hpp"
+#include "cli/streams.hpp"
 #include "client/files.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
@@ -28,7 +31,7 @@ Error invalid_backup(const std::string& problem) {
 // Writes one zstd frame.
 class Compressor {
  public:
-  explicit Compressor(storage::File& file) : file_(file) {
+  explicit Compressor(Output& output) : output_(output) {
     ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
   }
 
@@ -39,15 +42,14 @@ class Compressor {
       const std::size_t left =
           ZSTD_compressStream2(context_.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_continue);
       if (ZSTD_isError(left) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(left)};
-      if (auto done = file_.write_at(offset_, {buffer_.data(), out.pos}); !done) return done;
-      offset_ += out.pos;
+      output_.stream() << std::string_view(buffer_.data(), out.pos);
+      if (auto written = output_.check(); !written) return written;
       if (last ? left == 0 : in.pos == in.size) return {};
     }
   }
 
  private:
-  storage::File& file_;
-  std::uint64_t offset_ = 0;
+  Output& output_;
   std::string buffer_ = std::string(ZSTD_CStreamOutSize(), '\0');
   std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), ZSTD_freeCCtx};
 };
@@ -55,7 +57,7 @@ class Compressor {
 // Reads a file that is one zstd frame.
 class Decompressor {
  public:
-  explicit Decompressor(storage::File& file) : file_(file) {}
+  explicit Decompressor(net::InputFile& file) : file_(file) {}
 
   Result<std::string> read(std::size_t size) {
     auto bytes = read_at_most(size);
@@ -67,9 +69,9 @@ class Decompressor {
   Result<void> finish() {
     const auto more = read_at_most(1);
     if (!more) return more.error();
-    const auto size = file_.size();
-    if (!size) return size.error();
-    if (more->empty() && in_.pos == in_.size && offset_ == *size) return {};
+    const auto rest = file_.peek(1);
+    if (!rest) return rest.error();
+    if (more->empty() && in_.pos == in_.size && rest->empty()) return {};
     return invalid_backup("bytes follow the last page");
   }
 
@@ -79,11 +81,10 @@ class Decompressor {
     ZSTD_outBuffer out{bytes.data(), size, 0};
     while (out.pos < size && !ended_) {
       if (in_.pos == in_.size) {
-        const auto count = file_.read_at(offset_, buffer_);
+        const auto count = file_.read(std::span(buffer_));
         if (!count) return count.error();
         // zstd keeps the last byte of a frame unread until it has given out all content.
         if (*count == 0) return invalid_backup("the file is truncated");
-        offset_ += *count;
         in_ = {buffer_.data(), *count, 0};
       }
       const std::size_t left = ZSTD_decompressStream(context_.get(), &out, &in_);
@@ -94,28 +95,12 @@ class Decompressor {
     return bytes;
   }
 
-  storage::File& file_;
-  std::uint64_t offset_ = 0;
+  net::InputFile& file_;
   bool ended_ = false;
   std::string buffer_ = std::string(ZSTD_DStreamInSize(), '\0');
   ZSTD_inBuffer in_{};
   std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context_{ZSTD_createDCtx(), ZSTD_freeDCtx};
 };
-
-Result<BackupSummary> write_pages(storage::Disk& disk, const std::string& path,
-                                  client::Spool& pages) {
-  const auto file = disk.open(path, storage::Disk::Access::write);
-  if (!file) return file.error();
-  Compressor out(**file);
-  for (std::string bytes(kBackupMagic); !pages.empty(); bytes.clear()) {
-    const auto page = pages.pop();
-    if (!page) return page.error();
-    append_sized(bytes, page->proof.view());
-    if (auto written = out.write(bytes, pages.empty()); !written) return written.error();
-  }
-  if (auto synced = (*file)->sync(); !synced) return synced.error();
-  return read_backup(path, std::nullopt);
-}
 
 Result<std::string> read_page(Decompressor& in) {
   const auto length = in.read(sizeof(std::uint32_t));
@@ -139,9 +124,67 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
   return {};
 }
 
+// Checks that pages are the proofs of one whole state.
+class PageChecker {
+ public:
+  PageChecker(std::optional<ledger::ClusterKeys> keys, EntryVisitor visit)
+      : keys_(std::move(keys)), visit_(std::move(visit)) {}
+
+  Result<void> add(std::string_view bytes) {
+    const auto page = kv::decode_proof(bytes);
+    if (!page) return invalid_backup(page.error().message);
+    const auto checkpoint = keys_ && from_.empty() ? ledger::verify_note(page->note, *keys_)
+                                                   : ledger::parse_note(page->note);
+    if (!checkpoint) return invalid_backup(checkpoint.error().message);
+    if (from_.empty()) summary_.checkpoint = *checkpoint;
+    const bool advances = page->range.to.empty() || page->range.to > from_;
+    if (*checkpoint != summary_.checkpoint || page->range.from != from_ || !advances) {
+      return invalid_backup("a page does not continue the one before it");
+    }
+    from_ = page->range.to;
+    return add_entries(*page, summary_, visit_);
+  }
+
+  // Precondition: a page was added.
+  [[nodiscard]] bool is_complete() const { return from_.empty(); }
+  [[nodiscard]] const BackupSummary& summary() const { return summary_; }
+
+ private:
+  std::optional<ledger::ClusterKeys> keys_;
+  EntryVisitor visit_;
+  BackupSummary summary_;
+  std::string from_;  // of the next page
+};
+
+// A stream cannot be read back, so with `checks` each page is checked before it is written.
+Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages, bool checks) {
+  auto output = Output::open(file);
+  if (!output) return output.error();
+  Compressor out(*output);
+  PageChecker checker(std::nullopt, {});
+  std::uint64_t keys = 0;
+  for (std::string bytes(kBackupMagic); !pages.empty(); bytes.clear()) {
+    const auto page = pages.pop();
+    if (!page) return page.error();
+    keys += page->items.size();
+    show_progress(fmt::format("writing the backup: {} keys", keys));
+    if (checks) {
+      if (auto added = checker.add(page->proof.view()); !added) return added.error();
+      if (checker.is_complete() != pages.empty()) return invalid_backup("it is not a whole state");
+    }
+    append_sized(bytes, page->proof.view());
+    if (auto written = out.write(bytes, pages.empty()); !written) return written.error();
+  }
+  if (auto finished = output->finish(); !finished) return finished.error();
+  if (checks) return checker.summary();
+  auto written = net::InputFile::open(file);
+  return written ? read_backup(*written, std::nullopt) : written.error();
+}
+
 }  // namespace
 
 Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages) {
+  if (is_stream(file)) return write_pages(file, pages, true);
   if (std::filesystem::exists(file) &&
       !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
     return Error{ErrorCode::io, "cannot replace " + file.string() + ": not a regular file"};
@@ -151,7 +194,7 @@ Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Sp
   if (descriptor < 0) return client::io_error("write " + file.string());
   ::close(descriptor);
   storage::PosixDisk disk;
-  auto summary = write_pages(disk, partial, pages);
+  auto summary = write_pages(partial, pages, false);
   auto done = summary ? disk.rename(partial, file) : Result<void>(summary.error());
   if (done) done = disk.sync_directory(std::filesystem::absolute(file).parent_path());
   if (done) return summary;
@@ -159,43 +202,26 @@ Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Sp
   return done.error();
 }
 
-bool is_backup(const std::filesystem::path& file) {
-  if (!std::filesystem::is_regular_file(file)) return false;  // a pipe can be read only once
-  std::string magic(4, '\0');
-  std::ifstream(file, std::ios::binary).read(magic.data(), 4);
-  return read_le<std::uint32_t>(magic, 0) == ZSTD_MAGICNUMBER;
+bool is_backup(std::string_view start) {
+  return start.size() >= 4 && read_le<std::uint32_t>(start, 0) == ZSTD_MAGICNUMBER;
 }
 
-Result<BackupSummary> read_backup(const std::filesystem::path& file,
+Result<BackupSummary> read_backup(net::InputFile& file,
                                   const std::optional<ledger::ClusterKeys>& keys,
                                   const EntryVisitor& visit) {
-  storage::PosixDisk disk;
-  const auto opened = disk.open(file, storage::Disk::Access::read);
-  if (!opened) return opened.error();
-  Decompressor in(**opened);
+  Decompressor in(file);
   const auto magic = in.read(kBackupMagic.size());
   if (!magic) return magic.error();
   if (*magic != kBackupMagic) return invalid_backup("unknown format or version");
-  BackupSummary summary;
-  std::string from;  // of the next page
+  PageChecker checker(keys, visit);
   do {
+    if (!visit) show_progress("checking the backup: " + amount_read(file));
     const auto bytes = read_page(in);
     if (!bytes) return bytes.error();
-    const auto page = kv::decode_proof(*bytes);
-    if (!page) return invalid_backup(page.error().message);
-    const auto checkpoint = keys && from.empty() ? ledger::verify_note(page->note, *keys)
-                                                 : ledger::parse_note(page->note);
-    if (!checkpoint) return invalid_backup(checkpoint.error().message);
-    if (from.empty()) summary.checkpoint = *checkpoint;
-    const bool advances = page->range.to.empty() || page->range.to > from;
-    if (*checkpoint != summary.checkpoint || page->range.from != from || !advances) {
-      return invalid_backup("a page does not continue the one before it");
-    }
-    if (auto added = add_entries(*page, summary, visit); !added) return added.error();
-    from = page->range.to;
-  } while (!from.empty());
+    if (auto added = checker.add(*bytes); !added) return added.error();
+  } while (!checker.is_complete());
   if (auto finished = in.finish(); !finished) return finished.error();
-  return summary;
+  return checker.summary();
 }
 
 }  // namespace paxledger::cli

@@ -12,6 +12,7 @@
 #include "client/spool.hpp"
 #include "kv/tree.hpp"
 #include "ledger/signed_note.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::cli {
 
@@ -22,17 +23,18 @@ struct BackupSummary {
 };
 
 // Replaces `file`, atomically and durably, by one that only its owner can read. Reads it back
-// before that. Errors: io, unverified (the proofs of `pages` are not those of a whole state).
+// before that. Or writes to a stream. Errors: io, unverified (the proofs of `pages` are not those
+// of a whole state).
 [[nodiscard]] Result<BackupSummary> write_backup(const std::filesystem::path& file,
                                                  client::Spool& pages);
 
-// Whether a file begins as a backup does.
-[[nodiscard]] bool is_backup(const std::filesystem::path& file);
+// Whether a file with these first bytes is a backup.
+[[nodiscard]] bool is_backup(std::string_view start);
 
 // Verifies a backup; its signatures only if `keys` are given. Calls `visit` for each entry of a
 // verified page. Errors: io, unverified, those of `visit`.
 using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
-[[nodiscard]] Result<BackupSummary> read_backup(const std::filesystem::path& file,
+[[nodiscard]] Result<BackupSummary> read_backup(net::InputFile& file,
                                                 const std::optional<ledger::ClusterKeys>& keys,
                                                 const EntryVisitor& visit = {});
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
@@ -136,9 +137,9 @@ Json block_json(const ledger::Block& block) {
   return json;
 }
 
-void add_block(Rows& rows, const ledger::Block& block, bool full) {
+Rows block_rows(const ledger::Block& block, bool full) {
   constexpr std::size_t kOperationsShown = 4;
-  if (rows.empty()) rows.push_back({"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"});
+  Rows rows;
   const std::size_t digits = full ? std::string::npos : kHashDigits;
   const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
   const std::size_t shown = full ? commands.size() : std::min(commands.size(), kOperationsShown);
@@ -153,6 +154,19 @@ void add_block(Rows& rows, const ledger::Block& block, bool full) {
   if (shown < commands.size()) {
     rows.push_back({"", "", "", "", "", fmt::format("… {} more", commands.size() - shown)});
   }
+  return rows;
+}
+
+Result<void> BlockLister::operator()(const ledger::Block& block) {
+  if (json) {
+    listing->add_item(block_json(block));
+  } else {
+    if (blocks == 0)
+      listing->add_row({"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"});
+    for (auto& row : block_rows(block, full)) listing->add_row(std::move(row));
+  }
+  ++blocks;
+  return listing->flush_if_large();
 }
 
 }  // namespace paxledger::cli

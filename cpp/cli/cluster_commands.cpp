@@ -9,11 +9,14 @@
 #include <thread>
 #include <utility>
 
+#include "base/text.hpp"
 #include "cli/block_view.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
+#include "cli/first_configuration.hpp"
 #include "cli/format.hpp"
+#include "cli/progress.hpp"
 #include "cli/status_command.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
@@ -41,7 +44,26 @@ Result<NodeId> find_node(const CommonOptions& options, const std::string& name) 
   return connection->configuration->nodes[leader->endpoint].id;
 }
 
-Result<ExitCode> up(const CommonOptions& options, Duration wait, bool is_new) {
+std::string what_to_try(const CommonOptions& options) {
+  const std::string file = options.file.empty() ? "" : " -f " + shell_word(options.file);
+  return fmt::format(
+      "\nTry:\n"
+      "  paxledger{0} put greeting hello\n"
+      "  paxledger{0} get greeting\n"
+      "  paxledger{0} status\n"
+      "  paxledger{0} console    # watch it in a browser, and break it\n"
+      "  paxledger notebooks  # the course\n"
+      "  paxledger{0} down       # stop it; the data stays",
+      file);
+}
+
+// `count`: of the nodes, if the configuration may be written.
+Result<ExitCode> up(const CommonOptions& options, Duration wait, bool is_new,
+                    const std::optional<std::uint32_t>& count) {
+  const auto wrote =
+      count && options.endpoints.empty() ? write_local_configuration(options, *count) : false;
+  if (!wrote) return wrote.error();
+  if (*wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
   auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
   const auto& configuration = (*cluster)->configuration();
@@ -59,10 +81,11 @@ Result<ExitCode> up(const CommonOptions& options, Duration wait, bool is_new) {
                      {"http", entry->http.http()}});
   }
   return print(options, {{"nodes", nodes}},
-               fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}",
+               fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}{}",
                            escape(configuration.cluster), running, nodes.size(),
                            nodes.size() < configuration.nodes.size() ? " on this machine" : "",
-                           configuration.data_dir.string()));
+                           escape_message(configuration.data_dir.string()),
+                           *wrote ? what_to_try(options) : ""));
 }
 
 Result<ExitCode> down(const CommonOptions& options) {
@@ -262,9 +285,12 @@ void add_cluster_commands(CommandLine& line) {
   const auto wait = std::make_shared<Duration>(std::chrono::seconds(60));
   const auto is_new = std::make_shared<bool>(false);
   const auto node = std::make_shared<std::optional<std::uint32_t>>();
+  const auto count = std::make_shared<std::optional<std::uint32_t>>();
   auto* up_app =
       line.add(line.app, "up", "Start the nodes of cluster.yaml and wait until ready",
-               [=](const CommonOptions& options) { return up(options, *wait, *is_new); });
+               [=](const CommonOptions& options) { return up(options, *wait, *is_new, *count); });
+  up_app->add_option("--nodes", *count, "If there is no cluster.yaml, write one with so many nodes")
+      ->check(CLI::Range(1, 9));
   add_duration(*up_app, "--wait", *wait, "How long to wait");
   up_app->add_flag("--new", *is_new,
                    "No node of the cluster has ever run: needed once if they are on several "

@@ -1,13 +1,16 @@
 // The commands of `paxledger`. Each file declares the options of its commands beside what they do.
+// node/argument_checks.hpp has the rules for all values.
 #pragma once
 
 #include <CLI/CLI.hpp>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "cli/report.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::cli {
 
@@ -20,7 +23,28 @@ struct CommandLine {
 
   // Adds a command to `parent`, which is `app` or a group of commands.
   CLI::App* add(CLI::App& parent, const char* name, const char* description, Action action);
+
+  // A file to read or to write. `-` becomes kStandardInput or kStandardOutput (cli/streams.hpp).
+  CLI::Option* add_input(CLI::App& command, const std::string& name, std::string& target,
+                         const std::string& description);
+  CLI::Option* add_output(CLI::App& command, const std::string& name, std::string& target,
+                          const std::string& description);
+
+  // After parsing: whether a file goes to standard output. Throws CLI::ValidationError if two
+  // files want the same stream.
+  [[nodiscard]] bool claim_streams() const;
+
+  std::vector<CLI::Option*> inputs;
+  std::vector<CLI::Option*> outputs;
 };
+
+// A folder, or a file that is changed in place: it cannot be a pipe.
+CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target,
+                      const std::string& description);
+
+// --keys, a cluster.pub.
+CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& target,
+                             const std::string& description);
 
 // An option or argument such as "50ms". Its default is the value that `target` has, unless 0.
 CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
@@ -44,7 +68,7 @@ void add_sim_command(CommandLine& line);
 void add_explore_command(CommandLine& line);
 
 // `verify FILE` for a backup; `keys_file` may be empty.
-[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, const std::string& file,
+[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
                                              const std::string& keys_file);
 
 }  // namespace paxledger::cli

@@ -15,19 +15,37 @@
 #include <set>
 #include <utility>
 
+#include "base/text.hpp"
 #include "cli/new_cluster.hpp"
+#include "cli/progress.hpp"
+#include "cli/streams.hpp"
 #include "control/client_options.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::cli {
 namespace {
 
+bool is_piped(const CommonOptions& options) {
+  std::error_code missing;
+  return std::filesystem::is_other(options.file, missing) ||
+         (options.file == kStandardInput &&
+          !std::filesystem::exists(std::filesystem::canonical(options.file, missing), missing));
+}
+
 Result<node::Configuration> read_configuration(const CommonOptions& options) {
+  if (is_piped(options)) {
+    const auto bytes = net::read_whole_file(options.file);
+    if (!bytes) return bytes.error();
+    // As if it were a file of this folder.
+    return node::read_configuration(options.file == kStandardInput ? "(standard input)" : "(pipe)",
+                                    *bytes);
+  }
   std::error_code ignored;
   if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
-    return Error{ErrorCode::configuration,
-                 "no cluster.yaml in this directory; name a configuration with -f FILE or a node "
-                 "with --endpoint HOST:PORT"};
+    return Error{
+        ErrorCode::configuration,
+        "no cluster.yaml in this directory. `paxledger up --nodes 3` creates a cluster here; "
+        "-f FILE names another configuration, and --endpoint HOST:PORT a node"};
   }
   auto configuration =
       node::read_configuration(options.file.empty() ? "cluster.yaml" : options.file);
@@ -53,7 +71,7 @@ std::shared_ptr<client::Verifier> make_verifier(client::Client& client,
                                                 const std::filesystem::path& file) {
   auto verifier = std::make_shared<client::Verifier>(client, std::move(keys), file);
   verifier->tolerate_unwritable_file([](const Error& error) {
-    std::cerr << "warning: this checkpoint is not remembered: " << error.message << "\n";
+    say("warning: this checkpoint is not remembered: " + error.message);
   });
   return verifier;
 }
@@ -122,8 +140,8 @@ Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string
   if (stored && stored->keys.value_or(*keys) != *keys) {
     std::cerr << fmt::format(
         "warning: commands without --keys use other keys, from {0}. If {1} is newer, run "
-        "`paxledger member trust {1}`\n",
-        file->string(), keys_file);
+        "`paxledger member trust {2}`\n",
+        file->string(), keys_file, shell_word(keys_file));
   }
   return make_verifier(*client, std::move(*keys), *file);
 }
@@ -207,7 +225,15 @@ Result<Connection> connect(const CommonOptions& options) {
   if (!options.endpoints.empty()) to.endpoints.clear();
   to.deadline = or_default(std::chrono::seconds(5));
   to.session_ttl = std::chrono::seconds(30);
-  for (const std::string& endpoint : options.endpoints) {
+  for (const std::string& typed : options.endpoints) {
+    const std::string endpoint(trimmed(typed));
+    std::error_code missing;
+    if (endpoint.find(':') == std::string::npos &&
+        std::filesystem::is_regular_file(endpoint, missing)) {
+      return Error{ErrorCode::configuration,
+                   fmt::format("--endpoint: {} is a file, not HOST:PORT; use -f {}", endpoint,
+                               shell_word(endpoint))};
+    }
     to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
                                                                      : endpoint);
     find_server_key(to, to.endpoints.back());
@@ -227,16 +253,23 @@ std::string no_answer_reason(const Error& error) {
   return silent ? "does not answer" : error.message;
 }
 
+Result<void> check_is_file(const CommonOptions& options) {
+  if (!is_piped(options)) return {};
+  return Error{ErrorCode::configuration,
+               "-f: this command manages nodes, which read the configuration themselves; name a "
+               "file, not a pipe"};
+}
+
 Result<std::unique_ptr<control::LocalCluster>> local_cluster(const CommonOptions& options) {
+  if (auto checked = check_is_file(options); !checked) return checked.error();
   if (!options.endpoints.empty()) {
     return Error{ErrorCode::configuration,
                  "--endpoint: this command manages processes of this machine; use -f FILE"};
   }
   auto configuration = read_configuration(options);
   if (!configuration) return configuration.error();
-  return std::make_unique<control::LocalCluster>(
-      std::move(*configuration), std::filesystem::path(),
-      [](const std::string& line) { std::cerr << line << std::endl; });
+  return std::make_unique<control::LocalCluster>(std::move(*configuration), std::filesystem::path(),
+                                                 [](const std::string& line) { say(line); });
 }
 
 }  // namespace paxledger::cli

@@ -58,6 +58,9 @@ struct Connection {
 // Why a node did not answer: "cannot connect", "does not answer", or its own words.
 [[nodiscard]] std::string no_answer_reason(const Error& error);
 
+// Errors: configuration, if -f is a pipe.
+[[nodiscard]] Result<void> check_is_file(const CommonOptions& options);
+
 // The cluster of -f as processes of this machine; progress goes to standard error. Errors:
 // configuration, io.
 [[nodiscard]] Result<std::unique_ptr<control::LocalCluster>> local_cluster(

@@ -3,13 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <istream>
-#include <optional>
 #include <ostream>
 #include <utility>
 
 #include "base/bytes.hpp"
+#include "base/text.hpp"
 #include "cli/block_view.hpp"
 #include "ledger/chain.hpp"
 
@@ -18,22 +17,19 @@ namespace {
 
 constexpr int kFormatVersion = 1;
 
-std::optional<std::string> from_hex(std::string_view hex) {
-  std::string bytes;
-  bytes.reserve(hex.size() / 2);
-  for (std::size_t i = 0; i + 1 < hex.size(); i += 2) {
-    unsigned char byte = 0;
-    const char* const end = hex.data() + i + 2;
-    if (std::from_chars(hex.data() + i, end, byte, 16).ptr != end) return std::nullopt;
-    bytes.push_back(static_cast<char>(byte));
-  }
-  if (hex.size() % 2 != 0) return std::nullopt;
-  return bytes;
+// Skips blank lines, and counts all.
+bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
+  do {
+    ++number;
+    if (!std::getline(in, line)) return false;
+  } while (trimmed(line).empty());
+  return true;
 }
 
 // The size of the block in a line, once it is appended to the chain.
 Result<std::uint64_t> append_line(ledger::Chain& chain, Height first, const std::string& line) {
   const Json json = parse(line);
+  if (!json.is_object()) return Error{ErrorCode::damaged, "it is not one JSON object"};
   const auto bytes = from_hex(get_or(json, "bytes", std::string()));
   if (!bytes) return Error{ErrorCode::damaged, "`bytes` is not hexadecimal"};
   const auto block = ledger::decode_block(SharedBytes(*bytes));
@@ -74,7 +70,11 @@ void write_export_block(std::ostream& out, const ledger::Block& block) {
 Result<ExportSummary> verify_export(std::istream& in) {
   ExportSummary summary;
   std::string line;
-  std::getline(in, line);
+  std::uint64_t number = 0;
+  if (!next_line(in, line, number) && !in.bad()) {
+    summary.problem = "the file is empty";
+    return summary;
+  }
   const Json header = parse(line);
   if (get_or(header, "paxledger_chain", 0) != kFormatVersion) {
     summary.problem = fmt::format("line 1: not an export of version {}", kFormatVersion);
@@ -82,7 +82,7 @@ Result<ExportSummary> verify_export(std::istream& in) {
   }
   summary.first = std::max(Height(1), Height(get_or(header, "first_block", std::uint64_t{1})));
   ledger::Chain chain(ledger::cluster_id(get_or(header, "cluster", std::string())));
-  for (std::uint64_t number = 2; std::getline(in, line); ++number) {
+  while (next_line(in, line, number)) {
     const auto size = append_line(chain, summary.first, line);
     if (!size) {
       summary.problem = fmt::format("line {}: {}", number, size.error().message);

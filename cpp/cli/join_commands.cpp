@@ -5,20 +5,23 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <fstream>
 #include <memory>
 #include <random>
 #include <thread>
 #include <utility>
 
+#include "base/text.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/first_configuration.hpp"
 #include "cli/nodes.hpp"
 #include "cli/own_address.hpp"
 #include "cli/ports.hpp"
+#include "cli/progress.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 #include "kv/user.hpp"
+#include "net/input_file.hpp"
 #include "net/key_file.hpp"
 #include "node/node_list.hpp"
 #include "node/replace_file.hpp"
@@ -27,8 +30,6 @@ namespace paxledger::cli {
 namespace {
 
 using control::Voters;
-
-constexpr std::uint16_t kClientPort = 7101;
 
 struct Machine {
   std::string listen;
@@ -52,36 +53,11 @@ struct Machine {
   }
 };
 
-// What becomes cluster.yaml on this machine.
-node::Configuration new_configuration(const CommonOptions& options) {
-  node::Configuration configuration;
-  configuration.file =
-      std::filesystem::absolute(options.file.empty() ? "cluster.yaml" : options.file);
-  configuration.data_dir = configuration.file.parent_path() / "data";
-  return configuration;
-}
-
 Error exists_already(const node::Configuration& configuration) {
   return {ErrorCode::configuration,
           fmt::format("{} exists, so this machine belongs to a cluster already; `paxledger up` "
                       "starts its node. For a new node, use an empty folder",
                       configuration.file.string())};
-}
-
-// Errors: configuration, if the data folder has the data of a node, or with `keys`, its key.
-Result<void> check_no_node(const node::Configuration& configuration, bool keys) {
-  namespace fs = std::filesystem;
-  std::error_code missing;
-  for (const auto& entry : fs::directory_iterator(configuration.data_dir, missing)) {
-    const fs::path& path = entry.path();
-    if (!path.filename().string().starts_with("node-")) continue;
-    const bool has_data = fs::exists(path / "identity") || fs::exists(path / "log");
-    if (!has_data && !(keys && path.extension() == ".key")) continue;
-    return Error{ErrorCode::configuration,
-                 fmt::format("{} exists, so this folder holds a node already; use an empty folder",
-                             path.string())};
-  }
-  return {};
 }
 
 // `note` is one more line of comment, or empty.
@@ -110,14 +86,23 @@ Result<std::unique_ptr<control::LocalCluster>> start(const CommonOptions& option
 
 Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
                       const std::string& name) {
-  node::Configuration configuration = new_configuration(options);
+  // The random part keeps clusters of one name apart.
+  const std::string full_name = fmt::format("{}-{:08x}", name, std::random_device()());
+  if (!node::is_plain_name(full_name)) {
+    return Error{
+        ErrorCode::configuration,
+        fmt::format("--name: found '{}', expected 1 to 55 letters, digits, '-', '_' and '.'",
+                    name)};
+  }
+  auto made = new_configuration(options);
+  if (!made) return made.error();
+  node::Configuration& configuration = *made;
   if (std::filesystem::exists(configuration.file)) return exists_already(configuration);
   if (auto empty = check_no_node(configuration, false); !empty) return empty.error();
   const auto address = own_address(machine.listen, machine.advertise, {});
   if (!address) return address.error();
   configuration.listen = address->listen;
-  // The random part keeps clusters of one name apart.
-  configuration.cluster = fmt::format("{}-{:08x}", name, std::random_device()());
+  configuration.cluster = full_name;
   configuration.nodes_version = 1;
   const auto keys = net::read_or_make_key(configuration.secret_key_file(NodeId(1)));
   if (!keys) return keys.error();
@@ -228,14 +213,6 @@ std::string note_of(const net::KeyPair& token) {
   return "# Joined with the token whose public key is " + token.public_key;
 }
 
-bool has_line(const std::filesystem::path& file, const std::string& wanted) {
-  std::ifstream in(file);
-  for (std::string line; std::getline(in, line);) {
-    if (line == wanted) return true;
-  }
-  return false;
-}
-
 // Writes this machine into the list of nodes, and once the cluster reaches it, the list into its
 // cluster.yaml.
 Result<void> enter(node::Configuration configuration, const Machine& machine,
@@ -247,6 +224,7 @@ Result<void> enter(node::Configuration configuration, const Machine& machine,
   configuration.listen = address->listen;
   const auto client = connect_with_token(server, token);
   if (!client) return client.error();
+  show_progress("asking " + server.text());
   const auto voters = ask_for_voters(**client, server);
   if (!voters) return voters.error();
   const auto keys = net::read_or_make_key(joining_key_file(configuration));
@@ -260,6 +238,7 @@ Result<void> enter(node::Configuration configuration, const Machine& machine,
   });
   if (!joined) return joined.error();
   const bool checks = machine.starts || machine.wait_for_peers() > Duration::zero();
+  show_progress("waiting until the cluster reaches " + own.peer.text());
   if (checks && !probe->is_reached(machine.wait_for_peers())) {
     return give_up(**client, *joined, *joined->find_key(own.key));
   }
@@ -324,26 +303,59 @@ Result<Voters> let_vote(client::Client& client, std::uint32_t own, Duration pati
   });
 }
 
+// Shows how much of the history the new node has, while the result lives.
+std::jthread show_catching_up(const CommonOptions& options, std::uint32_t id) {
+  if (!is_progress_shown()) return {};
+  show_progress(fmt::format("starting node {}", id));
+  return std::jthread([options, id](const std::stop_token& stop) {
+    auto connection = connect(options);
+    if (!connection) return;
+    const auto all = *connection->select(std::nullopt);
+    while (!stop.stop_requested()) {
+      std::uint64_t top = 0;
+      std::optional<std::uint64_t> own;
+      for (const auto& answer : connection->ask("status", all, std::chrono::milliseconds(500))) {
+        const Json status = parse(answer.value.view());
+        const auto height = get_or(status, "height", std::uint64_t{0});
+        top = std::max(top, height);
+        if (get_or(status, "node", std::uint32_t{0}) == id) own = height;
+      }
+      if (own) show_progress(fmt::format("node {} has block {} of {}", id, *own, top));
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+  });
+}
+
 Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
                       std::string_view server_text, const std::string& token_text) {
   const auto token = Token::parse(token_text);
+  if (!token && Token::parse(server_text)) {
+    return Error{ErrorCode::configuration, "the address comes first: paxledger join HOST TOKEN"};
+  }
   if (!token) return token.error();
   const auto token_keys = net::key_pair_of(token->secret_key);
   if (!token_keys) return token_keys.error();
+  server_text = trimmed(server_text);
   if (server_text.starts_with("tcp://")) server_text.remove_prefix(6);
   const auto server = net::parse_address(server_text, kClientPort);
   if (!server) {
     return Error{ErrorCode::configuration,
                  fmt::format("invalid address '{}': {}", server_text, server.error().message)};
   }
-  const node::Configuration configuration = new_configuration(options);
+  const auto made = new_configuration(options);
+  if (!made) return made.error();
+  const node::Configuration& configuration = *made;
   if (!std::filesystem::exists(configuration.file)) {
     if (auto entered = enter(configuration, machine, *server, *token, *token_keys); !entered) {
       return entered.error();
     }
   }
   // After an earlier try with this token, only the rest is left to do.
-  if (!has_line(configuration.file, note_of(*token_keys))) return exists_already(configuration);
+  const auto written = net::read_whole_file(configuration.file);
+  if (!written) return written.error();
+  if (std::ranges::count(text_lines(*written), note_of(*token_keys)) == 0) {
+    return exists_already(configuration);
+  }
   const auto known = node::read_configuration(configuration.file);
   if (!known) return known.error();
   const auto own = keep_key(*known);
@@ -356,6 +368,7 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
                     "votes",
                     id));
   }
+  std::jthread watcher = show_catching_up(options, id);
   const auto cluster = start(options, machine);
   if (!cluster) return cluster.error();
   auto connection = connect(options);
@@ -365,6 +378,7 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
   }
   const auto now = let_vote(*connection->client, id, machine.wait_for_node());
   if (!now) return now.error();
+  watcher = {};
   return print(options, {{"node", id}, {"voters", *now}},
                fmt::format("joined as node {}; the voters are {}{}", id, fmt::join(*now, ", "),
                            now->contains(id) ? "" : ". It votes once another machine has joined"));

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <iostream>
-#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -10,6 +9,8 @@
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
+#include "cli/listing.hpp"
+#include "cli/streams.hpp"
 #include "client/receipt.hpp"
 #include "client/scan.hpp"
 
@@ -55,12 +56,40 @@ Result<client::ReceiptOutcome> execute(const Connection& connection, const KeyAr
                                        const kv::Command& command) {
   if (arguments.receipt.empty())
     return client::ReceiptOutcome{connection.client->execute(command).get(), {}};
+  if (auto checked = check_not_terminal(arguments.receipt, "a receipt"); !checked) {
+    return checked.error();
+  }
   const auto verifier = connection.verifier(arguments.keys);
   if (!verifier) return verifier.error();
-  const auto start = [&](auto done) {
-    client::put_with_receipt(*verifier, command, arguments.receipt, {}, std::move(done));
+  const auto put = [&](const std::optional<std::filesystem::path>& file) {
+    const auto start = [&](auto done) {
+      client::put_with_receipt(*verifier, command, file, {}, std::move(done));
+    };
+    return client::as_future<client::ReceiptOutcome>(start).get();
   };
-  return client::as_future<client::ReceiptOutcome>(start).get();
+  if (!is_stream(arguments.receipt)) return put(arguments.receipt);
+  auto output = Output::open(arguments.receipt);
+  if (!output) return output.error();
+  client::ReceiptOutcome outcome = put(std::nullopt);
+  output->stream() << outcome.bytes;
+  if (auto written = output->finish(); !written) {
+    outcome.receipt =
+        Error{ErrorCode::io,
+              fmt::format("the value was written with revision {}, but there is no receipt: {}",
+                          outcome.put.revision.value(), written.error().message)};
+  }
+  return outcome;
+}
+
+// Reads no more of an endless input than is needed to refuse it.
+Result<std::string> value_of(const KeyArguments& arguments) {
+  if (arguments.value != "-") return arguments.value;
+  auto input = net::InputFile::open(kStandardInput);
+  auto value = input ? input->read(kv::kValueBytesMax + 1) : input.error();
+  if (!value) return Error{ErrorCode::io, value.error().message + "; nothing was written"};
+  if (value->size() <= kv::kValueBytesMax) return value;
+  return Error{ErrorCode::too_large, "the value on standard input is too large: the limit is " +
+                                         format_size(kv::kValueBytesMax)};
 }
 
 // The exit codes of most errors would promise that nothing was written.
@@ -76,16 +105,13 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
                            kv::CommandKind kind) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
-  std::string value = arguments.value;
-  if (value == "-") {
-    value.assign(std::istreambuf_iterator<char>(std::cin), {});
-    if (std::cin.bad()) return Error{ErrorCode::io, "cannot read the value from standard input"};
-  }
+  const auto value = value_of(arguments);
+  if (!value) return value.error();
   const auto executed = execute(*connection, arguments,
                                 {.kind = kind,
                                  .argument = arguments.if_revision.value_or(0),
                                  .key = arguments.key,
-                                 .value = value});
+                                 .value = *value});
   if (!executed) return executed.error();
   const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, error_of(arguments, outcome), outcome.outcome_unknown);
@@ -101,7 +127,8 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
   if (!executed->receipt) return report_no_receipt(options, json, executed->receipt.error());
   if (!arguments.receipt.empty()) {
     json["receipt"] = arguments.receipt;
-    text += ", receipt in " + arguments.receipt;
+    text += options.is_output_taken ? ", receipt on standard output"
+                                    : ", receipt in " + escape(arguments.receipt);
   }
   return print(options, json, text);
 }
@@ -154,6 +181,14 @@ Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments
   return print(options, json, (is_text ? std::string(value) : escape(value)) + "\n");
 }
 
+Json item_json(const wire::ScanItem& item) {
+  Json json;
+  set_bytes(json, "key", item.key.view());
+  set_bytes(json, "value", item.value.view());
+  json["revision"] = item.revision.value();
+  return json;
+}
+
 Result<ExitCode> scan(const CommonOptions& options, const KeyArguments& arguments) {
   auto connection = connect(options);
   if (!connection) return connection.error();
@@ -172,37 +207,32 @@ Result<ExitCode> scan(const CommonOptions& options, const KeyArguments& argument
   const auto cell = [&](const SharedBytes& bytes) {
     return arguments.full ? escape(bytes.view()) : shorten(bytes.view());
   };
-  Json items = Json::array();
-  Rows rows = {{"KEY", "VALUE", "REVISION"}};
+  Listing listing(options);
+  listing.open({{"height", scanned->height.value()}}, "items");
+  listing.add_row({"KEY", "VALUE", "REVISION"});
   while (!scanned->pages->empty()) {
     const auto page = scanned->pages->pop();
-    if (!page) return page.error();
+    if (!page) return listing.fail(page.error());
     for (const wire::ScanItem& item : page->items) {
-      if (!options.json()) {
-        rows.push_back({cell(item.key), cell(item.value), std::to_string(item.revision.value())});
-        continue;
+      if (options.json()) {
+        listing.add_item(item_json(item));
+      } else {
+        listing.add_row({cell(item.key), cell(item.value), std::to_string(item.revision.value())});
       }
-      Json& json = items.emplace_back();
-      set_bytes(json, "key", item.key.view());
-      set_bytes(json, "value", item.value.view());
-      json["revision"] = item.revision.value();
+      if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
     }
   }
-  Json json{{"height", scanned->height.value()}, {"items", std::move(items)}};
-  if (arguments.verify) say_verified(options, json, scanned->height, scanned->note);
-  return print(options, json, format_table(rows));
+  Json proof = Json::object();
+  if (arguments.verify) say_verified(options, proof, scanned->height, scanned->note);
+  listing.close(proof);
+  return listing.finish();
 }
 
-void add_keys_option(CLI::App& app, KeyArguments& arguments, CLI::Option* needed) {
-  app.add_option("--keys", arguments.keys,
-                 "File of `paxledger member keys` [those of the first use]")
-      ->check(CLI::ExistingFile)
-      ->needs(needed);
-}
+constexpr const char* kKeysHelp = "File of `paxledger member keys` [those of the first use]";
 
-void add_verify_options(CLI::App& app, KeyArguments& arguments) {
+void add_verify_options(CommandLine& line, CLI::App& app, KeyArguments& arguments) {
   auto* verify = app.add_flag("--verify", arguments.verify, "Demand a proof of the answer");
-  add_keys_option(app, arguments, verify->excludes("--consistency"));
+  add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(verify->excludes("--consistency"));
 }
 
 }  // namespace
@@ -215,13 +245,13 @@ void add_key_commands(CommandLine& line) {
                      compares ? kv::CommandKind::compare_and_put : kv::CommandKind::put);
   });
   put_app->add_option("key", keys->key)->required();
-  put_app->add_option("value", keys->value, "The value; - reads standard input")->required();
+  line.inputs.push_back(
+      put_app->add_option("value", keys->value, "The value; - reads standard input")->required());
   put_app->add_option("--if-revision", keys->if_revision,
                       "Only if the key has this revision; 0: only if it does not exist");
-  add_keys_option(
-      *put_app, *keys,
-      put_app->add_option("--receipt", keys->receipt, "Save a proof of the write in this file")
-          ->check([](const std::string& file) { return file.empty() ? "must not be empty" : ""; }));
+  auto* const receipt = line.add_output(*put_app, "--receipt", keys->receipt,
+                                        "Save a proof of the write in this file");
+  add_keys_option(line, *put_app, keys->keys, kKeysHelp)->needs(receipt);
 
   auto* get_app = line.add(line.app, "get", "Read a value",
                            [keys](const CommonOptions& options) { return get(options, *keys); });
@@ -230,7 +260,7 @@ void add_key_commands(CommandLine& line) {
       ->check(CLI::IsMember({"linearizable", "local", "ledger"}));
   get_app->add_option("--node", keys->node, "Ask only this node");
   get_app->add_flag("--raw", keys->raw, "Print the bytes of the value and nothing else");
-  add_verify_options(*get_app, *keys);
+  add_verify_options(line, *get_app, *keys);
 
   auto* delete_app =
       line.add(line.app, "delete", "Delete a key", [keys](const CommonOptions& options) {
@@ -249,7 +279,7 @@ void add_key_commands(CommandLine& line) {
   scan_app->add_flag("--full", keys->full, "Do not cut long keys and values");
   scan_app->add_option("--limit", keys->limit, "At most so many keys")
       ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
-  add_verify_options(*scan_app, *keys);
+  add_verify_options(line, *scan_app, *keys);
 }
 
 }  // namespace paxledger::cli

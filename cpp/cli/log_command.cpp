@@ -1,10 +1,9 @@
 // log and export.
 #include <fmt/format.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -13,6 +12,8 @@
 #include "cli/connection.hpp"
 #include "cli/export_file.hpp"
 #include "cli/format.hpp"
+#include "cli/progress.hpp"
+#include "cli/streams.hpp"
 #include "client/block_reader.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
@@ -43,28 +44,16 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   const std::uint64_t lowest = arguments.to ? std::min(oldest->value(), last) : oldest->value();
   const std::uint64_t first =
       arguments.from.value_or(std::max(lowest, last - std::min(last, arguments.last) + 1));
-  Json blocks = Json::array();
-  Rows rows;
-  const auto read = read_blocks(client, *call, Height(first), Height(last),
-                                [&](const ledger::Block& block) -> Result<void> {
-                                  if (options.json()) {
-                                    blocks.push_back(block_json(block));
-                                  } else {
-                                    add_block(rows, block, arguments.full);
-                                  }
-                                  return {};
-                                });
-  if (!read) return read.error();
-  return print(options, {{"head", head->value()}, {"blocks", std::move(blocks)}},
-               rows.empty() ? fmt::format("no blocks; the height is {}", head->value())
-                            : format_table(rows));
-}
-
-bool is_standard_output(const std::string& file) {
-  struct stat named {};
-  struct stat output {};
-  return ::stat(file.c_str(), &named) == 0 && ::fstat(STDOUT_FILENO, &output) == 0 &&
-         named.st_dev == output.st_dev && named.st_ino == output.st_ino;
+  Listing listing(options);
+  listing.open({{"head", head->value()}}, "blocks");
+  BlockLister lister{&listing, options.json(), arguments.full};
+  const auto read = read_blocks(client, *call, Height(first), Height(last), std::ref(lister));
+  if (!read) return listing.fail(read.error());
+  listing.close();
+  if (lister.blocks == 0) {
+    listing.add_text(fmt::format("no blocks; the height is {}\n", head->value()));
+  }
+  return listing.finish();
 }
 
 Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
@@ -89,29 +78,32 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
     return Error{ErrorCode::pruned,
                  "the node has only a snapshot yet; choose another one with --node"};
 
-  std::ofstream out(file, std::ios::binary | std::ios::trunc);
-  write_export_header(out, cluster, *first, *head);
+  auto output = Output::open(file);
+  if (!output) return output.error();
+  write_export_header(output->stream(), cluster, *first, *head);
   ledger::Chain chain(ledger::cluster_id(cluster));
-  const auto read = read_blocks(*connection->client, call, *first, *head,
-                                [&](const ledger::Block& block) -> Result<void> {
-                                  if (auto linked = link_exported(chain, *first, block); !linked)
-                                    return linked;
-                                  write_export_block(out, block);
-                                  return {};
-                                });
-  if (!read) return read.error();
-  out.flush();
-  if (!out) return Error{ErrorCode::io, "cannot write " + file};
-  if (is_standard_output(file)) return ExitCode::ok;  // a summary would spoil the export
+  const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
+  const auto write = [&](const ledger::Block& block) -> Result<void> {
+    if (auto linked = link_exported(chain, *first, block); !linked) return linked;
+    if (!fills_terminal) {
+      show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head->value()));
+    }
+    write_export_block(output->stream(), block);
+    return output->check();
+  };
+  auto done = read_blocks(*connection->client, call, *first, *head, write);
+  if (done) done = output->finish();
+  if (!done) return done.error();
   const std::string pruned =
       *first > Height(1) ? fmt::format("; those below {} are pruned", first->value()) : "";
-  return print(options,
-               {{"file", file},
-                {"first_block", first->value()},
-                {"height", chain.height().value()},
-                {"head", chain.hash().hex()}},
-               fmt::format("exported {} blocks to {}{}; head {}",
-                           head->value() + 1 - first->value(), file, pruned, chain.hash().hex()));
+  return print(
+      options,
+      {{"file", file},
+       {"first_block", first->value()},
+       {"height", chain.height().value()},
+       {"head", chain.hash().hex()}},
+      fmt::format("exported {} blocks to {}{}; head {}", head->value() + 1 - first->value(),
+                  output->name(), pruned, chain.hash().hex()));
 }
 
 }  // namespace
@@ -131,7 +123,7 @@ void add_log_commands(CommandLine& line) {
   auto* export_app = line.add(
       line.app, "export", "Write the whole history to a file",
       [=](const CommonOptions& options) { return export_chain(options, *file, log->node); });
-  export_app->add_option("to", *file, "The file")->required();
+  line.add_output(*export_app, "to", *file, "The file; - is standard output")->required();
   export_app->add_option("--node", log->node, "Ask only this node");
 }
 

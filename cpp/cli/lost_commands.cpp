@@ -38,33 +38,38 @@ bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
   return read.ok() && oldest <= file.first;
 }
 
-// {"node": …, "files": […], "blocks": […]}, and the same blocks as rows.
-Result<Json> lost_blocks_of(Connection& connection, const std::vector<Json>& nodes, NodeId node,
-                            Rows* rows) {
+// Lists {"node": …, "files": […], "blocks": […]}, or a table. False if the node keeps no blocks.
+Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
+                          const std::vector<Json>& nodes, NodeId node, Listing& listing) {
   storage::PosixDisk disk;
   const auto files =
       storage::list_lost_blocks(disk, {connection.configuration->node_directory(node).string()});
   if (!files) return files.error();
-  Json json{{"node", node.value()}, {"files", Json::array()}, {"blocks", Json::array()}};
+  if (files->empty()) return false;
+  Json members{{"node", node.value()}, {"files", Json::array()}};
+  for (const storage::LostFile& file : *files) members["files"].push_back(file.path);
+  listing.open(members, "blocks");
+  listing.add_text(fmt::format(
+      "Node {} had blocks that the majority lacks. Either other nodes were put back to an older "
+      "state, and these writes are lost; or the blocks were forged.\n\n",
+      node.value()));
+  BlockLister lister{&listing, options.json(), true};
   std::set<Digest> left_out;
   for (const storage::LostFile& file : *files) {
-    json["files"].push_back(file.path);
     if (!add_agreed_hashes(connection, nodes, file, left_out)) {
       std::cerr << "warning: cannot compare " << escape(file.path)
                 << " with the history of the leader; the cluster may have its first blocks\n";
     }
     const auto read = storage::read_lost_blocks(disk, file, [&](const ledger::Block& block) {
-      if (!left_out.insert(block.hash).second) return Result<void>();
-      if (rows != nullptr) {
-        add_block(*rows, block, true);
-      } else {
-        json["blocks"].push_back(block_json(block));
-      }
-      return Result<void>();
+      return left_out.insert(block.hash).second ? lister(block) : Result<void>();
     });
     if (!read) return read.error();
   }
-  return json;
+  listing.close();
+  listing.add_text(
+      fmt::format("{}\nRepeat the writes that you need, then run `paxledger lost dismiss {}`.\n",
+                  lister.blocks == 0 ? "None of them could be kept.\n" : "", node.value()));
+  return true;
 }
 
 Result<ExitCode> show_lost(const CommonOptions& options) {
@@ -77,29 +82,24 @@ Result<ExitCode> show_lost(const CommonOptions& options) {
   }
   const auto nodes = node_status(*connection);
   const auto here = connection->configuration->nodes_here();
-  Json list = Json::array();
-  std::string text;
+  Listing listing(options);
+  listing.open(Json::object(), "nodes");
+  bool has_any = false;
   for (const NodeId node : here) {
-    Rows rows;
-    auto found = lost_blocks_of(*connection, nodes, node, options.json() ? nullptr : &rows);
-    if (!found) return found.error();
-    if ((*found)["files"].empty()) continue;
-    list.push_back(std::move(*found));
-    text += fmt::format(
-        "Node {0} had blocks that the majority lacks. Either other nodes were put back to an older "
-        "state, and these writes are lost; or the blocks were forged.\n\n{1}\nRepeat the writes "
-        "that you need, then run `paxledger lost dismiss {0}`.\n",
-        node.value(), rows.empty() ? "None of them could be kept.\n" : format_table(rows));
+    const auto found = list_lost_of(options, *connection, nodes, node, listing);
+    if (!found) return listing.fail(found.error());
+    has_any |= *found;
   }
+  listing.close();
   for (const Json& node : nodes) {
     const NodeId id(get_or(node, "node", std::uint32_t{0}));
     if (node.value("lost_writes", Json()).is_null() || std::ranges::count(here, id) > 0) continue;
-    text +=
-        fmt::format("Node {} keeps such blocks; run this command on its machine.\n", id.value());
+    has_any = true;
+    listing.add_text(
+        fmt::format("Node {} keeps such blocks; run this command on its machine.\n", id.value()));
   }
-  return print(
-      options, {{"nodes", std::move(list)}},
-      text.empty() ? "no node of this machine keeps blocks that the majority lacks" : text);
+  if (!has_any) listing.add_text("no node of this machine keeps blocks that the majority lacks\n");
+  return listing.finish();
 }
 
 Result<ExitCode> dismiss_lost(const CommonOptions& options, std::uint32_t node) {

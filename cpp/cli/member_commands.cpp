@@ -196,6 +196,7 @@ Result<ExitCode> remove(const CommonOptions& options, std::uint32_t node) {
 // The others accept the new key at once, and this node uses it after its restart. If an earlier try
 // was interrupted in between, they accept only the new key.
 Result<ExitCode> renew_key(const CommonOptions& options) {
+  if (auto checked = check_is_file(options); !checked) return checked.error();
   auto connection = connect_with_keys(options);
   if (!connection) return connection.error();
   const node::Configuration& configuration = *connection->configuration;
@@ -251,8 +252,8 @@ void add_member_commands(CommandLine& line) {
   CLI::App* const trusting =
       line.add(member, "trust", "Replace the keys that verified reads remember",
                [=](const CommonOptions& options) { return trust_keys(options, *trust); });
-  trusting->add_option("keys", trust->keys, "File of `paxledger member keys`")->required();
-  trusting->add_option("--trust-file", trust->file, "That of a Python client [the command's own]");
+  line.add_input(*trusting, "keys", trust->keys, "File of `paxledger member keys`")->required();
+  add_path(*trusting, "--trust-file", trust->file, "That of a Python client [the command's own]");
   const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
   line.add(member, "add", "Print the command with which a new machine joins; or let nodes vote",
            [=](const CommonOptions& options) {

@@ -165,6 +165,9 @@ Result<std::string> restart_moved(const CommonOptions& options, const node::Conf
 Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& arguments) {
   auto before = connect(options);
   if (!before) return before.error();
+  if (!before->data_dir.empty()) {
+    if (auto checked = check_is_file(options); !checked) return checked.error();
+  }
   if (!before->configuration || !before->configuration->has_keys()) {
     return Error{ErrorCode::configuration,
                  "this command needs the cluster.yaml of a cluster with keys. Without keys, that "

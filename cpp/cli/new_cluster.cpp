@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
-#include <fstream>
 #include <future>
 #include <random>
+#include <sstream>
 
+#include "base/text.hpp"
 #include "cli/connection.hpp"
 #include "cli/folder_change.hpp"
+#include "cli/progress.hpp"
+#include "net/input_file.hpp"
 #include "storage/posix_disk.hpp"
 
 namespace paxledger::cli {
@@ -62,7 +65,9 @@ std::string incomplete_file(const node::Configuration& configuration) {
 
 // The text of cluster.yaml with another name.
 Result<std::string> renamed(const std::filesystem::path& file, const std::string& name) {
-  std::ifstream in(file);
+  const auto bytes = net::read_whole_file(file);
+  if (!bytes) return bytes.error();
+  std::istringstream in(decode_text(*bytes));
   std::string text;
   bool found = false;
   for (std::string line; std::getline(in, line); text += line + "\n") {
@@ -143,7 +148,11 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   auto done = writes.add({.kind = kv::CommandKind::raise_revision, .argument = revision});
   if (done) done = writes.wait_until_left(0);
   if (!done) return done;
+  std::uint64_t keys = 0;
   done = data.copy([&](std::string_view key, std::string_view value) {
+    if (keys++ % 100 == 0)
+      show_progress(fmt::format("writing key {}{}", keys,
+                                data.keys > 0 ? fmt::format(" of {}", data.keys) : ""));
     return writes.add({.kind = kv::CommandKind::put, .key = key, .value = value});
   });
   return done ? writes.wait_until_left(0) : done;
@@ -155,8 +164,10 @@ Result<void> fill(const CommonOptions& options, const EarlierData& data, bool& s
   if (!cluster) return cluster.error();
   (*cluster)->die_with_this_process(true);
   auto done = control::mark_uninitialized((*cluster)->configuration());
+  show_progress("starting the new cluster");
   if (done) done = (*cluster)->up(kFoundingTimeout);
   if (done) done = write_data(options, data);
+  show_progress("restarting the new cluster");
   const auto stopped = (*cluster)->down();
   still_runs = !stopped;
   if (done && !stopped) return stopped.error();

@@ -20,6 +20,7 @@ struct EarlierData {
   using Put = std::function<Result<void>(std::string_view key, std::string_view value)>;
 
   Revision revision;             // the newest that is known
+  std::uint64_t keys = 0;        // to show progress; 0: unknown
   bool lower_revisions = false;  // new ones may be lower, if they cannot be higher
   bool is_in_place = false;      // in the folders of this machine's nodes: see old_data_folder()
   std::function<Result<void>(const Put&)> copy;  // calls its argument for each key

@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <optional>
 #include <utility>
 
+#include "base/text.hpp"
+#include "cli/format.hpp"
 #include "cli/json.hpp"
 #include "kv/user.hpp"
 #include "net/curve.hpp"
@@ -17,27 +20,57 @@ constexpr std::size_t kKeyCharacters = 40;
 constexpr std::uint64_t kTokenMicroseconds = 3'600'000'000;
 // Of the users that are tokens, so that `user remove` withdraws them.
 constexpr const char* kTokenUser = "new-node";
+constexpr std::string_view kTokenStart = "pax.";  // a cluster's name may begin with a dash
+
+std::optional<std::uint32_t> token_node(std::string_view text) {
+  std::uint32_t node = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), node);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return node;
+}
+
+std::optional<Token> parse_token(std::string_view text) {
+  if (!text.starts_with(kTokenStart)) return std::nullopt;
+  text.remove_prefix(kTokenStart.size());
+  const std::size_t first = text.find('.');
+  const std::size_t last = text.rfind('.');
+  const auto node = token_node(text.substr(0, first));
+  const auto keys = from_hex(text.substr(last + 1));
+  if (first == last || !node || !keys || keys->size() != 2 * net::kKeyBytes) return std::nullopt;
+  return Token{std::string(text.substr(first + 1, last - first - 1)), *node,
+               net::key_text(keys->substr(0, net::kKeyBytes)),
+               net::key_text(keys->substr(net::kKeyBytes))};
+}
+
+// CLUSTER/NODE/KEYS, as earlier releases print it.
+std::optional<Token> parse_z85_token(std::string_view text) {
+  const std::size_t slash = text.find('/');
+  const std::size_t keys = text.find('/', slash + 1) + 1;
+  if (keys == 0 || text.size() != keys + 2 * kKeyCharacters) return std::nullopt;
+  const auto node = token_node(text.substr(slash + 1, keys - slash - 2));
+  if (!node) return std::nullopt;
+  return Token{std::string(text.substr(0, slash)), *node,
+               std::string(text.substr(keys, kKeyCharacters)),
+               std::string(text.substr(keys + kKeyCharacters))};
+}
 
 }  // namespace
 
 std::string Token::text() const {
-  return fmt::format("{}/{}/{}{}", cluster, node, server_key, secret_key);
+  return fmt::format("{}{}.{}.{}{}", kTokenStart, node, cluster, to_hex(net::key_bytes(server_key)),
+                     to_hex(net::key_bytes(secret_key)));
 }
 
-Result<Token> Token::parse(const std::string& text) {
-  const Error invalid{ErrorCode::configuration,
-                      "invalid token; `paxledger member add` prints one, with the whole command"};
-  const std::size_t slash = text.find('/');
-  const std::size_t keys = text.find('/', slash + 1) + 1;
-  if (slash == std::string::npos || keys == 0 || text.size() != keys + 2 * kKeyCharacters) {
-    return invalid;
+Result<Token> Token::parse(std::string_view text) {
+  text = trimmed(text);
+  // A script may pass on the quotes of the printed command.
+  if (text.size() > 1 && text.starts_with('\'') && text.ends_with('\'')) {
+    text = text.substr(1, text.size() - 2);
   }
-  Token token{text.substr(0, slash), 0, text.substr(keys, kKeyCharacters),
-              text.substr(keys + kKeyCharacters)};
-  const auto [end, error] =
-      std::from_chars(text.data() + slash + 1, text.data() + keys, token.node);
-  if (error != std::errc() || end != text.data() + keys - 1) return invalid;
-  return token;
+  auto token = text.find('/') == std::string_view::npos ? parse_token(text) : parse_z85_token(text);
+  if (token && node::is_plain_name(token->cluster)) return std::move(*token);
+  return Error{ErrorCode::configuration,
+               "invalid token; `paxledger member add` prints one, with the whole command"};
 }
 
 Result<std::string> invite(client::Client& client, const node::Configuration& known,
@@ -61,8 +94,11 @@ Result<std::string> invite(client::Client& client, const node::Configuration& kn
     return Error{ErrorCode::no_quorum, "the cluster does not know all its nodes yet; try again"};
   }
   const Token token{known.cluster, node, server->key, keys.secret_key};
-  const char* const quote = server->client.is_ipv6() ? "'" : "";  // a shell expands brackets
-  return fmt::format("paxledger join {0}{1}{0} '{2}'", quote, server->client.text(), token.text());
+  // A second shell, as of ssh, might expand the brackets of IPv6.
+  const bool is_bare = server->client.is_ipv6() && server->client.port == kClientPort;
+  return fmt::format("paxledger join {} '{}'",
+                     shell_word(is_bare ? server->client.host : server->client.text()),
+                     token.text());
 }
 
 }  // namespace paxledger::cli

@@ -3,12 +3,15 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/result.hpp"
 #include "client/client.hpp"
 #include "node/configuration.hpp"
 
 namespace paxledger::cli {
+
+inline constexpr std::uint16_t kClientPort = 7101;  // unless another one is named
 
 // Lets one machine join within an hour. Its owner can do everything.
 struct Token {
@@ -17,9 +20,9 @@ struct Token {
   std::string server_key;  // of the node that it asks
   std::string secret_key;  // of an administrator who expires
 
-  // Has no character that a shell changes between single quotes.
+  // pax.NODE.CLUSTER.KEYS, with both keys in hexadecimal: only letters, digits, '-', '_' and '.'.
   [[nodiscard]] std::string text() const;
-  [[nodiscard]] static Result<Token> parse(const std::string& text);
+  [[nodiscard]] static Result<Token> parse(std::string_view text);
 };
 // Makes a token, and returns the command that the new machine runs.
 [[nodiscard]] Result<std::string> invite(client::Client& client, const node::Configuration& known,

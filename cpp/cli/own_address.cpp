@@ -11,6 +11,8 @@
 #include <chrono>
 #include <cstring>
 
+#include "base/text.hpp"
+
 namespace paxledger::cli {
 namespace {
 
@@ -46,7 +48,7 @@ bool becomes_readable(int descriptor) {
 }  // namespace
 
 Result<std::string> typed_host(const std::string& text) {
-  auto host = net::parse_host(text);
+  auto host = net::parse_host(trimmed(text));
   if (host) return *host == "localhost" ? "127.0.0.1" : *host;
   const bool has_port = net::parse_address(text).ok();
   return Error{ErrorCode::configuration,

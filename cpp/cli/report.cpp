@@ -4,8 +4,8 @@
 
 #include <iostream>
 
-#include "cli/escape.hpp"
 #include "cli/json.hpp"
+#include "cli/progress.hpp"
 
 namespace paxledger::cli {
 
@@ -42,27 +42,32 @@ ExitCode exit_code_of(ErrorCode code) {
   return ExitCode::other;
 }
 
-ExitCode report(const CommonOptions& options, const Error& error, bool outcome_unknown) {
+Json error_json(const Error& error, bool outcome_unknown) {
   const bool timed_out = error.code == ErrorCode::timeout;
-  const std::string_view code = timed_out && !outcome_unknown ? "timeout" : to_string(error.code);
-  if (options.json()) {
-    std::cout << dump({{"error", code},
-                       {"message", error.message},
-                       {"outcome_unknown", outcome_unknown}})
-              << "\n";
-  } else {
+  return {{"error", timed_out && !outcome_unknown ? "timeout" : to_string(error.code)},
+          {"message", error.message},
+          {"outcome_unknown", outcome_unknown}};
+}
+
+ExitCode report(const CommonOptions& options, const Error& error, bool outcome_unknown) {
+  end_progress();
+  const Json json = error_json(error, outcome_unknown);
+  if (options.json()) print(options, json, {});
+  if (!options.json() || !std::cout.flush()) {
+    const std::string code = json["error"];
     // The messages of these codes name the problem themselves.
     const bool is_complete = error.code >= ErrorCode::io || error.code == ErrorCode::bad_request ||
                              error.code == ErrorCode::too_large || error.message.starts_with(code);
-    std::cerr << fmt::format("paxledger: {}{}{}\n", is_complete ? "" : code,
-                             is_complete ? "" : ": ", escape_message(error.message));
+    say(fmt::format("paxledger: {}{}", is_complete ? "" : code + ": ", error.message));
   }
   return exit_code_of(error.code);
 }
 
 ExitCode print(const CommonOptions& options, const Json& json, const std::string& text) {
-  std::cout << (options.json() ? dump(json) : text);
-  if (options.json() || !text.ends_with('\n')) std::cout << "\n";
+  end_progress();
+  std::ostream& out = options.is_output_taken ? std::cerr : std::cout;
+  out << (options.json() ? dump(json) : text);
+  if (options.json() || !text.ends_with('\n')) out << "\n";
   return ExitCode::ok;
 }
 

@@ -17,6 +17,7 @@ struct CommonOptions {
   std::string file;                    // -f
   std::string output = "table";        // -o
   Duration timeout{0};                 // --timeout; 0: the default of the command
+  bool is_output_taken = false;        // by a file; the result goes to standard error
   [[nodiscard]] bool json() const { return output == "json"; }
 };
 
@@ -39,10 +40,12 @@ enum class ExitCode : int {
 
 [[nodiscard]] ExitCode exit_code_of(ErrorCode code);
 
-// Prints an error on standard error, or as JSON on standard output.
+[[nodiscard]] nlohmann::ordered_json error_json(const Error& error, bool outcome_unknown);
+
+// Prints an error on standard error, or as JSON where print() would.
 ExitCode report(const CommonOptions& options, const Error& error, bool outcome_unknown = false);
 
-// Prints `json` or `text` on standard output, as --output says.
+// Prints `json` or `text`, as --output says: on standard output, unless a file goes there.
 ExitCode print(const CommonOptions& options, const nlohmann::ordered_json& json,
                const std::string& text);
 

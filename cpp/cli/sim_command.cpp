@@ -17,12 +17,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.hpp"
 #include "base/time.hpp"
 #include "cli/commands.hpp"
 #include "cli/end_signals.hpp"
 #include "cli/json.hpp"
 #include "cli/played_world.hpp"
 #include "cli/seed_workers.hpp"
+#include "cli/streams.hpp"
 #include "console/web_server.hpp"
 #include "sim/minimize.hpp"
 #include "sim/plan_json.hpp"
@@ -112,20 +114,10 @@ Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   return arguments.faults ? choose_faults(*arguments.faults, profile.faults) : Result<void>();
 }
 
-// As a shell reads it back.
-std::string quoted(const std::string& word) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./,:=@%+";
-  if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) return word;
-  std::string text = "'";
-  for (const char c : word) text += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return text + "'";
-}
-
 std::string replay_command(const SimArguments& arguments, std::uint64_t seed) {
   std::string text = "paxledger sim ";
   text += arguments.case_file.empty() ? "--seed " + std::to_string(seed)
-                                      : "--case " + quoted(arguments.case_file);
+                                      : "--case " + shell_word(arguments.case_file);
   if (arguments.nodes) text += " --nodes " + std::to_string(*arguments.nodes);
   if (arguments.minutes) text += fmt::format(" --minutes {}", *arguments.minutes);
   if (arguments.faults) text += " --faults " + *arguments.faults;
@@ -140,7 +132,7 @@ Error cannot_write(const std::string& what, const std::string& path) {
 
 // Before a run, which may take long: whether what comes of it can be written.
 Result<void> check_writable(const std::string& what, const std::string& path) {
-  if (path.empty() || std::ofstream(path, std::ios::app)) return {};
+  if (path.empty() || is_stream(path) || std::ofstream(path, std::ios::app)) return {};
   return cannot_write(what, path);
 }
 
@@ -153,34 +145,28 @@ std::string line_of(Instant at, std::string_view text) {
 class TraceWriter {
  public:
   explicit TraceWriter(const std::string& path) {
-    if (!path.empty()) file_.emplace(path);
+    if (!path.empty()) file_.emplace(Output::open(path));
   }
 
   void take(const sim::Event& event) {
-    if (file_) *file_ << sim::to_json(event) << '\n';
+    if (file_ && file_->ok()) (*file_)->stream() << sim::to_json(event) << '\n';
     last_.push_back(line_of(event.at, event.text));
     if (last_.size() > kTraceAroundFailure) last_.pop_front();
   }
   // Errors: io, if not all was written.
   Result<void> finish(const std::string& path) {
-    if (!file_) return {};
-    file_->flush();
-    if (*file_) return {};
+    if (!file_ || (file_->ok() && (*file_)->finish())) return {};
     return cannot_write("trace", path);
   }
   [[nodiscard]] const std::deque<std::string>& last() const { return last_; }
 
  private:
-  std::optional<std::ofstream> file_;
+  std::optional<Result<Output>> file_;
   std::deque<std::string> last_;
 };
 
 Result<void> save(const sim::Plan& plan, const std::string& path) {
-  if (path.empty()) return {};
-  std::ofstream file(path);
-  file << sim::to_json(plan) << '\n';
-  file.flush();
-  if (file) return {};
+  if (path.empty() || write_output(path, sim::to_json(plan) + '\n')) return {};
   return cannot_write("case", path);
 }
 
@@ -375,15 +361,9 @@ Result<ExitCode> run_many(const CommonOptions& options, const SimArguments& argu
 }
 
 Result<sim::Plan> read_case(const std::string& path) {
-  std::ifstream file(path);
-  // A directory can be opened, but not read.
-  std::error_code ignored;
-  if (!file || std::filesystem::is_directory(path, ignored)) {
-    return wrong("--case: cannot read " + path);
-  }
-  std::ostringstream text;
-  text << file.rdbuf();
-  auto plan = sim::parse_plan(text.str());
+  const auto bytes = net::read_whole_file(path);
+  if (!bytes) return wrong("--case: " + bytes.error().message);
+  auto plan = sim::parse_plan(decode_text(*bytes));
   if (!plan) return wrong(path + ": " + plan.error().message);
   return plan;
 }
@@ -449,12 +429,13 @@ void add_sim_command(CommandLine& line) {
   app->add_option(
       "--faults", arguments->faults,
       fmt::format("all, none, or a list of {}", fmt::join(sim::FaultProfile::kinds(), ", ")));
-  app->add_option("--case", arguments->case_file, "Run this saved case instead of a seed")
+  line.add_input(*app, "--case", arguments->case_file, "Run this saved case instead of a seed")
       ->excludes(seed);
-  app->add_option("--trace", arguments->trace_file,
+  line.add_output(*app, "--trace", arguments->trace_file,
                   "Write every event to this file, as JSON lines");
   app->add_flag("--minimize", arguments->minimize, "Find a small case that fails in the same way");
-  app->add_option("--save", arguments->save_file, "Write the case (the small one) to this file");
+  line.add_output(*app, "--save", arguments->save_file,
+                  "Write the case (the small one) to this file");
   app->add_flag("--play", arguments->play, "Watch and break this cluster in a browser");
   app->add_option("--port", arguments->port, "Port of that page; 0: any that is free");
   app->add_flag("--stop-at-first", arguments->stop_at_first, "Stop at the first seed that fails");

@@ -15,6 +15,8 @@
 #include "cli/connection.hpp"
 #include "cli/escape.hpp"
 #include "cli/format.hpp"
+#include "cli/progress.hpp"
+#include "cli/streams.hpp"
 #include "kv/user.hpp"
 #include "net/curve.hpp"
 #include "net/key_file.hpp"
@@ -22,10 +24,36 @@
 namespace paxledger::cli {
 namespace {
 
+// For a secret. False unless standard output is a file.
+bool make_output_private() {
+  struct stat output {};
+  const bool is_file = ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+  if (is_file) ::fchmod(STDOUT_FILENO, 0600);
+  return is_file;
+}
+
+Result<net::KeyPair> write_key_to_stream(const std::string& file) {
+  net::KeyPair keys = net::draw_key_pair();
+  if (is_standard_output(file)) make_output_private();
+  if (auto written = write_output(file, keys.secret_key + "\n"); !written) return written.error();
+  return keys;
+}
+
 Result<ExitCode> keygen(const CommonOptions& options, const std::string& file) {
-  const auto keys = net::read_or_make_key(file);
+  const auto keys = is_stream(file) ? write_key_to_stream(file) : net::read_or_make_key(file);
   if (!keys) return keys.error();
   return print(options, {{"file", file}, {"key", keys->public_key}}, keys->public_key + "\n");
+}
+
+// What the user may do, e.g. `read all keys`.
+std::string rights_text(const kv::User& user) {
+  if (user.role == kv::Role::admin) {
+    return std::string("read and write all keys, and administer the cluster") +
+           (user.prefix.empty() ? "" : "; a prefix does not limit an administrator");
+  }
+  return fmt::format(
+      "{} {}", user.role == kv::Role::write ? "read and write" : "read",
+      user.prefix.empty() ? "all keys" : "keys that begin with \"" + escape(user.prefix) + "\"");
 }
 
 struct KnownUser {
@@ -59,8 +87,9 @@ Result<ExitCode> list_users(const CommonOptions& options) {
                     {"role", kv::to_string(user.role)},
                     {"prefix", escape(user.prefix)},
                     {"key", key.substr(kv::kUserPrefix.size())}});
-    rows.push_back({user.name, std::string(kv::to_string(user.role)),
-                    user.prefix.empty() ? "all" : escape(user.prefix) + "…"});
+    rows.push_back(
+        {user.name, std::string(kv::to_string(user.role)),
+         user.prefix.empty() || user.role == kv::Role::admin ? "all" : escape(user.prefix) + "…"});
   }
   std::sort(rows.begin() + 1, rows.end());
   return print(options, {{"users", json}}, format_table(rows));
@@ -96,10 +125,15 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
       connection->client->execute({.kind = kv::CommandKind::put, .key = key, .value = value}).get();
   if (!outcome.ok()) return outcome.error();
   const std::string text = credentials(*connection->configuration, user, keys.secret_key);
-  struct stat output {};
-  const bool is_file = ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
-  if (is_file) ::fchmod(STDOUT_FILENO, 0600);
-  print(options, {{"name", user.name}, {"credentials", text}}, text);
+  const bool is_file = make_output_private();
+  print(options,
+        {{"name", user.name},
+         {"credentials", text},
+         {"role", kv::to_string(user.role)},
+         {"prefix", escape(user.prefix)},
+         {"may", rights_text(user)}},
+        text);
+  if (!options.json()) say(fmt::format("added {}, who may {}", user.name, rights_text(user)));
   if (!is_file || !std::cout.flush()) return ExitCode::ok;  // run() reports a failed write
   if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL) {
     return Error{ErrorCode::io, fmt::format("cannot sync the credentials: {}; remove the user, and "
@@ -134,11 +168,10 @@ Result<ExitCode> remove_user(const CommonOptions& options, const std::string& na
 
 void add_user_commands(CommandLine& line) {
   const auto file = std::make_shared<std::string>();
-  line.add(line.app, "keygen",
-           "Write a secret key to a file if there is none, and print its public key",
-           [=](const CommonOptions& options) { return keygen(options, *file); })
-      ->add_option("file", *file, "For node 1 data/node-1.key")
-      ->required();
+  auto* const keygen_app = line.add(
+      line.app, "keygen", "Write a secret key to a file if there is none, and print its public key",
+      [=](const CommonOptions& options) { return keygen(options, *file); });
+  line.add_output(*keygen_app, "file", *file, "For node 1 data/node-1.key")->required();
 
   auto& group = *line.app.add_subcommand("user", "Show and change who may use the cluster");
   group.require_subcommand(1);
@@ -152,10 +185,7 @@ void add_user_commands(CommandLine& line) {
                            });
   const CLI::Validator is_name(
       [](const std::string& name) {
-        const bool plain = std::all_of(name.begin(), name.end(), [](unsigned char c) {
-          return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
-        });
-        return plain && !name.empty() && name.size() <= 64
+        return node::is_plain_name(name)
                    ? std::string()
                    : std::string("a name has 1 to 64 letters, digits, '-', '_' and '.'");
       },

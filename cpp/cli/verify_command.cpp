@@ -3,20 +3,21 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
+#include <istream>
 #include <memory>
 #include <utility>
 #include <vector>
 
-#include "cli/backup_file.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/divergence.hpp"
 #include "cli/escape.hpp"
 #include "cli/export_file.hpp"
+#include "cli/file_kind.hpp"
 #include "cli/format.hpp"
+#include "cli/progress.hpp"
+#include "cli/streams.hpp"
 #include "client/block_reader.hpp"
-#include "client/files.hpp"
 #include "client/receipt.hpp"
 #include "engine/snapshot.hpp"
 #include "ledger/checkpoint.hpp"
@@ -126,7 +127,7 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
   Rows rows = {{"CHAIN", "VERDICT", "HEIGHT", "HEAD", "BLOCKS", "SIZE"}};
   std::string details;
   for (const VerifiedChain& chain : chains) {
-    rows.push_back({chain.name, chain.verdict, std::to_string(chain.height),
+    rows.push_back({escape_message(chain.name), chain.verdict, std::to_string(chain.height),
                     chain.head.substr(0, kHashDigits), std::to_string(chain.blocks),
                     format_size(chain.bytes)});
     if (chain.first > 1)
@@ -208,7 +209,12 @@ Result<ExitCode> verify_directories(const CommonOptions& options, const std::str
   std::vector<VerifiedChain> chains;
   std::vector<Result<storage::VerifyReport>> reports;
   for (const std::string& directory : data_directories(root)) {
-    reports.push_back(storage::verify_directory(disk, directory, {}, decode_snapshot));
+    const auto progress = [&](std::uint64_t done, std::uint64_t total) {
+      show_progress(
+          fmt::format("{} of {} checked in {}", format_size(done), format_size(total), directory));
+    };
+    show_progress("checking " + directory);
+    reports.push_back(storage::verify_directory(disk, directory, progress, decode_snapshot));
     chains.push_back(chain_of(directory, reports.back()));
   }
   const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
@@ -218,12 +224,13 @@ Result<ExitCode> verify_directories(const CommonOptions& options, const std::str
   return print_chains(options, chains);
 }
 
-Result<ExitCode> verify_file(const CommonOptions& options, const std::string& file) {
-  std::ifstream in(file, std::ios::binary);
-  if (!in) return Error{ErrorCode::io, "cannot open " + file};
+Result<ExitCode> verify_history(const CommonOptions& options, net::InputFile& file) {
+  TextBuffer text(file);
+  std::istream in(&text);
   const auto summary = verify_export(in);
-  if (!summary) return Error{summary.error().code, file + ": " + summary.error().message};
-  VerifiedChain chain{.name = file};
+  if (!text.status()) return text.status().error();
+  if (!summary) return Error{summary.error().code, file.name() + ": " + summary.error().message};
+  VerifiedChain chain{.name = file.name()};
   chain.first = summary->first.value();
   chain.height = summary->height.value();
   chain.blocks = chain.height + 1 - chain.first;
@@ -237,21 +244,22 @@ Result<ExitCode> verify_file(const CommonOptions& options, const std::string& fi
 
 struct VerifyArguments {
   std::optional<std::uint32_t> node;
-  std::string data_dir;             // of nodes that do not run
-  std::string history;              // a file of `paxledger export`
-  std::optional<std::string> file;  // a receipt or a backup
-  std::string keys;                 // a cluster.pub
+  std::string data_dir;  // of nodes that do not run
+  std::string history;   // a file of `paxledger export`
+  std::string file;      // a receipt, a backup, or one of those two
+  std::string keys;      // a cluster.pub
 };
 
-Result<ExitCode> verify_receipt_file(const CommonOptions& options,
-                                     const VerifyArguments& arguments) {
-  if (arguments.keys.empty()) {
+Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFile& file,
+                                     const std::string& keys_file) {
+  constexpr std::size_t kReceiptBytesMax = std::size_t{1} << 26;
+  if (keys_file.empty()) {
     return Error{ErrorCode::configuration,
-                 *arguments.file + " is not a backup, and a receipt requires --keys"};
+                 "a receipt requires --keys, with what `paxledger member keys` printed"};
   }
-  const auto keys = client::read_keys(arguments.keys);
+  const auto keys = client::read_keys(keys_file);
   if (!keys) return keys.error();
-  const auto bytes = client::read_file(*arguments.file);
+  const auto bytes = file.read(kReceiptBytesMax);
   if (!bytes) return bytes.error();
   const auto write = client::verify_receipt(*bytes, *keys);
   if (!write) return write.error();
@@ -268,17 +276,45 @@ Result<ExitCode> verify_receipt_file(const CommonOptions& options,
                   shorten(write->value), write->revision.value(), write->height.value(), time));
 }
 
-Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
-  if (arguments.file && is_backup(*arguments.file)) {
-    return verify_backup(options, *arguments.file, arguments.keys);
+// Verifies a file as what it is.
+Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments& arguments) {
+  const bool is_history = !arguments.history.empty();
+  std::error_code missing;
+  if (std::filesystem::is_directory(arguments.file, missing) && arguments.file != kStandardInput) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} is a folder; use `paxledger verify --data-dir {}`", arguments.file,
+                             shell_word(arguments.file))};
   }
-  if (arguments.file) return verify_receipt_file(options, arguments);
+  auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
+  const auto start = file ? file->peek(kFileStartBytes) : file.error();
+  if (!start) return start.error();
+  const FileKind kind = kind_of_file(*start);
+  if (kind == FileKind::history && !arguments.keys.empty()) {
+    return Error{ErrorCode::configuration,
+                 "--keys is for receipts and backups; the signatures in an export are not checked"};
+  }
+  if (kind == FileKind::history ||
+      (is_history && (kind == FileKind::unknown || kind == FileKind::empty))) {
+    return verify_history(options, *file);
+  }
+  if (!is_history && kind == FileKind::backup) return verify_backup(options, *file, arguments.keys);
+  if (!is_history && kind == FileKind::receipt)
+    return verify_receipt_file(options, *file, arguments.keys);
+  return Error{
+      is_history || !arguments.keys.empty() ? ErrorCode::unverified : ErrorCode::configuration,
+      fmt::format(
+          "{} is {}, not {}", file->name(), describe(kind),
+          is_history ? "a file of `paxledger export`" : "a receipt, a backup or an export")};
+}
+
+Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
+  if (!arguments.file.empty() || !arguments.history.empty()) return verify_file(options, arguments);
   if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
-  if (!arguments.history.empty()) return verify_file(options, arguments.history);
   auto connection = connect(options);
   if (!connection) return connection.error();
   const auto endpoints = connection->select(arguments.node);
   if (!endpoints) return endpoints.error();
+  show_progress("waiting while the nodes check their histories");
   const auto answers = connection->ask("verify", *endpoints, kVerifyTimeout);
   std::vector<VerifiedChain> chains;
   for (std::size_t i = 0; i < endpoints->size(); ++i) {
@@ -307,18 +343,16 @@ void add_verify_command(CommandLine& line) {
                [=](const CommonOptions& options) { return verify(options, *arguments); });
   auto* node = app->add_option("--node", arguments->node, "Only this node");
   auto* data_dir =
-      app->add_option("--data-dir", arguments->data_dir, "Data directory of nodes that do not run")
+      add_path(*app, "--data-dir", arguments->data_dir, "Data directory of nodes that do not run")
           ->excludes(node);
-  app->add_option("--history", arguments->history, "File of `paxledger export`")
+  line.add_input(*app, "--history", arguments->history, "File of `paxledger export`")
       ->excludes(node)
       ->excludes(data_dir);
-  auto* file =
-      app->add_option("proof", arguments->file, "File of `paxledger put --receipt` or `backup`")
-          ->excludes(node, data_dir)
-          ->excludes("--history");
-  app->add_option("--keys", arguments->keys, "File of `paxledger member keys`")
-      ->check(CLI::ExistingFile)
-      ->needs(file);
+  auto* file = line.add_input(*app, "proof", arguments->file,
+                              "File of `paxledger put --receipt`, `backup` or `export`")
+                   ->excludes(node, data_dir)
+                   ->excludes("--history");
+  add_keys_option(line, *app, arguments->keys, "File of `paxledger member keys`")->needs(file);
 }
 
 }  // namespace paxledger::cli

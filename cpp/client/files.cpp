@@ -6,11 +6,10 @@
 
 #include <cerrno>
 #include <cstring>
-#include <fstream>
-#include <sstream>
 #include <thread>
 
 #include "client/session.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::client {
 
@@ -18,21 +17,8 @@ Error io_error(const std::string& what) {
   return {ErrorCode::io, "cannot " + what + ": " + std::strerror(errno)};
 }
 
-bool write_fully(int descriptor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(descriptor, bytes.data(), bytes.size());
-    if (written < 0 && errno != EINTR) return false;
-    if (written > 0) bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return true;
-}
-
 Result<std::string> read_file(const std::filesystem::path& file) {
-  const std::ifstream in(file, std::ios::binary);
-  if (!in) return io_error("read " + file.string());
-  std::ostringstream bytes;
-  bytes << in.rdbuf();
-  return std::move(bytes).str();
+  return net::read_whole_file(file);
 }
 
 Result<void> write_atomically(const std::filesystem::path& file, std::string_view bytes) {
@@ -40,7 +26,7 @@ Result<void> write_atomically(const std::filesystem::path& file, std::string_vie
   const int out = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
   if (out < 0) return io_error("write " + file.string());
   Result<void> result;
-  if (!write_fully(out, bytes) || ::fdatasync(out) != 0 ||
+  if (!net::write_fully(out, bytes) || ::fdatasync(out) != 0 ||
       ::rename(temporary.c_str(), file.c_str()) != 0) {
     result = io_error("write " + file.string());
     ::unlink(temporary.c_str());

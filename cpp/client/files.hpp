@@ -13,8 +13,6 @@ namespace paxledger::client {
 
 // "cannot WHAT: " and the reason in errno.
 [[nodiscard]] Error io_error(const std::string& what);
-// False, with errno, if it fails.
-[[nodiscard]] bool write_fully(int descriptor, std::string_view bytes);
 
 // Errors: io.
 [[nodiscard]] Result<std::string> read_file(const std::filesystem::path& file);

@@ -27,13 +27,13 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
   std::shared_ptr<Verifier> verifier;
   std::string key;
   std::string value;
-  std::filesystem::path file;
+  std::optional<std::filesystem::path> file;
   CallOptions call;
   std::function<void(ReceiptOutcome)> done;
   Height known;  // of the newest checkpoint before the put
 
   void begin(kv::Command command, const Budget& budget) {
-    const auto writable = check_writable(file);
+    const auto writable = file ? check_writable(*file) : Result<void>();
     const auto height = writable ? verifier->remembered_height() : writable.error();
     if (!height) {
       const Error& error = height.error();
@@ -57,14 +57,14 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
   }
 
   void finish(const Outcome& put, const Result<Proven>& proven) const {
-    const auto saved = save(proven);
-    if (saved) return done({put, {}});
+    auto saved = save(proven);
+    if (saved) return done({put, {}, std::move(*saved)});
     done({put, Error{saved.error().code,
                      "the value was written with revision " + std::to_string(put.revision.value()) +
                          ", but there is no receipt: " + saved.error().message}});
   }
 
-  [[nodiscard]] Result<void> save(const Result<Proven>& proven) const {
+  [[nodiscard]] Result<std::string> save(const Result<Proven>& proven) const {
     if (!proven) return proven.error();
     if (proven->page.items.empty()) {
       return Error{ErrorCode::unverified, "the checkpoint has no receipt for this revision"};
@@ -80,7 +80,9 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
     if (write->height <= known) {
       return Error{ErrorCode::unverified, "the receipt is for an earlier write of the same value"};
     }
-    return write_atomically(file, receipt);
+    if (!file) return receipt;
+    if (auto written = write_atomically(*file, receipt); !written) return written.error();
+    return receipt;
   }
 };
 
@@ -110,7 +112,7 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
 }
 
 void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
-                      const std::filesystem::path& file, const CallOptions& call,
+                      const std::optional<std::filesystem::path>& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done) {
   Client& client = verifier->client();
   const auto wanted = std::make_shared<WantedReceipt>();

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,12 +33,13 @@ struct ProvenWrite {
 struct ReceiptOutcome {
   Outcome put;
   Result<void> receipt;  // an error only if the put succeeded, which its message says
+  std::string bytes;     // of the receipt
 };
 
-// Runs a put or compare_and_put, then fetches its receipt, verifies it and writes it to `file`. The
-// deadline is for each of the two requests.
+// Runs a put or compare_and_put, then fetches its receipt, verifies it and writes it to `file`, if
+// there is one. The deadline is for each of the two requests.
 void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
-                      const std::filesystem::path& file, const CallOptions& call,
+                      const std::optional<std::filesystem::path>& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done);
 
 }  // namespace paxledger::client

@@ -90,6 +90,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
   void spool(Page page, bool more) {
     page.items.resize(std::min(page.items.size(), wanted_));
     wanted_ -= page.items.size();
+    if (query_.progress) query_.progress(query_.limit - wanted_);
     if (auto kept = result_.pages->push(std::move(page)); !kept) return done_(kept.error());
     if (more && wanted_ > 0) return ask();
     done_(std::move(result_));

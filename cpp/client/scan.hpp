@@ -24,6 +24,8 @@ struct Query {
   std::string prefix;  // system keys are left out unless the prefix is one
   ReadMode mode = ReadMode::linearizable;
   std::size_t limit = SIZE_MAX;  // of entries; at least 1
+  // If set, is told the number of entries so far, on a thread of the client.
+  std::function<void(std::size_t)> progress;
   // If set, it checks the proof of every page. The fields below need it.
   std::shared_ptr<Verifier> verifier;
   std::optional<kv::KeyRange> range;  // instead of the prefix, with system keys

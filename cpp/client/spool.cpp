@@ -10,6 +10,7 @@
 
 #include "base/byte_reader.hpp"
 #include "client/files.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::client {
 
@@ -29,10 +30,8 @@ Result<void> Spool::push(Page page) {
     in_memory_.push_back(std::move(page));
     return {};
   }
-  const char* const chosen = std::getenv("TMPDIR");
-  const std::string folder = chosen != nullptr && *chosen != 0 ? chosen : "/var/tmp";
   if (file_ < 0) {
-    std::string name = folder + "/paxledger-scan-XXXXXX";
+    std::string name = net::temporary_folder() + "/paxledger-scan-XXXXXX";
     file_ = ::mkostemp(name.data(), O_CLOEXEC);
     if (file_ >= 0) ::unlink(name.c_str());
   }
@@ -44,7 +43,7 @@ Result<void> Spool::push(Page page) {
     append_sized(bytes, item.value.view());
     append_le(bytes, item.revision.value());
   }
-  if (file_ < 0 || !write_fully(file_, bytes)) {
+  if (file_ < 0 || !net::write_fully(file_, bytes)) {
     is_unwritable_ = true;
     after_file_.push_back(std::move(page));
     return {};

@@ -2,21 +2,38 @@
 
 #include <utility>
 
+#include "base/text.hpp"
 #include "client/files.hpp"
 
 namespace paxledger::client {
+namespace {
+
+// The keys, and the signed note that may follow them, as they were before an editor saved them.
+Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesystem::path& file) {
+  const auto bytes = read_file(file);
+  if (!bytes) return bytes.error();
+  std::string keys;
+  std::string note;
+  bool has_signature = false;
+  for (const std::string& line : text_lines(*bytes)) {
+    if (line.starts_with('#')) continue;
+    const bool is_note = !note.empty() || (!keys.empty() && line.starts_with("paxledger/"));
+    if (is_note && line.starts_with("—") && !std::exchange(has_signature, true)) note += '\n';
+    (is_note ? note : keys) += line + '\n';
+  }
+  return std::pair(std::move(keys), std::move(note));
+}
+
+}  // namespace
 
 Result<Trust> read_trust(const std::filesystem::path& file) {
   std::error_code error;
   if (!std::filesystem::exists(file, error) && !error) return Trust{};
-  const auto text = read_file(file);
-  if (!text) return text.error();
-  if (const std::size_t gap = text->find("\n\n"); gap != std::string::npos) {
-    auto keys = ledger::parse_cluster_keys(text->substr(0, gap + 1));
-    std::string note = text->substr(gap + 2);
-    const auto checkpoint = ledger::parse_note(note);
-    if (keys && checkpoint) return Trust{std::move(*keys), *checkpoint, std::move(note)};
-  }
+  const auto parts = read_keys_and_note(file);
+  if (!parts) return parts.error();
+  auto keys = ledger::parse_cluster_keys(parts->first);
+  const auto checkpoint = ledger::parse_note(parts->second);
+  if (keys && checkpoint) return Trust{std::move(*keys), *checkpoint, parts->second};
   return Error{
       ErrorCode::configuration,
       file.string() + " does not hold keys and a checkpoint; restore it, or move it aside"};
@@ -42,12 +59,13 @@ Result<void> replace_trusted_keys(const std::filesystem::path& file,
 }
 
 Result<ledger::ClusterKeys> read_keys(const std::filesystem::path& file) {
-  const auto text = read_file(file);
-  if (!text) return text.error();
-  auto keys = ledger::parse_cluster_keys(*text);
+  const auto parts = read_keys_and_note(file);
+  if (!parts) return parts.error();
+  auto keys = ledger::parse_cluster_keys(parts->first + parts->second);
   if (keys) return keys;
-  return Error{ErrorCode::configuration, file.string() + ": " + keys.error().message +
-                                             "; expected what `paxledger member keys` prints"};
+  return Error{ErrorCode::configuration,
+               file.string() + " is not what `paxledger member keys` prints" +
+                   (parts->first.starts_with("paxledger/") ? ": " + keys.error().message : "")};
 }
 
 }  // namespace paxledger::client

@@ -16,6 +16,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/text.hpp"
 #include "control/client_options.hpp"
 #include "control/voters.hpp"
 #include "storage/directory.hpp"
@@ -147,8 +148,9 @@ Result<ControlLock> LocalCluster::lock(const char* file, bool wait) const {
   if (configuration_.nodes_here().empty()) {
     return Error{ErrorCode::configuration,
                  fmt::format("no node of {} is on this machine; for node N, `paxledger keygen "
-                             "{}/node-N.key` makes its secret key",
-                             configuration_.file.string(), configuration_.data_dir.string())};
+                             "{}` makes its secret key",
+                             configuration_.file.string(),
+                             shell_word((configuration_.data_dir / "node-N.key").string()))};
   }
   std::error_code error;
   std::filesystem::create_directories(configuration_.data_dir, error);

@@ -12,6 +12,8 @@
 #include <cstring>
 #include <memory>
 
+#include "base/text.hpp"
+
 namespace paxledger::net {
 namespace {
 
@@ -28,14 +30,6 @@ std::optional<std::uint32_t> decimal_up_to(std::string_view text, std::uint32_t 
   const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (problem != std::errc() || end != text.data() + text.size() || number > max) return {};
   return number;
-}
-
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& each : lower) {
-    if (each >= 'A' && each <= 'Z') each = static_cast<char>(each - 'A' + 'a');
-  }
-  return lower;
 }
 
 std::vector<std::string_view> labels_of(std::string_view host) {
@@ -79,7 +73,7 @@ Result<std::string> parse_ipv6(std::string_view text) {
   const std::size_t percent = std::min(text.find('%'), text.size());
   const std::string number(text.substr(0, percent));
   const std::string zone(text.substr(percent));
-  const bool is_zone = zone.size() > 1 && lower_case(zone).find_first_not_of(
+  const bool is_zone = zone.size() > 1 && lower_ascii(zone).find_first_not_of(
                                               std::string(kLabelCharacters) + ".", 1) == zone.npos;
   in6_addr address{};
   if (number.find('\0') != number.npos || ::inet_pton(AF_INET6, number.c_str(), &address) != 1 ||
@@ -158,7 +152,7 @@ Result<std::string> parse_host(std::string_view text) {
   }
   if (text.empty()) return invalid_address("it names no host");
   if (text.find(':') != text.npos) return parse_ipv6(text);
-  std::string host = lower_case(text);
+  std::string host = lower_ascii(text);
   if (!is_host_name(host)) return invalid_address("its host is neither a name nor an address");
   if (ends_in_number(host)) return parse_ipv4(host);
   return host;

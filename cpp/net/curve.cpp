@@ -12,7 +12,6 @@
 namespace paxledger::net {
 namespace {
 
-constexpr std::size_t kKeyBytes = 32;
 constexpr std::size_t kKeyCharacters = 40;
 using KeyText = std::array<char, kKeyCharacters + 1>;
 
@@ -27,6 +26,21 @@ Result<void> guarded(Action action) {
 }
 
 }  // namespace
+
+std::string key_bytes(const std::string& text) {
+  std::array<std::uint8_t, kKeyBytes> bytes{};
+  if (text.size() != kKeyBytes / 4 * 5 || zmq_z85_decode(bytes.data(), text.c_str()) == nullptr) {
+    bytes = {};
+  }
+  return {bytes.begin(), bytes.end()};
+}
+
+std::string key_text(std::string_view bytes) {
+  std::array<std::uint8_t, kKeyBytes> key{};
+  if (bytes.size() == kKeyBytes) std::copy(bytes.begin(), bytes.end(), key.begin());
+  std::array<char, kKeyBytes / 4 * 5 + 1> text{};
+  return zmq_z85_encode(text.data(), key.data(), key.size());
+}
 
 KeyPair draw_key_pair() {
   KeyText public_key{};

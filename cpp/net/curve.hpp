@@ -19,6 +19,12 @@ struct KeyPair {
   std::string secret_key;
 };
 
+inline constexpr std::size_t kKeyBytes = 32;
+
+// Between the two forms of a key. Other input gives a key of zeros.
+[[nodiscard]] std::string key_bytes(const std::string& text);
+[[nodiscard]] std::string key_text(std::string_view bytes);
+
 [[nodiscard]] KeyPair draw_key_pair();
 // The pair that a secret key belongs to. Errors: configuration (not a key).
 [[nodiscard]] Result<KeyPair> key_pair_of(const std::string& secret_key);

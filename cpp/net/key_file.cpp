@@ -6,7 +6,9 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
+
+#include "base/text.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::net {
 
@@ -42,9 +44,9 @@ Result<KeyPair> read_or_make_key(const std::string& file) {
   if (std::filesystem::file_size(file, ignored) == 0) std::filesystem::remove(file, ignored);
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0 && errno == EEXIST) {
-    std::string secret_key;
-    std::ifstream(file) >> secret_key;
-    auto keys = key_pair_of(secret_key);
+    const auto text = read_whole_file(file);
+    if (!text) return text.error();
+    auto keys = key_pair_of(first_word(*text));
     if (!keys) return Error{keys.error().code, file + ": " + keys.error().message};
     return keys;
   }

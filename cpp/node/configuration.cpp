@@ -1,16 +1,17 @@
 #include "node/configuration.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <map>
 #include <optional>
-#include <sstream>
 #include <tuple>
 
 #include "base/bytes.hpp"
+#include "base/text.hpp"
 #include "base/utf8.hpp"
 #include "ledger/block.hpp"
+#include "net/input_file.hpp"
 #include "node/quantities.hpp"
+#include "node/typed_path.hpp"
 #include "node/yaml_section.hpp"
 
 namespace paxledger::node {
@@ -24,7 +25,6 @@ constexpr std::uint64_t kKiB = 1ull << 10;
 constexpr std::uint64_t kMiB = 1ull << 20;
 constexpr std::uint64_t kGiB = 1ull << 30;
 constexpr std::size_t kNodesMax = 9;
-constexpr std::size_t kClusterNameMax = 64;
 // The first port that Linux assigns to outgoing connections, by default.
 constexpr std::uint16_t kEphemeralFrom = 32'768;
 
@@ -38,17 +38,28 @@ bool is_key(std::string_view text) {
          });
 }
 
-// The first word of the file; empty if there is none. Errors: configuration (open to other users).
-Result<std::string> read_secret(const std::filesystem::path& path) {
+// Errors: configuration (a file with a secret is open to other users).
+Result<void> check_private(const std::filesystem::path& path) {
   namespace fs = std::filesystem;
-  std::string secret;
-  std::ifstream(path) >> secret;
   std::error_code missing;
-  const fs::perms open =
-      fs::status(path, missing).permissions() & (fs::perms::group_all | fs::perms::others_all);
-  if (secret.empty() || open == fs::perms::none) return secret;
+  const fs::file_status status = fs::status(path, missing);
+  const fs::perms open = status.permissions() & (fs::perms::group_all | fs::perms::others_all);
+  if (!fs::is_regular_file(status) || open == fs::perms::none) return {};
   return Error{ErrorCode::configuration,
                path.string() + ": other users may read this secret; chmod 600 it"};
+}
+
+// The first word of the file; empty if there is no file. Errors: configuration (it cannot be read,
+// or is open to other users).
+Result<std::string> read_secret(const std::filesystem::path& path) {
+  std::error_code unknown;
+  if (!std::filesystem::exists(path, unknown) && !unknown) return std::string();
+  const auto text = net::read_whole_file(path);
+  if (!text) return Error{ErrorCode::configuration, text.error().message};
+  std::string secret = first_word(*text);
+  if (secret.empty()) return secret;
+  if (auto checked = check_private(path); !checked) return checked.error();
+  return secret;
 }
 
 void read_key(YamlDocument& document, const YamlSection& section, std::string_view name,
@@ -97,8 +108,7 @@ std::optional<Address> read_address(YamlDocument& document, const YamlSection& s
   return std::move(*address);
 }
 
-std::optional<NodeEntry> read_node(YamlDocument& document, const YAML::Node& yaml) {
-  const YamlSection section(document, yaml, "nodes", {"id", "peer", "client", "http", "key"});
+std::optional<NodeEntry> read_node(YamlDocument& document, const YamlSection& section) {
   if (!section.required("id", "a node id from 1 to 4294967295")) return std::nullopt;
   std::size_t id = 0;
   section.read_count("id", id, 1, 0xffff'ffff);
@@ -113,10 +123,10 @@ std::optional<NodeEntry> read_node(YamlDocument& document, const YAML::Node& yam
 }
 
 // Fails if an earlier entry has the same id or address.
-void check_repetition(YamlDocument& document, const YAML::Node& yaml, const NodeEntry& entry,
+void check_repetition(YamlDocument& document, const YamlSection& section, const NodeEntry& entry,
                       std::map<NodeId, std::string>& ids,
                       std::map<std::pair<std::string, Address>, std::string>& taken) {
-  const auto mark_of = [&](const char* key) { return yaml[key].Mark(); };
+  const auto mark_of = [&](const char* key) { return section.mark_of(key); };
   const auto [earlier_id, new_id] = ids.emplace(entry.id, document.place(mark_of("id")));
   if (!new_id) {
     document.fail(mark_of("id"), "found the node id " + std::to_string(entry.id.value()) +
@@ -153,13 +163,14 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
   std::map<NodeId, std::string> ids;
   std::map<std::pair<std::string, Address>, std::string> taken;
   for (const auto& each : yaml) {
-    const auto entry = read_node(document, each);
+    const YamlSection section(document, each, "nodes", {"id", "peer", "client", "http", "key"});
+    const auto entry = read_node(document, section);
     if (!entry) return;
-    check_repetition(document, each, *entry, ids, taken);
+    check_repetition(document, section, *entry, ids, taken);
     if (!configuration.nodes.empty() && configuration.has_keys() == entry->key.empty()) {
       document.fail(each.Mark(), "found a key for some nodes, expected one for each, or none");
     } else if (!entry->key.empty() && configuration.find_key(entry->key) != nullptr) {
-      document.fail(each["key"].Mark(),
+      document.fail(section.mark_of("key"),
                     "found the key of another node, expected one of its own for each node");
     }
     configuration.nodes.push_back(*entry);
@@ -223,11 +234,7 @@ void read_cluster_name(YamlDocument& document, const YamlSection& top, Configura
   const auto node = top.required("cluster", "the cluster's name");
   top.read("cluster", target.cluster);
   if (!node || document.failed()) return;
-  const bool plain = std::all_of(target.cluster.begin(), target.cluster.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
-  });
-  if (!plain || target.cluster.empty() || target.cluster.size() > kClusterNameMax) {
+  if (!is_plain_name(target.cluster)) {
     document.fail(node->Mark(), "found " + found(*node) +
                                     " for cluster, expected a name of 1 to 64 letters, digits, "
                                     "'-', '_' and '.'");
@@ -235,33 +242,67 @@ void read_cluster_name(YamlDocument& document, const YamlSection& top, Configura
   target.cluster_id = ledger::cluster_id(target.cluster);
 }
 
-void read_data_dir(YamlDocument& document, const YamlSection& top, Configuration& target) {
-  std::string data_dir = "data";
-  top.read("data_dir", data_dir);
-  if (data_dir.empty()) {
-    document.fail(top.mark_of("data_dir"), "found an empty data_dir, expected a folder's path");
+// Precondition: the key has a value.
+std::filesystem::path read_folder(YamlDocument& document, const YamlSection& top,
+                                  const std::string& key, const std::filesystem::path& base) {
+  std::string text;
+  top.read(key, text);
+  if (text.empty()) {
+    document.fail(top.mark_of(key), "found an empty " + key + ", expected a folder's path");
+    return {};
   }
-  target.data_dir = (target.file.parent_path() / data_dir).lexically_normal();
+  const auto folder = configured_folder(text, base);
+  if (!folder) {
+    document.fail(top.mark_of(key), "found \"" + printable(text) + "\" for " + key +
+                                        ", expected a folder's path: " + folder.error().message);
+    return {};
+  }
+  if (!folder->warning.empty()) document.warn(top.mark_of(key), folder->warning);
+  return folder->path;
+}
+
+void read_folders(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  const auto base = target.file.parent_path();
+  target.data_dir =
+      top.at("data_dir") ? read_folder(document, top, "data_dir", base) : base / "data";
+  if (top.is_null("data_dir")) {
+    document.warn(top.mark_of("data_dir"),
+                  "data_dir has no value (~ alone is null in YAML), so the data is in " +
+                      target.data_dir.string());
+  }
+  if (!top.at("archive_dir")) return;
+  target.history.archive_dir = read_folder(document, top, "archive_dir", base);
+  if (target.history.archive_dir / "" == target.data_dir / "") {
+    document.fail(top.mark_of("archive_dir"),
+                  "found " + found(*top.at("archive_dir")) +
+                      " for archive_dir, expected a folder other than data_dir");
+  }
 }
 
 void read_history(YamlDocument& document, const YamlSection& top, Configuration& target) {
   std::string text = "keep";
   top.read("history", text);
-  if (const auto age = parse_duration(text)) {
-    target.history.age_max = *age;
-  } else if (const auto bytes = parse_size(text); bytes && text.ends_with('B')) {
-    target.history.bytes_max = *bytes;  // with a unit only: "30" may be meant as days
-  } else if (text != "keep") {
+  const std::string lower = lower_ascii(trimmed(text));
+  if (lower == "keep") return;
+  const std::string expected =
+      " for history, expected keep, an age such as 30d, or a size such as 100GB";
+  // A wrong guess would delete blocks: 30 can mean days or bytes, and 6m minutes or months.
+  const std::string_view unit =
+      trimmed(std::string_view(lower).substr(lower.find_last_of("0123456789") + 1));
+  if (unit.empty() || unit == "m") {
     document.fail(top.mark_of("history"),
-                  "found \"" + text +
-                      "\" for history, expected keep, an age such as 30d, or a size such as 100GB");
+                  "found \"" + printable(text) + "\"" + expected +
+                      (unit.empty() ? " (the unit is missing)" : " (the unit is ambiguous)"));
+    return;
   }
-  if (!top.at("archive_dir")) return;
-  top.read("archive_dir", text);
-  target.history.archive_dir = (target.file.parent_path() / text).lexically_normal();
-  if (text.empty() || target.history.archive_dir / "" == target.data_dir / "") {
-    document.fail(top.mark_of("archive_dir"),
-                  "found \"" + text + "\" for archive_dir, expected a folder other than data_dir");
+  const auto age = parse_duration(text, expected);
+  const auto bytes = parse_size(text, expected);
+  if (age) {
+    target.history.age_max = *age;
+  } else if (bytes) {
+    target.history.bytes_max = *bytes;
+  } else {
+    document.fail(top.mark_of("history"), bytes.error().message);
   }
 }
 
@@ -290,7 +331,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
                          "timing", "limits", "ledger", "fault_injection", "secret", "listen"});
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
-  read_data_dir(document, top, configuration);
+  read_folders(document, top, configuration);
   read_history(document, top, configuration);
   std::size_t version = 0;
   top.read_count("nodes_version", version, 0, UINT32_MAX);
@@ -332,6 +373,13 @@ void refuse_second_document(YamlDocument& document, std::string_view text,
 }
 
 }  // namespace
+
+bool is_plain_name(std::string_view name) {
+  constexpr std::size_t kCharactersMax = 64;
+  return !name.empty() && name.size() <= kCharactersMax &&
+         lower_ascii(name).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.") ==
+             std::string::npos;
+}
 
 const NodeEntry* Configuration::find(NodeId id) const {
   return find_node(nodes, id);
@@ -377,8 +425,10 @@ std::filesystem::path Configuration::secret_key_file(NodeId id) const {
 }
 
 std::string Configuration::nodes_text() const {
+  const bool needs_quotes = cluster == "-" || lower_ascii(cluster) == "null";
+  const std::string name = needs_quotes ? '"' + cluster + '"' : cluster;
   std::string text =
-      "cluster: " + cluster + "\nnodes_version: " + std::to_string(nodes_version) + "\nnodes:\n";
+      "cluster: " + name + "\nnodes_version: " + std::to_string(nodes_version) + "\nnodes:\n";
   for (const NodeEntry& node : nodes) text += "  - " + node.text() + "\n";
   return text;
 }
@@ -390,7 +440,7 @@ Result<std::string> Configuration::read_secret_key(NodeId id) const {
   if (!key) return key.error();
   return Error{ErrorCode::configuration, path.string() + ": found no secret key of node " +
                                              std::to_string(id.value()) + "; `paxledger keygen " +
-                                             path.string() + "` makes one"};
+                                             shell_word(path.string()) + "` makes one"};
 }
 
 Result<std::string> Configuration::read_http_token(const Address& address) const {
@@ -449,33 +499,36 @@ YAML::Mark mark_of(std::string_view text, std::size_t at) {
   return mark;
 }
 
-// Precondition: it is not UTF-8. A file that an editor has stored in another encoding begins with a
-// mark that tells which.
-std::string not_utf8(std::string_view text) {
-  const std::size_t at = utf8_length(text);
-  const bool utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
-  const std::string what = utf16 ? "text in UTF-16" : "the byte " + printable(text.substr(at, 1));
-  return "found " + what + ", expected text in UTF-8";
-}
-
 }  // namespace
 
-Result<Configuration> parse_configuration(std::string_view text,
+Result<Configuration> parse_configuration(std::string_view bytes,
                                           const std::filesystem::path& file) {
-  YamlDocument document(file.string());
+  const std::string text = decode_text(bytes);
+  YamlDocument document(file.string(), text);
   Configuration configuration;
   // Resolve links, so that a relative data_dir starts at the real file's folder.
   std::error_code unresolved;
   configuration.file = std::filesystem::canonical(file, unresolved);
   if (unresolved) configuration.file = std::filesystem::absolute(file).lexically_normal();
-  if (utf8_length(text) != text.size()) {
-    document.fail(mark_of(text, utf8_length(text)), not_utf8(text));
+  if (const std::size_t at = utf8_length(text); at != text.size()) {
+    document.fail(mark_of(text, at),
+                  "found the byte " + printable(text.substr(at, 1)) + ", expected text in UTF-8");
     return document.error();
+  }
+  // Other files of Paxledger. The message must not show a secret.
+  if (is_key(trimmed(text)) || text.starts_with("paxledger/")) {
+    return Error{
+        ErrorCode::configuration,
+        file.string() + ": found " +
+            (is_key(trimmed(text)) ? "the key of a node" : "a file for --keys or `verify`") +
+            ", expected a cluster.yaml, or what `paxledger user add` printed"};
   }
   // Converts yaml-cpp's exceptions to an Error.
   try {
-    const std::vector<YAML::Node> documents = YAML::LoadAll(std::string(text));
-    if (documents.size() > 1) refuse_second_document(document, text, documents[1]);
+    const std::vector<YAML::Node> documents = YAML::LoadAll(text);
+    for (std::size_t i = 1; i < documents.size(); ++i) {
+      if (!documents[i].IsNull()) refuse_second_document(document, text, documents[i]);
+    }
     read_document(document, documents.empty() ? YAML::Node() : documents[0], configuration);
   } catch (const YAML::Exception& failure) {
     document.fail(failure.mark, "found no valid YAML (" + failure.msg + "), expected key: value");
@@ -490,20 +543,20 @@ namespace {
 Result<std::string> read_text(const std::filesystem::path& file) {
   std::error_code failure;
   const auto status = std::filesystem::status(file, failure);
-  std::ifstream stream(file, std::ios::binary);
-  std::stringstream text;
-  text << stream.rdbuf();
   if (failure && failure != std::errc::no_such_file_or_directory) {
     return Error{ErrorCode::io, "cannot read " + file.string() + ": " + failure.message()};
   }
-  if (!std::filesystem::is_regular_file(status) || !stream) {
+  if (!std::filesystem::is_regular_file(status)) {
     const std::string why = !std::filesystem::exists(status)        ? "no such file"
                             : std::filesystem::is_directory(status) ? "it is a directory"
-                            : !stream                               ? "it is not readable"
                                                                     : "it is not a regular file";
     return Error{ErrorCode::configuration, "cannot read " + file.string() + ": " + why};
   }
-  return text.str();
+  // Standard input could be read only once.
+  const auto resolved = std::filesystem::canonical(file, failure);
+  auto text = net::read_whole_file(file == net::kStandardInput && !failure ? resolved : file);
+  if (text) return text;
+  return Error{ErrorCode::configuration, text.error().message};
 }
 
 Result<void> take_newest_nodes(Configuration& configuration) {
@@ -537,11 +590,16 @@ void take_moves(Configuration& configuration, const AddressBook& stored) {
 Result<Configuration> read_configuration(const std::filesystem::path& file) {
   const auto text = read_text(file);
   if (!text) return text.error();
-  auto configuration = parse_configuration(*text, file);
+  return read_configuration(file, *text);
+}
+
+Result<Configuration> read_configuration(const std::filesystem::path& file,
+                                         std::string_view bytes) {
+  auto configuration = parse_configuration(bytes, file);
   if (!configuration) return configuration;
   // A file with the secret of a user is not on a machine of the cluster.
   if (!configuration->secret_key.empty()) {
-    const auto is_private = read_secret(file);
+    const auto is_private = check_private(file);
     return is_private ? configuration : is_private.error();
   }
   if (!configuration->has_keys()) return configuration;

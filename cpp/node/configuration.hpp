@@ -99,8 +99,16 @@ struct Configuration {
 // configuration, as "file:line:column: what was found, what was expected".
 [[nodiscard]] Result<Configuration> read_configuration(const std::filesystem::path& file);
 
-// The same of a text; `file` only names it and anchors a relative data_dir.
-[[nodiscard]] Result<Configuration> parse_configuration(std::string_view text,
+// The same of bytes that were read already, such as from a pipe. `file` names them, and anchors a
+// relative data_dir.
+[[nodiscard]] Result<Configuration> read_configuration(const std::filesystem::path& file,
+                                                       std::string_view bytes);
+
+// Without nodes_file() and book_file().
+[[nodiscard]] Result<Configuration> parse_configuration(std::string_view bytes,
                                                         const std::filesystem::path& file);
+
+// Of a cluster or a user: 1 to 64 letters, digits, '-', '_' and '.'.
+[[nodiscard]] bool is_plain_name(std::string_view name);
 
 }  // namespace paxledger::node

@@ -17,6 +17,7 @@
 
 #include "net/descriptors.hpp"
 #include "node/admin.hpp"
+#include "node/argument_checks.hpp"
 #include "node/configuration.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
@@ -188,8 +189,9 @@ int main(int argc, char** argv) {
   Options options;
   CLI::App app("Runs one node of a Paxledger cluster.", "paxledgerd");
   declare(app, options);
+  node::check_arguments(app, {});
   try {
-    app.parse(argc, argv);
+    app.parse(node::parser_input({argv + 1, argv + argc}, {}));
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? node::kExitStopped : node::kExitUsage;
   }

@@ -4,8 +4,11 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <optional>
 #include <span>
+#include <utility>
+
+#include "base/bytes.hpp"
+#include "base/text.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -25,32 +28,84 @@ constexpr std::array kSizeUnits{
     Unit{"MiB", 1ull << 20},
     Unit{"GiB", 1ull << 30},
     Unit{"kB", 1'000},
-    Unit{"KB", 1'000},
     Unit{"MB", 1'000'000},
     Unit{"GB", 1'000'000'000},
     Unit{"TB", 1'000'000'000'000},
     Unit{"TiB", 1ull << 40},
 };
 
-// The quantity in base units, rounded to the nearest; nothing unless `text` is a number and a unit.
-std::optional<std::uint64_t> parse(std::string_view text, std::span<const Unit> units,
-                                   std::string_view default_unit) {
-  const std::size_t digits = text.find_first_not_of("0123456789.");
-  const std::string_view number = text.substr(0, digits);
-  std::string_view unit_name = digits == std::string_view::npos ? "" : text.substr(digits);
-  unit_name.remove_prefix(std::min(unit_name.find_first_not_of(' '), unit_name.size()));
-  if (unit_name.empty()) unit_name = default_unit;
-  const auto unit = std::find_if(units.begin(), units.end(),
-                                 [&](const Unit& each) { return each.name == unit_name; });
-  if (unit == units.end() || number.empty() || number.back() == '.') return std::nullopt;
+// How people also spell units, in lower case.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 26> kSpellings{{
+    {"µs", "us"},           {"μs", "us"},      {"msec", "ms"},     {"sec", "s"},
+    {"secs", "s"},          {"second", "s"},   {"seconds", "s"},   {"m", "min"},
+    {"mins", "min"},        {"minute", "min"}, {"minutes", "min"}, {"hr", "h"},
+    {"hrs", "h"},           {"hour", "h"},     {"hours", "h"},     {"day", "d"},
+    {"days", "d"},          {"byte", "b"},     {"bytes", "b"},     {"ki", "kib"},
+    {"mi", "mib"},          {"gi", "gib"},     {"ti", "tib"},      {"millisecond", "ms"},
+    {"milliseconds", "ms"}, {"usec", "us"},
+}};
 
-  double value = 0;
-  const auto [end, failure] = std::from_chars(number.data(), number.data() + number.size(), value,
-                                              std::chars_format::fixed);
-  if (failure != std::errc() || end != number.data() + number.size()) return std::nullopt;
-  const double scaled = std::round(value * static_cast<double>(unit->factor));
-  if (scaled > 9e18) return std::nullopt;
-  return static_cast<std::uint64_t>(scaled);
+// Null if there is none. M is not a minute: it can mean a month, or megabytes.
+const Unit* find_unit(std::string_view typed, std::span<const Unit> units) {
+  std::string name = lower_ascii(typed);
+  for (const auto& [spelling, usual] : kSpellings) {
+    if (name == spelling && typed != "M") name = usual;
+  }
+  const auto unit =
+      std::ranges::find(units, name, [](const Unit& each) { return lower_ascii(each.name); });
+  return unit == units.end() ? nullptr : &*unit;
+}
+
+Error invalid_quantity(std::string reason) {
+  return {ErrorCode::configuration, std::move(reason)};
+}
+
+Error unknown_unit(const std::string& number, std::string_view name, bool is_size) {
+  if (name.empty()) return invalid_quantity("the unit is missing");
+  const std::size_t prefix = std::string_view("kmgt").find(lower_ascii(name));
+  if (!is_size || name.size() > 1 || prefix == std::string_view::npos) {
+    return invalid_quantity("the unit \"" + printable(name) + "\" is unknown");
+  }
+  const std::string start = number + std::string_view("KMGT")[prefix];
+  return invalid_quantity("the unit is ambiguous: write " + start + "B or " + start + "iB");
+}
+
+// Removes and returns the beginning of `text`, up to a position that may be beyond its end.
+std::string_view take(std::string_view& text, std::size_t end) {
+  const std::string_view taken = text.substr(0, end);
+  text.remove_prefix(taken.size());
+  return taken;
+}
+
+// In base units, rounded to the nearest. Errors: configuration, with the reason alone.
+Result<std::uint64_t> parse(std::string_view text, std::span<const Unit> units, bool is_size) {
+  if (text.find(',') != std::string_view::npos) {
+    return invalid_quantity("a number has no comma; write decimals with a point");
+  }
+  std::string_view rest = trimmed(text);
+  if (rest == "0") return std::uint64_t{0};
+  double sum = 0;
+  std::uint64_t previous_factor = UINT64_MAX;
+  do {
+    std::string number(take(rest, rest.find_first_not_of("0123456789._")));
+    std::erase(number, '_');
+    double value = 0;
+    const char* const last = number.data() + number.size();
+    const auto [end, failure] =
+        std::from_chars(number.data(), last, value, std::chars_format::fixed);
+    if (failure != std::errc() || end != last || number.ends_with('.')) {
+      return invalid_quantity(rest.starts_with('-') ? "it is negative" : "it is not a number");
+    }
+    const std::string_view name = trimmed(take(rest, rest.find_first_of("0123456789")));
+    const Unit* const unit = find_unit(name.empty() && is_size ? "B" : name, units);
+    if (unit == nullptr) return unknown_unit(number, name, is_size);
+    // Only durations have parts, as in 1h30min.
+    if (unit->factor >= previous_factor) return invalid_quantity("it has more than one number");
+    previous_factor = is_size ? 0 : unit->factor;
+    sum += std::round(value * static_cast<double>(unit->factor));
+  } while (!rest.empty());
+  if (sum > 9e18) return invalid_quantity("it is too large");
+  return static_cast<std::uint64_t>(sum);
 }
 
 std::string format(std::uint64_t value, std::span<const Unit> units) {
@@ -62,20 +117,23 @@ std::string format(std::uint64_t value, std::span<const Unit> units) {
   return {};
 }
 
-}  // namespace
-
-Result<Duration> parse_duration(std::string_view text) {
-  if (const auto nanoseconds = parse(text, kDurationUnits, "")) {
-    return Duration(static_cast<Duration::rep>(*nanoseconds));
-  }
-  return Error{ErrorCode::configuration,
-               "found \"" + std::string(text) + "\", expected a duration such as 50ms, 1s or 2min"};
+Error refusal(std::string_view text, const Error& reason, std::string_view expected) {
+  return invalid_quantity("found \"" + printable(text) + "\"" + std::string(expected) + " (" +
+                          reason.message + ")");
 }
 
-Result<std::uint64_t> parse_size(std::string_view text) {
-  if (const auto bytes = parse(text, kSizeUnits, "B")) return *bytes;
-  return Error{ErrorCode::configuration,
-               "found \"" + std::string(text) + "\", expected a size such as 4KiB, 64MiB or 10MB"};
+}  // namespace
+
+Result<Duration> parse_duration(std::string_view text, std::string_view expected) {
+  const auto nanoseconds = parse(text, kDurationUnits, false);
+  if (nanoseconds) return Duration(static_cast<Duration::rep>(*nanoseconds));
+  return refusal(text, nanoseconds.error(), expected);
+}
+
+Result<std::uint64_t> parse_size(std::string_view text, std::string_view expected) {
+  auto bytes = parse(text, kSizeUnits, true);
+  if (bytes) return bytes;
+  return refusal(text, bytes.error(), expected);
 }
 
 std::string format_duration(Duration duration) {

@@ -21,9 +21,10 @@ namespace paxledger::node {
 class YamlDocument {
  public:
   // `name` is what messages call the document: the file's path as the user gave it.
-  explicit YamlDocument(std::string name) : name_(std::move(name)) {}
+  // `text` outlives the document.
+  YamlDocument(std::string name, std::string_view text) : name_(std::move(name)), text_(text) {}
 
-  // Keeps the first error only.
+  // Keeps the first error only. Adds the likely cause if the text has one there, such as a tab.
   void fail(const YAML::Mark& mark, const std::string& text);
   void fail_at_line_one(const std::string& text);
   void warn(const YAML::Mark& mark, const std::string& text);
@@ -36,6 +37,7 @@ class YamlDocument {
 
  private:
   std::string name_;
+  std::string_view text_;
   std::optional<Error> error_;
   std::vector<std::string> warnings_;
 };
@@ -48,7 +50,8 @@ class YamlDocument {
 
 // A mapping with a fixed set of keys. The constructor refuses anything else: another type, an
 // unknown key (with a suggestion), a key that stands twice. A null node is an empty mapping.
-// The document outlives its sections.
+// A merge key, <<, adds the entries of other mappings. Keys that begin with x- are ignored, as in
+// Docker Compose: they hold anchors. The document outlives its sections.
 class YamlSection {
  public:
   YamlSection(YamlDocument& document, const YAML::Node& node, std::string name,
@@ -59,6 +62,9 @@ class YamlSection {
   // The same, and its absence is an error.
   [[nodiscard]] std::optional<YAML::Node> required(std::string_view key,
                                                    std::string_view expected) const;
+
+  // Whether the key is there, but without a value.
+  [[nodiscard]] bool is_null(std::string_view key) const;
 
   // Each sets `target` if the key is there and its value is within the bounds (both inclusive).
   void read(std::string_view key, std::string& target) const;
@@ -74,6 +80,12 @@ class YamlSection {
   [[nodiscard]] YAML::Mark mark_of(std::string_view key) const;
 
  private:
+  // Adds the entries whose keys are new. Returns the mappings that `node` merges.
+  std::vector<YAML::Node> add_entries(const YAML::Node& node,
+                                      const std::vector<std::string_view>& keys);
+  // " for SECTION.KEY, expected …"
+  [[nodiscard]] std::string expectation(std::string_view key, std::string_view expected) const;
+  void refuse(std::string_view key, std::string_view expected) const;
   [[nodiscard]] std::optional<std::string> scalar(std::string_view key,
                                                   std::string_view expected) const;
 
@@ -83,7 +95,7 @@ class YamlSection {
   std::vector<std::pair<std::string, YAML::Node>> entries_;
 };
 
-// A whole decimal number; nothing for anything else.
+// A whole number as YAML writes it: 4096, 4_096, 0x1000, 1e6. Nothing for anything else.
 [[nodiscard]] std::optional<std::uint64_t> parse_count(std::string_view text);
 
 }  // namespace paxledger::node

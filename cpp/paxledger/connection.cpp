@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <string_view>
 
+#include "base/text.hpp"
 #include "control/client_options.hpp"
 #include "ledger/block.hpp"
 #include "node/configuration.hpp"
@@ -25,10 +26,8 @@ Result<client::Options> connection_of_file(const std::string& file) {
   return control::client_options(*configuration);
 }
 
-std::string endpoint_of(std::string address) {
-  constexpr std::string_view kSpaces = " \t\r\n";
-  address.erase(0, address.find_first_not_of(kSpaces));
-  address.erase(address.find_last_not_of(kSpaces) + 1);
+std::string endpoint_of(std::string_view typed) {
+  const std::string address(trimmed(typed));
   return address.find("://") == std::string::npos ? "tcp://" + address : address;
 }
 
@@ -44,17 +43,11 @@ client::Options connection_of_nodes(const std::vector<std::string>& addresses) {
   return options;
 }
 
-bool is_cluster_name(std::string_view name) {
-  constexpr std::string_view kAllowed =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._";
-  return name.size() <= 64 && name.find_first_not_of(kAllowed) == std::string_view::npos;
-}
-
 }  // namespace
 
 Result<client::Options> connection_to(const std::vector<std::string>& addresses,
                                       const std::string& cluster) {
-  if (!is_cluster_name(cluster)) {
+  if (!cluster.empty() && !node::is_plain_name(cluster)) {
     return Error{ErrorCode::bad_request, "invalid cluster name: '" + printable(cluster) +
                                              "'; use up to 64 letters, digits, '-._'"};
   }

@@ -9,10 +9,10 @@ import re
 import weakref
 from collections.abc import Iterable, Mapping
 from numbers import Real
-from pathlib import Path
 from typing import NoReturn, SupportsIndex
 
 from paxledger import _core
+from paxledger._paths import names_file, typed_path
 from paxledger.audit import cluster_id, genesis
 from paxledger.errors import BadRequest
 
@@ -39,10 +39,8 @@ class Connection:
         trust_file: str | os.PathLike[str] | None = None,
     ) -> None:
         file = None
-        if isinstance(address, os.PathLike) or (
-            isinstance(address, str) and address.endswith((".yaml", ".yml", ".credentials"))
-        ):
-            file = os.fspath(address)
+        if isinstance(address, os.PathLike) or (isinstance(address, str) and names_file(address)):
+            file = os.fspath(typed_path(address, "address"))
             configuration = _core.read_configuration(file)
             cluster = cluster or configuration["cluster"]
             address = {node["id"]: node["client"] for node in configuration["nodes"]}
@@ -68,8 +66,10 @@ class Connection:
             cluster=identity,
             timeout=seconds(timeout, "timeout"),
             file=file,
-            keys=keys,
-            trust_file=None if trust_file is None else Path(trust_file).absolute(),
+            keys=None if keys is None else typed_path(keys, "keys"),
+            trust_file=None
+            if trust_file is None
+            else typed_path(trust_file, "trust_file").absolute(),
         )
         _open[id(self)] = self
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import atexit
 import contextlib
-import html
 import json
 import logging
 import os
@@ -17,8 +16,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, TypeVar
 
-from paxledger import _core, audit
+from paxledger import _core, audit, display
 from paxledger._connection import Connection, close_all
+from paxledger._paths import typed_path
 from paxledger.aio import AsyncClient
 from paxledger.base_cluster import BaseCluster, NodeName
 from paxledger.chain import Chain
@@ -106,11 +106,13 @@ class Cluster(BaseCluster):
             raise TypeError(f"file must be a path, not {file!r}; use Cluster(nodes={file!r})")
         if file is not None and (nodes is not None or directory is not None):
             raise BadRequest("nodes and directory are for new clusters, not for an existing file")
+        file = None if file is None else typed_path(file, "file")
+        folder = None if directory is None else typed_path(directory, "directory")
         self._ports = None if file else PortBlock()
         if self._ports is not None:
             timing = {"heartbeat": heartbeat, "election_timeout": election_timeout}
             file = _write_configuration(
-                self._ports.directory if directory is None else Path(directory),
+                self._ports.directory if folder is None else folder,
                 {
                     "cluster": name,
                     "data_dir": "data",
@@ -444,7 +446,7 @@ class Cluster(BaseCluster):
 
     def _repr_html_(self) -> str:
         if self._closed or self._forked:
-            return html.escape(repr(self))
+            return display.text(repr(self))
         return self._to_html(f"Cluster {self.name}")
 
     def __repr__(self) -> str:

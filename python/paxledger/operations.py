@@ -14,11 +14,11 @@ import os
 from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Future
 from functools import partial
-from pathlib import Path
 from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
 from paxledger import _core
 from paxledger._connection import Connection, seconds, whole
+from paxledger._paths import typed_path
 from paxledger.audit import Damage, Head, decode_block
 from paxledger.chain import Block
 from paxledger.codecs import Codec, find_codec, name_of
@@ -229,7 +229,8 @@ class Operations:
             return outcome.revision
 
         if receipt is not None:
-            start, file = self._connection.core.put_with_receipt, Path(receipt).absolute()
+            start = self._connection.core.put_with_receipt
+            file = typed_path(receipt, "receipt").absolute()
             return Call(
                 partial(start, kind, stored, data, expected, file, _timeout(timeout)), finish
             )

@@ -251,7 +251,8 @@ def test_mistakes_while_joining_are_refused(machines: Machines) -> None:
     machines.run("m2", second)
     machines.run("m2", second)  # as after an interruption
     assert "belongs to a cluster already" in machines.fail("m2", third)
-    machines.run("m3", third)
+    on_terminal = machines.run("m3", f'script -qec "{third}" /dev/null')
+    assert "asking 10.0.0.1:7101 (0 s)" in on_terminal and "joined as node 3" in on_terminal
 
     machines.run("m3", "paxledger down; rm -r *")
     machines.run("m1", "paxledger put k v --timeout 20s")

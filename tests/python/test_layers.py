@@ -10,8 +10,8 @@ from cluster import ROOT
 PACKAGE = ROOT / "python/paxledger"
 # From low to high.
 LAYERS = (
-    "_core errors programs ports audit codecs display status chain _connection operations client "
-    "aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
+    "_core errors _paths programs ports audit codecs display status chain _connection operations "
+    "client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
 ).split()
 
 

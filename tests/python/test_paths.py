@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from paxledger import errors
+from paxledger import Client, errors
 from paxledger.cluster import Cluster
 from paxledger.programs import find_program
 
@@ -71,3 +71,30 @@ def test_a_path_that_the_system_refuses_is_named(tmp_path: Path) -> None:
         Cluster(nodes=1, directory=below)
     with pytest.raises(errors.ProcessError, match=r"file/cluster: Not a directory"):
         Cluster(below)
+
+
+def test_a_configuration_is_found_under_any_name(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    with Cluster(nodes=1, directory="~/secrets") as cluster:
+        cluster.client().put("k", "v", receipt="~/receipt")
+        for name in ("secrets/database", "database"):
+            Path(name).symlink_to(cluster.file)
+        for name in ("secrets/database", "database", "~/secrets/database"):
+            with Client(name, trust_file="~/trust") as db:
+                assert db.get("k", verify=True) == b"v"
+    assert {each.name for each in tmp_path.iterdir()} >= {"receipt", "trust"}
+    assert not Path("~").exists()
+    with pytest.raises(errors.ConfigurationError, match="secrets/typo: no such file"):
+        Client("secrets/typo")
+
+
+def test_an_empty_path_is_refused_with_its_name(tmp_path: Path) -> None:
+    for name in ("file", "directory"):
+        with pytest.raises(errors.BadRequest, match=f"{name} must not be empty"):
+            Cluster(**{name: ""})
+    for name in ("keys", "trust_file"):
+        with pytest.raises(errors.BadRequest, match=f"{name} must not be empty"):
+            Client("127.0.0.1:1", **{name: ""})
+    with Client("127.0.0.1:1") as db, pytest.raises(errors.BadRequest, match="receipt must not"):
+        db.put("k", "v", receipt="")

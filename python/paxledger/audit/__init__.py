@@ -3,10 +3,10 @@
     python3 -m paxledger.audit FILE --keys cluster.pub
     python3 -m paxledger.audit DIR [--keys cluster.pub] [--checkpoint FILE] [--archive DIR]
 
-FILE is a receipt or a decompressed backup. DIR is the data directory or the archive of a node, or
-holds several as `node-1/`, `node-2/`, … The first problem of each file is printed, and the nodes
-are compared with each other. The exit code is 0 if all is well, 1 if something is wrong, and 2 if
-there was nothing to read. Nothing is ever written.
+FILE is a receipt or a decompressed backup; - is standard input. DIR is the data directory or the
+archive of a node, or holds several as `node-1/`, `node-2/`, … The first problem of each file is
+printed, and the nodes are compared with each other. The exit code is 0 if all is well, 1 if
+something is wrong, and 2 if there was nothing to read. Nothing is ever written.
 
 This is a second implementation of docs/reference/chain-format.md and proof-format.md, on purpose.
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.

@@ -13,6 +13,7 @@ from .checkpoints import Checkpoint, ClusterKeys
 from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
 from .proofs import BACKUP_MAGIC, verify_backup, verify_receipt
 from .reader import Damage
+from .text_files import STANDARD_INPUT, open_input, read_lines, read_note
 
 _ZSTD_MAGIC = bytes.fromhex("28b52ffd")
 
@@ -67,7 +68,7 @@ def _signed(checkpoint: Checkpoint, keys: ClusterKeys) -> str:
 
 
 def _audit_file(path: Path, keys: ClusterKeys) -> int:
-    with path.open("rb") as file:
+    with open_input(path) as file:
         start = file.read(len(BACKUP_MAGIC))
         if start.startswith(_ZSTD_MAGIC):
             print(f"{path}: decompress it first, with `zstd -dc`", file=sys.stderr)
@@ -101,11 +102,14 @@ def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterato
             yield f"{audit.path}: {damage.text}"
 
 
-def _read_note(path: Path) -> Checkpoint:
-    """Read a signed note, which may follow the keys, as in the trust file of a client."""
-    text = path.read_text(encoding="utf-8", errors="surrogateescape")
-    first, _, rest = text.partition("\n\n")
-    return Checkpoint.parse(rest if "\nnode-" in first else text)
+def _text(argument: str) -> str:
+    if not argument.strip():
+        raise argparse.ArgumentTypeError("must not be empty")
+    return argument.strip()
+
+
+def _path(argument: str) -> Path:
+    return STANDARD_INPUT if _text(argument) == "-" else Path(argument)
 
 
 def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> int:
@@ -114,7 +118,7 @@ def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> i
         print(f"{options.path}: no blocks/ and no node-*/blocks/ in it", file=sys.stderr)
         return 2
     cluster = None if options.cluster is None else cluster_id(options.cluster)
-    kept = options.checkpoint and _read_note(options.checkpoint)
+    kept = options.checkpoint and Checkpoint.parse(read_note(options.checkpoint))
     audits = []
     for node in nodes:
         shown = _Shown(node)
@@ -144,17 +148,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(
         prog="paxledger.audit", description="Verifies a receipt, a backup, or the files of nodes."
     )
-    parser.add_argument("path", type=Path, help="a file, or the directory of a node or cluster")
-    parser.add_argument("--keys", type=Path, metavar="FILE", help="cluster.pub; needed for a file")
+    parser.add_argument("path", type=_path, help="a file, or the directory of a node or cluster")
+    parser.add_argument("--keys", type=_path, metavar="FILE", help="cluster.pub; needed for a file")
     add = parser.add_argument_group("for a directory").add_argument
-    add("--cluster", metavar="NAME", help="the cluster that it has to be")
-    add("--head", metavar="HEX", help="a block hash that has to be in the chain")
-    add("--checkpoint", type=Path, metavar="FILE", help="a signed note that it has to continue")
-    add("--archive", type=Path, metavar="DIR", help="where the pruned blocks are, in node-N/")
+    add("--cluster", type=_text, metavar="NAME", help="the cluster that it has to be")
+    add("--head", type=_text, metavar="HEX", help="a block hash that has to be in the chain")
+    add("--checkpoint", type=_path, metavar="FILE", help="a signed note that it has to continue")
+    add("--archive", type=_path, metavar="DIR", help="where the pruned blocks are, in node-N/")
     add("--list", action="store_true", help="print the blocks as well")
     options = parser.parse_args(arguments)
+    if [options.path, options.keys, options.checkpoint].count(STANDARD_INPUT) > 1:
+        parser.error("only one file can come from standard input")
     try:
-        keys = options.keys and ClusterKeys.parse(options.keys.read_text(errors="replace"))
+        keys = options.keys and ClusterKeys.parse("".join(read_lines(options.keys)))
         if options.path.is_dir():
             return _audit_directory(options, keys)
         options.path.stat()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -13,6 +12,7 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from paxledger import display
+from paxledger._paths import typed_path
 from paxledger.lab import plots
 
 if TYPE_CHECKING:
@@ -217,7 +217,7 @@ class Result:
             >>> Result.load("killed").duration == result.duration
             True
         """
-        path = Path(directory)
+        path = typed_path(directory, "directory")
         path.mkdir(exist_ok=True)
         for name, schema in SCHEMAS.items():
             metadata = {_METADATA_KEY: json.dumps(self.metadata).encode()}
@@ -232,7 +232,8 @@ class Result:
             FileNotFoundError: There is none.
             ValueError: It was saved by another program.
         """
-        tables = {name: parquet.read_table(Path(directory) / f"{name}.parquet") for name in SCHEMAS}
+        path = typed_path(directory, "directory")
+        tables = {name: parquet.read_table(path / f"{name}.parquet") for name in SCHEMAS}
         metadata = tables["operations"].schema.metadata or {}
         if _METADATA_KEY not in metadata:
             raise ValueError(f"not a result of paxledger.lab: {os.fspath(directory)}")

@@ -9,6 +9,12 @@ TEST(Format, AlignsTablesByWidth) {
   EXPECT_EQ(format_table({{"A", "B"}, {"日", "x"}, {"abc", ""}}), "A    B\n日   x\nabc\n");
 }
 
+TEST(Format, ALongCellWidensOnlyItsOwnRow) {
+  const std::string wide(81, 'x');
+  EXPECT_EQ(format_table({{"AB", "C"}, {wide, "1"}, {"y", "2"}}),
+            "AB  C\n" + wide + "  1\ny   2\n");
+}
+
 TEST(Format, SizesAndTimes) {
   EXPECT_EQ(format_size(950), "950 B");
   EXPECT_EQ(format_size(12 * 1024 + 300), "12.3 KiB");

@@ -317,7 +317,8 @@ TEST(Configuration, RefusesTextThatIsNoYaml) {
 TEST(Configuration, RefusesASecondDocumentAtItsFirstLine) {
   expect_refusal_of("---\n\n\nfault_injection: true\n", "6:1", {"a second YAML document"});
   expect_refusal_of("--- {fault_injection: true}\n", "6:1", {"a second YAML document"});
-  expect_refusal_of("# nothing follows\n---\n", "7:1", {"a second YAML document"});
+  expect_refusal_of("---\n---\nfault_injection: true\n", "7:1", {"a second YAML document"});
+  EXPECT_TRUE(parse_with("# nothing follows\n---\n").ok());
   expect_refusal_of("...\nfault_injection: true\n", "7:1", {"a second YAML document"});
   expect_refusal("---\n" + std::string(kThreeNodes) + "---\n{}\n", "7:1",
                  {"a second YAML document"});
@@ -445,10 +446,11 @@ TEST_F(ConfigurationFile, SaysWhereAFileIsNoUtf8) {
   EXPECT_EQ(latin.error().message, (folder_ / "cluster.yaml").string() +
                                        ":2:13: found the byte \\xe9, expected text in UTF-8");
 
-  std::ofstream(folder_ / "cluster.yaml") << "\xff\xfe" << std::string("c\0l\0", 4);
+  // Half of a surrogate pair.
+  std::ofstream(folder_ / "cluster.yaml") << "\xff\xfe" << std::string("c\0\0\xd8", 4);
   const auto wide = read_configuration(folder_ / "cluster.yaml");
   ASSERT_FALSE(wide.ok());
-  EXPECT_NE(wide.error().message.find(":1:1: found text in UTF-16, expected text in UTF-8"),
+  EXPECT_NE(wide.error().message.find(":1:2: found the byte \\xed, expected text in UTF-8"),
             std::string::npos)
       << wide.error().message;
 }

@@ -19,11 +19,15 @@ TEST(Quantities, ReadsDurationsWithTheirUnits) {
   EXPECT_EQ(*parse_duration("1h"), hours(1));
   EXPECT_EQ(*parse_duration("1.5s"), milliseconds(1500));
   EXPECT_EQ(*parse_duration("20 ms"), milliseconds(20));
+  EXPECT_EQ(*parse_duration("5m"), minutes(5));
+  EXPECT_EQ(*parse_duration("5 Minutes "), minutes(5));
+  EXPECT_EQ(*parse_duration("1h30m"), minutes(90));
+  EXPECT_EQ(*parse_duration("0"), seconds(0));
 }
 
 TEST(Quantities, RefusesADurationWithoutAUnit) {
-  for (const char* text : {"50", "", "ms", "-5ms", "5 minutes", "1e3s", "1..5s", "5.s", "0x10ms",
-                           "5ms ", "99999999999h"}) {
+  for (const char* text : {"50", "", "ms", "-5ms", "5 months", "1e3s", "1..5s", "5.s", "0x10ms",
+                           "5M", "1s2h", "1,5s", "99999999999h"}) {
     const auto duration = parse_duration(text);
     ASSERT_FALSE(duration.ok()) << text;
     EXPECT_EQ(duration.error().code, ErrorCode::configuration);
@@ -40,10 +44,16 @@ TEST(Quantities, ReadsBinaryAndDecimalSizes) {
   EXPECT_EQ(*parse_size("1GiB"), 1u << 30);
   EXPECT_EQ(*parse_size("10MB"), 10'000'000u);
   EXPECT_EQ(*parse_size("1.5KiB"), 1536u);
+  EXPECT_EQ(*parse_size("1gb"), 1'000'000'000u);
+  EXPECT_EQ(*parse_size("1KB"), 1000u);
+  EXPECT_EQ(*parse_size("64mib"), 64u << 20);
+  EXPECT_EQ(*parse_size("64Mi"), 64u << 20);
+  EXPECT_EQ(*parse_size("4_096"), 4096u);
 }
 
 TEST(Quantities, RefusesASizeThatIsNone) {
-  for (const char* text : {"", "MiB", "64M", "64mib", "-1", "1e6", "ten", "99999999999GiB"}) {
+  for (const char* text :
+       {"", "MiB", "64M", "1 000", "1GB5MB", "-1", "1e6", "ten", "99999999999GiB"}) {
     EXPECT_FALSE(parse_size(text).ok()) << text;
   }
 }

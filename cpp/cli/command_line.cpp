@@ -1,0 +1,107 @@
+// The kinds of options that commands declare.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "cli/commands.hpp"
+#include "cli/streams.hpp"
+#include "node/quantities.hpp"
+#include "node/typed_path.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// `dash` replaces -, unless it is empty.
+CLI::Option* add_path_option(CLI::App& app, const std::string& name, std::string& target,
+                             const std::string& description, std::string_view dash) {
+  const auto resolve = [dash, is_option = name.starts_with('-')](std::string& text) {
+    if (text == "-" && dash.empty()) return std::string("needs a path, and cannot use a pipe");
+    if (is_option && text.starts_with("--")) {
+      return fmt::format("found {0}, expected a path; write ./{0} if it is one", text);
+    }
+    if (text == "-") text = dash;
+    // A shell leaves the tilde of --file=~/x alone.
+    std::error_code unknown;
+    if (text.starts_with("~/") && !std::filesystem::exists("~", unknown)) {
+      const auto path = node::expand_home(text);
+      if (!path) return path.error().message;
+      text = *path;
+    }
+    return std::string();
+  };
+  return app.add_option(name, target, description)
+      ->type_name(dash.empty() ? "PATH" : "FILE")
+      ->transform(CLI::Validator(resolve, ""));
+}
+
+}  // namespace
+
+CLI::App* CommandLine::add(CLI::App& parent, const char* name, const char* description,
+                           Action action) {
+  CLI::App* command = parent.add_subcommand(name, description);
+  command->callback([this, action = std::move(action)] { chosen = action; });
+  return command;
+}
+
+CLI::Option* CommandLine::add_input(CLI::App& command, const std::string& name, std::string& target,
+                                    const std::string& description) {
+  return inputs.emplace_back(add_path_option(command, name, target, description, kStandardInput));
+}
+
+CLI::Option* CommandLine::add_output(CLI::App& command, const std::string& name,
+                                     std::string& target, const std::string& description) {
+  return outputs.emplace_back(add_path_option(command, name, target, description, kStandardOutput));
+}
+
+bool CommandLine::claim_streams() const {
+  const auto is_claimed = [](const std::vector<CLI::Option*>& options, const auto& is_standard,
+                             const std::string& stream) {
+    const CLI::Option* first = nullptr;
+    for (const CLI::Option* const option : options) {
+      if (option->empty() || !is_standard(option->results().front())) continue;
+      if (first != nullptr) {
+        throw CLI::ValidationError(fmt::format("{} and {} cannot both use standard {}",
+                                               first->get_name(), option->get_name(), stream));
+      }
+      first = option;
+    }
+    return first != nullptr;
+  };
+  // The value of `put` keeps its dash.
+  const auto is_input = [](const std::string& text) {
+    return text == "-" || text == kStandardInput;
+  };
+  is_claimed(inputs, is_input, "input");
+  return is_claimed(outputs, is_standard_output, "output");
+}
+
+CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target,
+                      const std::string& description) {
+  return add_path_option(app, name, target, description, {});
+}
+
+CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& target,
+                             const std::string& description) {
+  const auto exists = [](const std::string& file) {
+    return file == kStandardInput ? std::string() : CLI::ExistingFile(file);
+  };
+  return line.add_input(app, "--keys", target, description)->check(exists);
+}
+
+CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
+                          const std::string& description) {
+  const auto parse = [&target, name](const std::string& text) {
+    const auto duration = node::parse_duration(text);
+    if (!duration) throw CLI::ValidationError(name, duration.error().message);
+    target = *duration;
+  };
+  auto* option = app.add_option_function<std::string>(name, parse, description);
+  option->type_name("DURATION");
+  if (target > Duration::zero()) option->default_str(node::format_duration(target));
+  return option;
+}
+
+}  // namespace paxledger::cli
