@@ -312,4 +312,4 @@ def read_configuration(file: os.PathLike[str] | str | bytes) -> dict[str, typing
     The content of a cluster.yaml.
     """
 
-__version__: str = "0.1.0"
+__version__: str = "0.2.0"
