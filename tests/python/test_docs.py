@@ -35,7 +35,9 @@ def page_name(page: Path) -> str:
 def blocks(page: Path, language: str = "") -> list[str]:
     """The fenced blocks of a page that name this language, or none."""
     text = page.read_text(encoding="utf-8")
-    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.M | re.S)
+    # All blocks are matched, or the end of one would be taken for the beginning of a plain one.
+    found = re.findall(r"^```(\w*)\n(.*?)^```$", text, re.M | re.S)
+    return [block for named, block in found if named == language]
 
 
 def commands(page: Path) -> list[str]:
@@ -78,6 +80,7 @@ def run(cluster: Cluster, line: str) -> None:
     if " HEX" in line:
         head = cluster.json("verify", "--data-dir", cluster.node(1).directory)
         line = line.replace(" HEX", f" {head['chains'][0]['head']}")
+    line = line.replace(" old.trust", " data/client.trust")  # of an earlier verified read
     for name in re.findall(r"< (\S+)", line):
         (cluster.root / name).write_bytes(bytes(range(256)))
     line = re.sub(r"\b(\w+)(\|\w+)+", r"\1", line)  # the first of several words
@@ -86,6 +89,8 @@ def run(cluster: Cluster, line: str) -> None:
     if "paxledger console" in line:
         line = line.replace("192.168.1.20:7400", "127.0.0.1:0")
         line += " --port 0 --end-with-input </dev/null"
+    if line.startswith("paxledger notebooks"):  # a command of the Python package
+        line = f"python3 -m {line} --copy-only"
     line = re.sub(r"^paxledger ", "build/bin/paxledger ", line)
     line = re.sub(r"^python3 ", f"{sys.executable} ", line)
     if " --play" in line:  # serves until it is told to stop
