@@ -4,13 +4,18 @@
 
 With --check nothing is stored; a cell that fails ends it with its error. What differs between
 machines and has nothing to say is taken out of the outputs: paths, times of execution, widgets.
+
+Pictures are stored as PNG, which GitHub and a JupyterLab that does not trust the notebook show.
+Chromium draws those of clusters: `scripts/install-deps browser` installs it.
 """
 
 from __future__ import annotations
 
 import argparse
+import base64
 import os
 import re
+import shutil
 import socket
 import sys
 import tempfile
@@ -30,6 +35,7 @@ METADATA = {
 }
 _WIDGET = "application/vnd.jupyter.widget-view+json"
 _SVG = "image/svg+xml"
+_PICTURE = re.compile(r'<img alt="" src="data:image/svg\+xml;[^>]*>')
 _TEMPORARY = re.compile(r"/tmp/paxledger-\w+")
 
 
@@ -79,6 +85,37 @@ def _cleaned(value: Any, folder: str) -> Any:
     return value
 
 
+def detach_pictures(notebook: Any) -> None:
+    """Moves each picture out of its HTML, where viewers remove it, into an output before it."""
+    for cell in notebook.cells:
+        if cell.cell_type != "code":
+            continue
+        outputs = []
+        for output in cell.outputs:
+            for picture in _PICTURE.findall(output.get("data", {}).get("text/html", "")):
+                output.data["text/html"] = output.data["text/html"].replace(picture, "")
+                outputs.append(_as_png(picture))
+            outputs.append(output)
+        cell.outputs = outputs
+
+
+def _as_png(picture: str) -> Any:
+    from playwright.sync_api import sync_playwright
+
+    program = shutil.which("chromium")
+    if program is None:
+        sys.exit("store_notebooks: there is no chromium; run scripts/install-deps browser")
+    with sync_playwright() as playwright:
+        page = playwright.chromium.launch(executable_path=program).new_page()
+        page.set_content(picture)
+        png = page.locator("img").screenshot(omit_background=True)
+    data = {
+        "image/png": base64.b64encode(png).decode(),
+        "text/plain": "<the nodes and their links>",
+    }
+    return _node({"output_type": "display_data", "data": data, "metadata": {}})
+
+
 def execute(file: Path) -> Any:
     """Executes a notebook in an empty folder. Raises CellExecutionError."""
     notebook = _read(file, as_version=4)
@@ -115,6 +152,7 @@ def main() -> int:
             failed = True
             continue
         if not options.check:
+            detach_pictures(notebook)
             text = _writes(notebook, version=nbformat.NO_CONVERT)
             file.write_text(text.rstrip("\n") + "\n", encoding="utf-8")
         print(f"{file.name}: executed{'' if options.check else ' and stored'}")

@@ -58,7 +58,7 @@ def text_table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 def warning(problem: str) -> str:
     """Return HTML that highlights a problem."""
     style = "background-color:rgba(240,70,60,0.24);padding:1px 6px"
-    return f'<div><b class="warning" style="{style}">⚠ {text(problem)}</b></div>'
+    return f'<div><span class="warning" style="{style}">⚠ {text(problem)}</span></div>'
 
 
 def code(line: str) -> str:

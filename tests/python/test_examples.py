@@ -82,8 +82,37 @@ def test_a_notebook_is_stored_with_the_outputs_of_a_run_from_top_to_bottom(noteb
     assert outputs
     assert not [output for output in outputs if output.output_type == "error"]
     assert not [output for output in outputs if output.get("name") == "stderr"]
-    if notebook.name not in ("01_first_cluster.ipynb", "06_catch_a_forger.ipynb"):
+    if notebook.name != "06_catch_a_forger.ipynb":
         assert any("image/png" in output.get("data", {}) for output in outputs), "a picture"
+
+
+@by_name
+def test_a_notebook_is_stored_with_nothing_that_viewers_remove(notebook: Path) -> None:
+    """GitHub, and JupyterLab until it trusts the notebook, show PNG and plain HTML."""
+    stored: Any = nbformat.read(notebook, as_version=4)  # type: ignore[no-untyped-call]
+    for output in (output for cell in stored.cells for output in cell.get("outputs", [])):
+        data = output.get("data", {})
+        assert set(data) <= {"text/plain", "text/html", "image/png"}
+        # pandas aligns its tables with <style scoped>, and they do without it.
+        assert not re.search(
+            r"<(svg|img|script|iframe|style(?! scoped))", data.get("text/html", "")
+        )
+
+
+def test_the_text_about_consensus_names_what_its_outputs_show() -> None:
+    path = ROOT / "examples/04_consensus_step_by_step.ipynb"
+    cells: Any = nbformat.read(path, as_version=4).cells  # type: ignore[no-untyped-call]
+    text = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
+    names: dict[str, Any] = {}
+    exec(next(cell.source for cell in cells if cell.cell_type == "code"), names)
+    world = names["world"]
+    ballot = world.leaderships()[0]["ballot"]
+    assert re.findall(r"`(\d+(?:\.\d+)+)`", text) == [ballot]
+    assert "epoch {}, round {}, node {}".format(*ballot.split(".")) in " ".join(text.split())
+    (first,) = world.chain()[0].operations
+    chains = [str(cell.outputs) for cell in cells if cell.source == "world.chain()"]
+    assert f"`{first.kind}`" in text and repr(first) in chains[0] and "no-op" not in chains[0]
+    assert "**no-op**" in text and "no-op" in chains[1]
 
 
 @by_name

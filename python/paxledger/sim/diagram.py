@@ -117,9 +117,9 @@ def draw(
     picture = _Picture(world, ax, first, last, busy)
     picture.nodes()
     picture.faults()
+    picture.requests()  # before the labels of messages, which keep away from its words
     picture.messages(shown)
     picture.blocks(events)
-    picture.requests()
     picture.frame(title, shown)
     return ax
 
