@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from paxledger.notebooks import NEEDED
 from waiting import wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]  # it compiles and installs
@@ -70,12 +71,13 @@ def install(tmp_path_factory: pytest.TempPathFactory, worker_id: str) -> Install
         folder = shared / way
         with once(way) as missing:
             if missing:
-                # git has the last commit, without the changes of the working tree.
-                source = f"git+{ROOT.as_uri()}" if way == "git" else wheel().as_uri()
-                wanted = f"paxledger{'' if way == 'bare' else '[lab]'} @ {source}"
+                if way == "git":  # the last commit, without the changes of the working tree
+                    wanted = [f"git+{ROOT.as_uri()}", *NEEDED]
+                else:
+                    wanted = [f"{wheel()}[lab]" if way == "wheel" else str(wheel())]
                 pins = ("--constraint", ROOT / "tests/requirements-lab.txt")
                 run(sys.executable, "-m", "venv", folder, cwd=shared)
-                run(folder / "bin/pip", "install", "--no-compile", *pins, wanted, cwd=shared)
+                run(folder / "bin/pip", "install", "--no-compile", *pins, *wanted, cwd=shared)
         return folder
 
     return environment
