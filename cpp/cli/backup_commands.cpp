@@ -143,8 +143,8 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   }
   const auto summary = check_backup(*file, arguments.keys);
   if (!summary) return summary.error();
-  if (auto rewound = file->rewind(); !rewound) return rewound.error();
   const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
+    if (auto rewound = file->rewind(); !rewound) return rewound;
     const auto again = read_backup(*file, std::nullopt, [&](const kv::Entry& entry) {
       return is_restored(entry) ? put(entry.key, entry.value) : Result<void>();
     });

@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <memory>
+#include <thread>
 #include <utility>
 
 #include "cli/connection.hpp"
@@ -82,13 +84,30 @@ struct Census {
   }
 };
 
+// At the new addresses and at the old ones. A cluster that elects a leader is not down, so this
+// waits while a majority answers and none serves.
+std::pair<Census, Census> take_census(Connection& before, Connection& after) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  for (;;) {
+    Census there(after);
+    Census serving = there.voters.empty() ? Census(before) : there;
+    const std::size_t answering = std::max(there.answering.size(), serving.answering.size());
+    if (!serving.voters.empty() || answering <= before.configuration->nodes.size() / 2 ||
+        std::chrono::steady_clock::now() >= until) {
+      return {std::move(there), std::move(serving)};
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+}
+
 // Changes the replicated list. Nothing if the cluster does not serve. Errors: no_quorum, if it
 // would stop serving.
 Result<std::optional<node::Configuration>> move_in_list(Connection& before, Connection& after,
                                                         const std::vector<node::NodeEntry>& moved) {
-  const Census there(after);
+  const auto both = take_census(before, after);
+  const Census& there = both.first;
   const bool serves_there = !there.voters.empty();
-  const Census census = serves_there ? there : Census(before);
+  const Census& census = both.second;
   if (census.voters.empty()) return std::optional<node::Configuration>();
   const auto edit = [&](node::Configuration& list) -> Result<void> {
     const std::vector<node::NodeEntry> old = list.nodes;

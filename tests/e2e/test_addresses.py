@@ -109,6 +109,18 @@ def test_all_machines_move_and_one_of_them_late(machines, tmp_path):
     wait_following(machines, 4)
 
 
+def test_a_cluster_that_elects_a_leader_is_not_taken_for_down(machines):
+    found(machines)
+    machines.run("m3", "paxledger down")
+    for name in THREE[:2]:
+        machines.run(name, "echo 'timing: {election_timeout: 1500ms}' >>cluster.yaml")
+    # Until the election timeout has passed, both nodes answer and neither serves.
+    at_once(machines, THREE[:2], "paxledger down")
+    at_once(machines, THREE[:2], "paxledger up --wait 500ms || true")
+    move = "paxledger member move 1=10.0.1.1 2=10.0.1.2 3=10.0.1.3"
+    assert "not a majority" in machines.fail("m1", move)
+
+
 def test_an_edit_counts_and_a_typing_error_stays_on_its_machine(machines, tmp_path):
     found(machines)
     machines.run("m3", "paxledger down")

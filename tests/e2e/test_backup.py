@@ -202,8 +202,8 @@ def test_a_failed_backup_keeps_the_file_before_it(old: Cluster) -> None:
 def test_an_interrupted_restore_serves_nothing(old: Cluster, make_cluster: MakeCluster) -> None:
     file, new = back_up(old), make_cluster(1)
     incomplete = Path(f"{new.config}.incomplete")
-    # Killed when it opens the backup for the second time, to write it into the running node.
-    kill = ["strace", "-P", str(file), "-e", "inject=openat:signal=KILL:when=2"]
+    # Killed when it rewinds the backup, to write it into the running node.
+    kill = ["strace", "-P", str(file), "-e", "inject=lseek:signal=KILL"]
     subprocess.run(
         [*kill, COMMAND, "restore", file], cwd=new.root, capture_output=True, check=False
     )
