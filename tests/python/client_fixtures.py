@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -25,6 +26,11 @@ def serving(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield cluster
     finally:
         cluster.close()
+    # They end by themselves. LeakSanitizer would take what a running one holds for a leak.
+    for thread in threading.enumerate():
+        if thread.name == "paxledger futures":
+            thread.join(scaled(20))
+            assert not thread.is_alive()
 
 
 @pytest.fixture

@@ -24,8 +24,9 @@ namespace {
 using std::chrono::seconds;
 
 constexpr const char* kRuns = "exec sleep 60";
-// Takes half a second to stop.
-constexpr const char* kStopsSlowly = "trap 'sleep 0.5; exit 0' TERM; while :; do sleep 0.01; done";
+// Takes half a second to stop, once it has said so.
+constexpr const char* kStopsSlowly =
+    "trap 'sleep 0.5; exit 0' TERM; echo trapped; while :; do sleep 0.01; done";
 
 class LocalClusterTest : public ScriptedClusterTest {
  protected:
@@ -116,6 +117,11 @@ TEST_F(LocalClusterTest, AStartAfterAnInterruptedStopWaitsForTheOldProcess) {
   auto nodes = cluster(kStopsSlowly);
   const NodeId node(1);
   start_silent(nodes, node);
+  const auto until = std::chrono::steady_clock::now() + seconds(30);
+  while (last_lines(nodes.log_file(node), 1).find("trapped") == std::string::npos) {
+    ASSERT_LT(std::chrono::steady_clock::now(), until);
+    ::usleep(1000);
+  }
   const pid_t old = nodes.process(node).pid;
   nodes.interrupt_when([] { return true; });
   EXPECT_EQ(nodes.stop(node).error().code, ErrorCode::shutting_down);
