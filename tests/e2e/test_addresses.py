@@ -262,7 +262,9 @@ def test_files_and_their_folders_are_synced_before_success(machines, tmp_path):
     def check(name, command, *files):
         """Each file is synced, under this or an earlier name, and then its folder."""
         calls = "fsync,fdatasync,rename,renameat,renameat2"
-        said = machines.run(name, f"strace -qqy -o ../trace -e trace={calls} {command}")
+        # LeakSanitizer does not work under strace.
+        strace = f"strace -E ASAN_OPTIONS=detect_leaks=0 -qqy -o ../trace -e trace={calls}"
+        said = machines.run(name, f"{strace} {command}")
         synced, unnamed = set(), set()
         for line in (tmp_path / "trace").read_text().splitlines():
             if found := re.match(r"f(?:data)?sync\(\d+<(.+)>\) += 0", line):

@@ -91,7 +91,7 @@ def run(cluster: Cluster, line: str) -> None:
         line += " --port 0 --end-with-input </dev/null"
     if line.startswith("paxledger notebooks"):  # a command of the Python package
         line = f"python3 -m {line} --copy-only"
-    line = re.sub(r"^paxledger ", "build/bin/paxledger ", line)
+    line = re.sub(r"(^|\| )paxledger ", r"\1build/bin/paxledger ", line)
     line = re.sub(r"^python3 ", f"{sys.executable} ", line)
     if " --play" in line:  # serves until it is told to stop
         line = f"timeout --preserve-status 3 {line} --port 0"
