@@ -95,7 +95,9 @@ def test_all_machines_move_and_one_of_them_late(machines, tmp_path):
     at_once(machines, THREE[:2], "paxledger down")
     for n in "1234":
         machines.change_address(f"m{n}", f"10.0.1.{n}")
-    assert "paxledger member move 1=HOST" in machines.fail("m1", "paxledger up")
+    # LeakSanitizer stops a process that ends, and `up` would take it for paused.
+    up = "ASAN_OPTIONS=detect_leaks=0 paxledger up"
+    assert "paxledger member move 1=HOST" in machines.fail("m1", up)
     for said in at_once(machines, THREE[:2], move):
         assert "Run the same command on each other machine" in said
     at_once(machines, THREE[:2], "paxledger up")
