@@ -339,10 +339,11 @@ print(grown)
 
 
 @pytest.mark.long
+@pytest.mark.timeout(900)  # two minutes of work, beside other tests
 def test_memory_does_not_grow_over_200000_operations(
     serving: Cluster, db: paxledger.Client, tmp_path: Path
 ) -> None:
     process = start_script(tmp_path, MEMORY, ",".join(serving.endpoints))
-    grown = int(finish_script(process, timeout=120))
+    grown = int(finish_script(process, timeout=600))
     # A leak of the smallest object at each operation would be 200,000 * 32 bytes.
     assert grown < 4 << 20, f"{grown} bytes more"
