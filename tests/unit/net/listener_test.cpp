@@ -30,10 +30,13 @@ class ListenerTest : public testing::TestWithParam<bool> {
     ~Sender() { Monitor::stop(socket); }
 
     void say(std::size_t frames, std::size_t frame_bytes) {
-      const std::string bytes(frame_bytes, 'x');
+      // Without a copy: a reader that starts seconds late would rightly lose its connections.
+      static std::string bytes(kMebibyte, 'x');
+      ASSERT_LE(frame_bytes, bytes.size());
       for (; frames > 0; --frames) {
         const auto flags = frames > 1 ? zmq::send_flags::sndmore : zmq::send_flags::none;
-        ASSERT_TRUE(socket.send(zmq::buffer(bytes), flags).has_value());
+        ASSERT_TRUE(
+            socket.send(zmq::message_t(bytes.data(), frame_bytes, nullptr), flags).has_value());
       }
     }
     bool is_closed_soon() {
