@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <mutex>
 #include <random>
 #include <string_view>
 #include <utility>
@@ -110,6 +111,7 @@ class WebServer::Impl {
   ~Impl() { source_.close(); }  // ends what the connections wait for
 
   Result<void> open() {
+    const std::lock_guard opening(address_mutex_);
     const auto local = net::resolve_local(address_);
     if (!local) return local.error();
     if (const auto name = net::SocketAddress::of(*local)) {
@@ -192,6 +194,7 @@ class WebServer::Impl {
       return "another website may not use the console\n";
     }
     if (token_.empty()) {
+      const std::lock_guard opened(address_mutex_);
       const std::string port = ":" + std::to_string(address_.port);
       const bool is_here = host == address_.text() || host == "localhost" + port;
       return is_here ? nullptr : "the console has another address\n";
@@ -216,6 +219,7 @@ class WebServer::Impl {
   [[nodiscard]] bool is_for_audience() const { return !token_.empty(); }
 
   Source& source_;
+  mutable std::mutex address_mutex_;  // a request can come before open() has noted the port
   node::Address address_;
   const std::string token_;  // of an audience
   // Last, so that its threads end before what they use.

@@ -35,6 +35,11 @@ def _network_of(pid: int | str) -> Path | None:
         return None
 
 
+SANITIZER_OPTIONS = {
+    name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")
+}
+
+
 def _install(folder: Path) -> None:
     folder.mkdir()
     for program in (COMMAND, DAEMON):
@@ -162,7 +167,7 @@ class Machines:
         """Starts a shell command in the folder of the machine."""
         process = subprocess.Popen(
             [*self.inside(name), "bash", "-euc", command],
-            env={"PATH": f"{self._folders[name]}.bin:{SYSTEM_PATH}"},
+            env={**SANITIZER_OPTIONS, "PATH": f"{self._folders[name]}.bin:{SYSTEM_PATH}"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -137,7 +137,9 @@ def test_the_first_minute(install: Install, way: str, tmp_path: Path) -> None:
 )
 def test_a_copied_notebook_runs(install: Install, way: str, notebook: str, tmp_path: Path) -> None:
     run(install(way) / "bin/paxledger", "notebooks", "--copy-only", cwd=tmp_path)
-    run(install(way) / "bin/jupyter-execute", notebook, cwd=tmp_path)
+    # Another test can take a port between Jupyter's choice of it and the start of the kernel.
+    no_ports = "--KernelManager.transport=ipc"
+    run(install(way) / "bin/jupyter-execute", no_ports, notebook, cwd=tmp_path)
 
 
 @both_ways
