@@ -138,8 +138,12 @@ def test_the_first_minute(install: Install, way: str, tmp_path: Path) -> None:
 def test_a_copied_notebook_runs(install: Install, way: str, notebook: str, tmp_path: Path) -> None:
     run(install(way) / "bin/paxledger", "notebooks", "--copy-only", cwd=tmp_path)
     # Another test can take a port between Jupyter's choice of it and the start of the kernel.
-    no_ports = "--KernelManager.transport=ipc"
-    run(install(way) / "bin/jupyter-execute", no_ports, notebook, cwd=tmp_path)
+    execute = (
+        "import sys, nbclient, nbformat, traitlets.config as settings; "
+        "no_ports = settings.Config({'KernelManager': {'transport': 'ipc'}}); "
+        "nbclient.NotebookClient(nbformat.read(sys.argv[1], 4), config=no_ports).execute()"
+    )
+    run(install(way) / "bin/python", "-c", execute, notebook, cwd=tmp_path)
 
 
 @both_ways
