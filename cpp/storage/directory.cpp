@@ -7,6 +7,7 @@
 #include "base/bytes.hpp"
 #include "storage/crc32c.hpp"
 #include "storage/quarantine.hpp"
+#include "storage/stored_formats.hpp"
 
 namespace paxledger::storage {
 
@@ -163,11 +164,7 @@ Result<Identity> decode_identity(std::string_view data) {
   unsigned version_number = 0;
   if (!take_line(text, kTitle, version) || !parse(version, version_number, 10)) return damaged;
   if (version_number != kDirectoryFormatVersion) {
-    return refusal(
-        "the directory has format " + std::string(version) + ", and this program reads format " +
-        std::to_string(kDirectoryFormatVersion) +
-        "; use the program that wrote it, or move the data directories of all nodes away "
-        "and start a new cluster");
+    return other_format("the directory", version_number, kDirectoryFormatVersion);
   }
   Identity identity;
   std::uint64_t cluster_id = 0;
@@ -235,7 +232,11 @@ Result<void> DataDirectory::adopt(Disk& disk, const Identity& wanted, OpenMode m
   const std::string path = paths_.identity();
   const auto there = disk.exists(path);
   if (!there) return there.error();
-  if (!*there) return adopt_without_identity(disk, wanted, mode);
+  // Without an identity, files of another format would be taken for damaged ones.
+  if (!*there) {
+    const auto checked = check_stored_formats(disk, paths_.root);
+    return checked ? adopt_without_identity(disk, wanted, mode) : checked;
+  }
 
   const auto data = read_file(disk, path, kIdentityBytesMax);
   if (!data) return data.error();
@@ -244,7 +245,8 @@ Result<void> DataDirectory::adopt(Disk& disk, const Identity& wanted, OpenMode m
     if (found.error().code != ErrorCode::damaged) {
       return Error{found.error().code, path + ": " + found.error().message};
     }
-    const auto moved = quarantine_identity(disk);
+    auto moved = check_stored_formats(disk, paths_.root);
+    if (moved) moved = quarantine_identity(disk);
     return moved ? adopt_without_identity(disk, wanted, mode) : moved;
   }
   if (found->cluster != wanted.cluster || found->cluster_name != wanted.cluster_name ||

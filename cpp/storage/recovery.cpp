@@ -7,6 +7,7 @@
 #include "storage/pruning.hpp"
 #include "storage/snapshot_file.hpp"
 #include "storage/snapshot_recovery.hpp"
+#include "storage/stored_formats.hpp"
 
 namespace paxledger::storage {
 
@@ -134,6 +135,7 @@ Result<std::string> read_history(Disk& disk, const std::string& root, ClusterId 
                    root + " belongs to the cluster '" + identity->cluster_name + "'"};
     }
   }
+  if (auto checked = check_stored_formats(disk, root); !checked) return checked.error();
   const auto there = disk.exists(paths.blocks());
   if (!there) return there.error();
   if (!*there) return std::string();
