@@ -187,13 +187,19 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
 }
 
 void read_timing(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
-  const YamlSection section(document, yaml, "timing",
-                            {"heartbeat", "election_timeout", "resend", "batch_wait"});
+  const YamlSection section(
+      document, yaml, "timing",
+      {"heartbeat", "election_timeout", "resend", "batch_wait", "keep_awake"});
   engine::Timing& timing = configuration.timing;
   section.read_duration("heartbeat", timing.heartbeat_interval, milliseconds(1), minutes(1));
   section.read_duration("election_timeout", timing.election_timeout, milliseconds(10), hours(1));
   section.read_duration("resend", timing.resend_interval, milliseconds(5), minutes(10));
   section.read_duration("batch_wait", timing.batch_wait_max, milliseconds(0), milliseconds(100));
+  Duration keep_awake{0};  // only accepted, so that older files work
+  section.read_duration("keep_awake", keep_awake, milliseconds(0), hours(1));
+  if (keep_awake > Duration::zero()) {
+    document.warn(section.mark_of("keep_awake"), "keep_awake has no effect; remove it");
+  }
   if (2 * timing.batch_wait_max > timing.resend_interval) {
     document.fail(
         section.mark_of("batch_wait"),
@@ -326,9 +332,10 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
     return;
   }
-  const YamlSection top(document, root, "the configuration",
-                        {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
-                         "timing", "limits", "ledger", "fault_injection", "secret", "listen"});
+  const YamlSection top(
+      document, root, "the configuration",
+      {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version", "timing",
+       "limits", "ledger", "fault_injection", "secret", "listen", "security"});
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_folders(document, top, configuration);
@@ -352,6 +359,12 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   }
   top.read("fault_injection", configuration.fault_injection);
   read_key(document, top, "secret", configuration.secret_key);
+  // Older files may have this section, but only empty.
+  if (const auto security = top.at("security");
+      security && !(security->IsMap() && security->size() == 0)) {
+    document.fail(security->Mark(),
+                  "found settings under security, expected none; keys belong to the nodes");
+  }
 }
 
 // Fails if there is a second document, which yaml-cpp would ignore. Reports the line `---`, because
