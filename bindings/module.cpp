@@ -8,7 +8,9 @@
 #include "base/result.hpp"
 #include "client_binding.hpp"
 #include "cluster_binding.hpp"
+#include "compat/sim_case.hpp"
 #include "control/health.hpp"
+#include "errors.hpp"
 #include "sim_binding.hpp"
 #include "waiting.hpp"
 
@@ -49,6 +51,14 @@ PYBIND11_MODULE(_core, module) {
       "assess",
       [](std::string_view reports) { return to_json(paxledger::control::assess(reports)); },
       py::arg("reports"), "The verdict on a cluster, as JSON, of the JSON reports of its nodes.");
+  module.def(
+      "plan_of_case",
+      [](std::string_view text) {
+        auto read = paxledger::compat::plan_of_case(text);
+        if (!read) paxledger::bindings::raise_error(read.error());
+        return std::move(read->plan);
+      },
+      py::arg("text"), "The plan in a saved case of any version, as JSON.");
   paxledger::bindings::define_client(module);
   paxledger::bindings::define_cluster(module);
   paxledger::bindings::define_sim(module);

@@ -48,10 +48,12 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
         {"base", "client", "control", "ledger", "kv", "net/address.hpp", "node/configuration.hpp"}
     ),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage"}),
+    "compat": frozenset({"base", "ledger", "kv", "engine", "storage"}),
     "cli": frozenset(
         {
             "base",
             "client",
+            "compat",
             "console",
             "control",
             "sim",
@@ -76,6 +78,15 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "storage/verify.hpp",
         }
     ),
+}
+
+# `compat` reads the formats of old releases. Only these files call it, each through one header.
+COMPAT_HOOKS = {
+    "cli/export_file.cpp": "compat/old_export.hpp",
+    "cli/log_command.cpp": "compat/old_directory.hpp",
+    "cli/sim_command.cpp": "compat/sim_case.hpp",
+    "cli/upgrade_command.cpp": "compat/upgrade.hpp",
+    "cli/verify_command.cpp": "compat/old_directory.hpp",
 }
 
 # The modules that are a function of their inputs alone.
@@ -123,6 +134,8 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
         if not is_allowed(module, header):
             rows = ", ".join(sorted(MAY_INCLUDE[module])) or "nothing"
             faults.append(f'{where}: {module} may not include "{header}" (allowed: {rows})')
+        elif owner == "compat" != module and COMPAT_HOOKS.get(str(path.relative_to(cpp))) != header:
+            faults.append(f'{where}: only the files of COMPAT_HOOKS may include "{header}"')
     return faults
 
 

@@ -1,4 +1,4 @@
-paxledger_module(cli DEPS base kv engine ledger client control console node_configuration storage
+paxledger_module(cli DEPS base kv engine ledger client compat control console node_configuration storage
                  PRIVATE_LIBS paxledger::json paxledger::log paxledger::cli11 paxledger::zstd OpenSSL::Crypto Threads::Threads)
 get_target_property(sources paxledger_cli SOURCES)
 list(FILTER sources EXCLUDE REGEX "/(explore_command|played_world|seed_workers|sim_command|start_simulator)\\.cpp$")

@@ -90,6 +90,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_join_commands(line);
   add_member_commands(line);
   add_recover_command(line);
+  add_upgrade_command(line);
   add_backup_commands(line);
   add_user_commands(line);
   add_key_commands(line);

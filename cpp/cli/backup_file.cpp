@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "cli/file_kind.hpp"
 #include "cli/progress.hpp"
 #include "cli/streams.hpp"
 #include "client/files.hpp"
@@ -212,6 +213,7 @@ Result<BackupSummary> read_backup(net::InputFile& file,
   Decompressor in(file);
   const auto magic = in.read(kBackupMagic.size());
   if (!magic) return magic.error();
+  if (auto known = check_version(*magic, kBackupMagic); !known) return known.error();
   if (*magic != kBackupMagic) return invalid_backup("unknown format or version");
   PageChecker checker(keys, visit);
   do {

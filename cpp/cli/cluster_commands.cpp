@@ -18,6 +18,7 @@
 #include "cli/format.hpp"
 #include "cli/progress.hpp"
 #include "cli/status_command.hpp"
+#include "cli/upgrade_command.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 
@@ -68,6 +69,7 @@ Result<ExitCode> up(const CommonOptions& options, Duration wait, bool is_new,
   if (!cluster) return cluster.error();
   const auto& configuration = (*cluster)->configuration();
   for (const auto& warning : configuration.warnings) std::cerr << "warning: " << warning << "\n";
+  if (auto upgraded = upgrade_if_due(configuration); !upgraded) return upgraded.error();
   if (auto served = (*cluster)->up(wait, is_new); !served) return served.error();
   Json nodes = Json::array();
   std::size_t running = 0;
@@ -102,6 +104,7 @@ Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
   for (const auto& warning : (*cluster)->configuration().warnings) {
     std::cerr << "warning: " << warning << "\n";
   }
+  if (auto checked = check_upgraded((*cluster)->configuration()); !checked) return checked.error();
   if (auto restarted = (*cluster)->restart_all(wait); !restarted) return restarted.error();
   const std::size_t nodes = (*cluster)->processes().size();
   return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes", nodes));

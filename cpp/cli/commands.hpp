@@ -53,6 +53,7 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& targ
 void add_cluster_commands(CommandLine& line);  // up, down, restart, status and queue
 void add_join_commands(CommandLine& line);     // init and join
 void add_recover_command(CommandLine& line);
+void add_upgrade_command(CommandLine& line);
 void add_backup_commands(CommandLine& line);  // backup and restore
 void add_member_commands(CommandLine& line);  // member list, add, replace and remove
 void add_user_commands(CommandLine& line);    // keygen; user list, add and remove

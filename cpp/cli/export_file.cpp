@@ -10,12 +10,13 @@
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "cli/block_view.hpp"
+#include "compat/old_export.hpp"
 #include "ledger/chain.hpp"
 
 namespace paxledger::cli {
 namespace {
 
-constexpr int kFormatVersion = 1;
+constexpr int kFormatVersion = 2;
 
 // Skips blank lines, and counts all.
 bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
@@ -76,14 +77,26 @@ Result<ExportSummary> verify_export(std::istream& in) {
     return summary;
   }
   const Json header = parse(line);
-  if (get_or(header, "paxledger_chain", 0) != kFormatVersion) {
-    summary.problem = fmt::format("line 1: not an export of version {}", kFormatVersion);
+  const auto version = get_or(header, "paxledger_chain", std::int64_t{0});
+  if (version > kFormatVersion) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("the export has version {}, and this program reads up to {}; use the "
+                             "newer release that wrote it",
+                             version, kFormatVersion)};
+  }
+  if (version < 1) {
+    summary.problem = "line 1: not the header of an export";
     return summary;
   }
-  summary.first = std::max(Height(1), Height(get_or(header, "first_block", std::uint64_t{1})));
+  const bool is_old = version == 1 && !header.contains("last_block");
+  if (!is_old) {
+    summary.first = std::max(Height(1), Height(get_or(header, "first_block", std::uint64_t{1})));
+  }
   ledger::Chain chain(ledger::cluster_id(get_or(header, "cluster", std::string())));
+  compat::OldHead old{.hash = chain.hash()};
   while (next_line(in, line, number)) {
-    const auto size = append_line(chain, summary.first, line);
+    const auto size = is_old ? compat::append_old_export_line(old, line)
+                             : append_line(chain, summary.first, line);
     if (!size) {
       summary.problem = fmt::format("line {}: {}", number, size.error().message);
       break;
@@ -91,10 +104,11 @@ Result<ExportSummary> verify_export(std::istream& in) {
     summary.bytes += *size;
   }
   if (in.bad()) return Error{ErrorCode::io, "cannot read the whole file"};
+  if (is_old) chain = ledger::Chain(old.height, old.hash);
   summary.height = std::max(chain.height(), Height(summary.first.value() - 1));
   summary.hash = chain.hash();
   const auto last = get_or(header, "last_block", std::uint64_t{0});
-  if (summary.problem.empty() && summary.height.value() != last) {
+  if (!is_old && summary.problem.empty() && summary.height.value() != last) {
     summary.problem = fmt::format("the file ends with block {}, but its header says {}",
                                   summary.height.value(), last);
   }

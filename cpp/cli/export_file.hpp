@@ -1,10 +1,11 @@
 // The file that `paxledger export` writes (docs/reference/export-format.md):
 //
 //   file   := header LF { block LF }*
-//   header := {"paxledger_chain": 1, "cluster": name, "last_block": n [, "first_block": n]}
+//   header := {"paxledger_chain": 2, "cluster": name, "last_block": n [, "first_block": n]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
-// Only `bytes` (ledger/block.hpp) is verified; all else follows from it.
+// Only `bytes` (ledger/block.hpp) is verified; all else follows from it. Version 1 is the same if
+// its header has `last_block`, and otherwise that of compat/old_export.hpp.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,7 @@ struct ExportSummary {
   std::uint64_t bytes = 0;
   std::string problem;  // "line 4: …" if not the whole file is intact
 };
-// Checks every block and its link to the previous one. Errors: io.
+// Checks every block and its link to the previous one. Errors: io, configuration (newer version).
 [[nodiscard]] Result<ExportSummary> verify_export(std::istream& in);
 
 }  // namespace paxledger::cli

@@ -1,5 +1,8 @@
 #include "cli/file_kind.hpp"
 
+#include <fmt/format.h>
+
+#include <charconv>
 #include <string>
 
 #include "base/text.hpp"
@@ -18,6 +21,20 @@ FileKind kind_of_file(std::string_view start) {
   if (text.find("\"paxledger_chain\"") != std::string::npos) return FileKind::history;
   const bool has_keys = text.starts_with("paxledger/") && text.find("\nnode-") != std::string::npos;
   return has_keys ? FileKind::keys : FileKind::unknown;
+}
+
+Result<void> check_version(std::string_view start, std::string_view magic) {
+  const std::string_view kind = magic.substr(0, magic.rfind('/') + 1);
+  const auto version_of = [&](std::string_view text) {
+    unsigned version = 0;
+    std::from_chars(text.data() + kind.size(), text.data() + text.size(), version);
+    return version;
+  };
+  if (!start.starts_with(kind) || version_of(start) <= version_of(magic)) return {};
+  return Error{ErrorCode::configuration,
+               fmt::format("the file has the format {0}{1}, and this program reads {0}{2}; use the "
+                           "newer release that wrote it",
+                           kind, version_of(start), version_of(magic))};
 }
 
 std::string_view describe(FileKind kind) {

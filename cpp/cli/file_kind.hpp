@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/result.hpp"
+
 namespace paxledger::cli {
 
 enum class FileKind : std::uint8_t {
@@ -21,6 +23,10 @@ enum class FileKind : std::uint8_t {
 inline constexpr std::size_t kFileStartBytes = 1024;
 
 [[nodiscard]] FileKind kind_of_file(std::string_view start);
+
+// `magic` is "paxledger/KIND/VERSION" and LF. Errors: configuration, if the file is of that kind
+// and has a higher version.
+[[nodiscard]] Result<void> check_version(std::string_view start, std::string_view magic);
 
 // Continues "FILE is".
 [[nodiscard]] std::string_view describe(FileKind kind);

@@ -15,8 +15,10 @@
 #include "cli/progress.hpp"
 #include "cli/streams.hpp"
 #include "client/block_reader.hpp"
+#include "compat/old_directory.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
+#include "storage/posix_disk.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -27,9 +29,37 @@ struct LogArguments {
   std::optional<std::uint64_t> to;
   std::uint64_t last = 10;  // without `from`
   bool full = false;
+  bool before_upgrade = false;
 };
 
+// From the files of this machine, which are read twice: first to check them, and for the height.
+Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& arguments) {
+  const auto cluster = local_cluster(options);
+  if (!cluster) return cluster.error();
+  const std::string data_dir = (*cluster)->configuration().data_dir;
+  storage::PosixDisk disk;
+  const auto head =
+      compat::read_old_history(disk, data_dir, [](const ledger::Block&) { return Result<void>(); });
+  if (!head) return head.error();
+  const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
+  const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.last) + 1);
+  Listing listing(options);
+  listing.open({{"head", head->value()}}, "blocks");
+  BlockLister lister{&listing, options.json(), arguments.full};
+  const auto read = compat::read_old_history(disk, data_dir, [&](const ledger::Block& block) {
+    const std::uint64_t height = block.header.height.value();
+    return height < first || height > last ? Result<void>() : lister(block);
+  });
+  if (!read) return listing.fail(read.error());
+  listing.close();
+  if (lister.blocks == 0) {
+    listing.add_text(fmt::format("no blocks; the height is {}\n", head->value()));
+  }
+  return listing.finish();
+}
+
 Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
+  if (arguments.before_upgrade) return show_old_log(options, arguments);
   auto connection = connect(options);
   if (!connection) return connection.error();
   const auto call = connection->call_to(arguments.node);
@@ -118,6 +148,9 @@ void add_log_commands(CommandLine& line) {
   log_app->add_option("--to", log->to, "Last height [the newest block]")->check(heights);
   log_app->add_option("--last", log->last, "Number of blocks")->check(heights)->excludes(from);
   log_app->add_flag("--full", log->full, "Do not cut hashes, keys, values and operations");
+  log_app
+      ->add_flag("--before-upgrade", log->before_upgrade, "Show the chain that `upgrade` has kept")
+      ->excludes("--node");
 
   const auto file = std::make_shared<std::string>();
   auto* export_app = line.add(

@@ -15,6 +15,7 @@
 #include "cli/escape.hpp"
 #include "cli/new_cluster.hpp"
 #include "cli/status_command.hpp"
+#include "cli/upgrade_command.hpp"
 #include "engine/snapshot.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
@@ -194,6 +195,7 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
   auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
   const node::Configuration& old = (*cluster)->configuration();
+  if (auto checked = check_upgraded(old); !checked) return checked.error();
   const auto survivor = choose_survivor(options, **cluster);
   if (!survivor) return survivor.error();
   EarlierData data{.revision = survivor->revision,

@@ -25,6 +25,7 @@
 #include "cli/played_world.hpp"
 #include "cli/seed_workers.hpp"
 #include "cli/streams.hpp"
+#include "compat/sim_case.hpp"
 #include "console/web_server.hpp"
 #include "sim/minimize.hpp"
 #include "sim/plan_json.hpp"
@@ -166,7 +167,8 @@ class TraceWriter {
 };
 
 Result<void> save(const sim::Plan& plan, const std::string& path) {
-  if (path.empty() || write_output(path, sim::to_json(plan) + '\n')) return {};
+  if (path.empty() || write_output(path, compat::case_of_plan(sim::to_json(plan)) + '\n'))
+    return {};
   return cannot_write("case", path);
 }
 
@@ -363,8 +365,12 @@ Result<ExitCode> run_many(const CommonOptions& options, const SimArguments& argu
 Result<sim::Plan> read_case(const std::string& path) {
   const auto bytes = net::read_whole_file(path);
   if (!bytes) return wrong("--case: " + bytes.error().message);
-  auto plan = sim::parse_plan(decode_text(*bytes));
+  const auto read = compat::plan_of_case(decode_text(*bytes));
+  auto plan = read ? sim::parse_plan(read->plan) : read.error();
   if (!plan) return wrong(path + ": " + plan.error().message);
+  for (const std::string& each : read->left_out) {
+    std::cerr << "warning: the case is of an older release, and runs without " << each << "\n";
+  }
   return plan;
 }
 

@@ -19,6 +19,7 @@
 #include "cli/streams.hpp"
 #include "client/block_reader.hpp"
 #include "client/receipt.hpp"
+#include "compat/old_directory.hpp"
 #include "engine/snapshot.hpp"
 #include "ledger/checkpoint.hpp"
 #include "storage/posix_disk.hpp"
@@ -204,23 +205,43 @@ Result<storage::ChainHead> decode_snapshot(storage::SnapshotReader& reader) {
   return storage::ChainHead{state->height(), state->head().hash};
 }
 
-Result<ExitCode> verify_directories(const CommonOptions& options, const std::string& root) {
-  storage::PosixDisk disk;
+// Verifies and compares directories that all have today's format, or all the old one.
+Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
+                                                const std::vector<std::string>& directories,
+                                                bool are_old) {
   std::vector<VerifiedChain> chains;
   std::vector<Result<storage::VerifyReport>> reports;
-  for (const std::string& directory : data_directories(root)) {
+  for (const std::string& directory : directories) {
     const auto progress = [&](std::uint64_t done, std::uint64_t total) {
       show_progress(
           fmt::format("{} of {} checked in {}", format_size(done), format_size(total), directory));
     };
     show_progress("checking " + directory);
-    reports.push_back(storage::verify_directory(disk, directory, progress, decode_snapshot));
+    reports.push_back(are_old
+                          ? compat::verify_old_directory(disk, directory)
+                          : storage::verify_directory(disk, directory, progress, decode_snapshot));
     chains.push_back(chain_of(directory, reports.back()));
   }
   const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
     return Result<std::string>(reports[i]->hashes[height - chains[i].first].hex());
   });
   if (!compared) return compared.error();
+  return chains;
+}
+
+Result<ExitCode> verify_directories(const CommonOptions& options, const std::string& root) {
+  storage::PosixDisk disk;
+  std::vector<VerifiedChain> chains;
+  for (const bool are_old : {false, true}) {
+    auto directories = data_directories(root);
+    std::erase_if(directories, [&](const std::string& directory) {
+      return compat::is_old_directory(disk, directory) != are_old;
+    });
+    if (directories.empty()) continue;
+    const auto alike = verify_alike(disk, directories, are_old);
+    if (!alike) return alike.error();
+    chains.insert(chains.end(), alike->begin(), alike->end());
+  }
   return print_chains(options, chains);
 }
 
@@ -288,6 +309,7 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
   auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
   const auto start = file ? file->peek(kFileStartBytes) : file.error();
   if (!start) return start.error();
+  if (auto known = check_version(*start, client::kReceiptMagic); !known) return known.error();
   const FileKind kind = kind_of_file(*start);
   if (kind == FileKind::history && !arguments.keys.empty()) {
     return Error{ErrorCode::configuration,

@@ -8,6 +8,8 @@
 namespace paxledger::client {
 namespace {
 
+constexpr std::string_view kTrustTitle = "paxledger/trust/";
+
 // The keys, and the signed note that may follow them, as they were before an editor saved them.
 Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesystem::path& file) {
   const auto bytes = read_file(file);
@@ -17,6 +19,13 @@ Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesy
   bool has_signature = false;
   for (const std::string& line : text_lines(*bytes)) {
     if (line.starts_with('#')) continue;
+    if (keys.empty() && line.starts_with(kTrustTitle)) {
+      const std::string version = line.substr(kTrustTitle.size());
+      if (version == "1") continue;
+      return Error{ErrorCode::configuration,
+                   file.string() + " is a trust file of version " + printable(version) +
+                       ", and this program reads version 1; use the newer release that wrote it"};
+    }
     const bool is_note = !note.empty() || (!keys.empty() && line.starts_with("paxledger/"));
     if (is_note && line.starts_with("—") && !std::exchange(has_signature, true)) note += '\n';
     (is_note ? note : keys) += line + '\n';

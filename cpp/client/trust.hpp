@@ -1,6 +1,8 @@
 // What a client remembers of a cluster, and the files for it.
 //
-//   file := cluster.pub "\n" note
+//   file := [ "paxledger/trust/1\n" ] cluster.pub "\n" note
+//
+// Version 1 is written without its first line, which older programs refuse (docs/decisions/0037).
 #pragma once
 
 #include <filesystem>

@@ -23,6 +23,7 @@ __all__: list[str] = [
     "assess",
     "await_waiters",
     "draw_plan",
+    "plan_of_case",
     "random_fault_kinds",
     "read_configuration",
 ]
@@ -300,6 +301,11 @@ def await_waiters(seconds: float) -> bool:
 def draw_plan(seed: int) -> str:
     """
     The plan that `paxledger sim --seed` runs, as JSON.
+    """
+
+def plan_of_case(text: str) -> str:
+    """
+    The plan in a saved case of any version, as JSON.
     """
 
 def random_fault_kinds() -> list[str]:

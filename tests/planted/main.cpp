@@ -16,6 +16,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <nlohmann/json.hpp>
 #include <sstream>
 #include <string>
 
@@ -89,7 +90,9 @@ int play_case(const char* path) {
   std::ifstream in(path);
   std::stringstream text;
   text << in.rdbuf();
-  const auto plan = paxledger::sim::parse_plan(text.str());
+  auto json = nlohmann::json::parse(text.str(), nullptr, false);
+  if (json.is_object()) json.erase("paxledger_case");  // its version, if `paxledger sim` saved it
+  const auto plan = paxledger::sim::parse_plan(json.is_object() ? json.dump() : text.str());
   if (!plan) {
     std::fprintf(stderr, "%s: %s\n", path, plan.error().message.c_str());
     return 2;

@@ -58,6 +58,14 @@ def test_control_may_see_the_configuration_of_a_node_and_no_more(tmp_path: Path)
     assert "node/event_loop.hpp" in fault
 
 
+def test_only_the_listed_hooks_may_include_compat(tmp_path: Path) -> None:
+    write(tmp_path / "cpp/compat/upgrade.hpp")
+    for file in ("cli/upgrade_command.cpp", "cli/key_commands.cpp", "node/node.cpp"):
+        write(tmp_path / "cpp" / file, '#include "compat/upgrade.hpp"\n')
+    faults = [fault.partition(":")[0] for fault in check_includes.check(tmp_path)]
+    assert faults == ["cpp/cli/key_commands.cpp", "cpp/node/node.cpp"]
+
+
 def test_a_module_that_the_table_does_not_know_is_found(tmp_path: Path) -> None:
     write(tmp_path / "cpp/helpers/things.hpp")
     (fault,) = check_includes.check(tmp_path)

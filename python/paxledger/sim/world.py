@@ -107,7 +107,7 @@ class World(BaseCluster):
                 network=network or Network(),
                 disk=disk,
             )
-        text = plan if isinstance(plan, str) else json.dumps(dict(plan))
+        text = _core.plan_of_case(plan if isinstance(plan, str) else json.dumps(dict(plan)))
         if bug is None:
             self._simulation = _core.Simulation(text, events)
         else:

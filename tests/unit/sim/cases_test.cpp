@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "compat/sim_case.hpp"
 #include "sim/plan_json.hpp"
 #include "sim/run.hpp"
 
@@ -37,7 +38,8 @@ std::vector<std::string> cases() {
 class Case : public testing::TestWithParam<std::string> {};
 
 TEST_P(Case, Passes) {
-  const auto plan = parse_plan(text_of(folder() / GetParam()));
+  const auto read = compat::plan_of_case(text_of(folder() / GetParam()));
+  const auto plan = read ? parse_plan(read->plan) : read.error();
   ASSERT_TRUE(plan.ok()) << GetParam() << " is no plan any more: " << plan.error().message
                          << "; tests/sim/cases/README.md says how to replace it";
   const RunResult result = run(*plan).result;

@@ -1,0 +1,73 @@
+#include "compat/sim_case.hpp"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+namespace paxledger::compat {
+namespace {
+
+constexpr const char* kCaseVersionName = "paxledger_case";
+constexpr int kCaseVersion = 2;
+
+// Null if it is not there.
+nlohmann::json take_member(nlohmann::json& object, const char* name) {
+  if (!object.contains(name)) return nullptr;
+  nlohmann::json value = std::move(object[name]);
+  object.erase(name);
+  return value;
+}
+
+void rename_member(nlohmann::json& object, const char* from, const char* to) {
+  if (object.contains(from) && !object.contains(to)) object[to] = take_member(object, from);
+}
+
+// Returns what it has left out.
+std::vector<std::string> adapt_version_1(nlohmann::json& plan) {
+  std::vector<std::string> left_out;
+  bool tampers = false;
+  rename_member(plan, "misfortunes", "random_faults");
+  if (plan.contains("faults")) {
+    rename_member(plan["faults"], "disasters_in_ten", "sequences_in_ten");
+    tampers = take_member(plan["faults"], "tampering") == true;
+  }
+  if (plan.contains("work")) {
+    rename_member(plan["work"], "patience_ms_max", "timeout_ms_max");
+    const auto rests = take_member(plan["work"], "rest_permille");
+    if (rests.is_number() && rests != 0) left_out.emplace_back("clients that repeat open_session");
+  }
+  if (plan.contains("script") && plan["script"].is_array()) {
+    tampers |= 0 < std::erase_if(plan["script"].get_ref<nlohmann::json::array_t&>(),
+                                 [](const nlohmann::json& fault) {
+                                   return fault.contains("kind") && fault["kind"] == "tamper";
+                                 });
+  }
+  if (tampers) left_out.emplace_back("blocks that are altered on their way");
+  return left_out;
+}
+
+}  // namespace
+
+Result<CasePlan> plan_of_case(std::string_view text) {
+  auto plan = nlohmann::json::parse(text, nullptr, false);
+  if (!plan.is_object()) return CasePlan{std::string(text), {}};
+  const auto version = take_member(plan, kCaseVersionName);
+  std::vector<std::string> left_out;
+  // Version 1 always has this member, so a plan that somebody wrote is never changed in silence.
+  if (version == 1 || (version.is_null() && plan.contains("misfortunes"))) {
+    left_out = adapt_version_1(plan);
+  } else if (!version.is_null() && version != kCaseVersion) {
+    return Error{ErrorCode::bad_request,
+                 fmt::format("the case has version {}, and this program reads up to {}; use the "
+                             "release that wrote it",
+                             version.dump(), kCaseVersion)};
+  }
+  return CasePlan{plan.dump(), std::move(left_out)};
+}
+
+std::string case_of_plan(std::string_view plan) {
+  return fmt::format("{{\"{}\":{},{}", kCaseVersionName, kCaseVersion, plan.substr(1));
+}
+
+}  // namespace paxledger::compat
