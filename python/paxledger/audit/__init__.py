@@ -6,7 +6,7 @@
 FILE is a receipt or a decompressed backup; - is standard input. DIR is the data directory or the
 archive of a node, or holds several as `node-1/`, `node-2/`, … The first problem of each file is
 printed, and the nodes are compared with each other. The exit code is 0 if all is well, 1 if
-something is wrong, and 2 if there was nothing to read. Nothing is ever written.
+something is wrong, and 2 if there was nothing to read, or a newer format. Nothing is ever written.
 
 This is a second implementation of docs/reference/chain-format.md and proof-format.md, on purpose.
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.
@@ -32,7 +32,7 @@ from .merkle import merkle_leaf, merkle_root, verify_consistency, verify_inclusi
 from .nodes import NodeAudit, audit_node, check_checkpoint
 from .program import main
 from .proofs import Proof, Receipt, verify_receipt
-from .reader import Damage
+from .reader import Damage, OtherFormat
 
 __all__ = [
     "Block",
@@ -45,6 +45,7 @@ __all__ = [
     "Head",
     "MEMBER",
     "NodeAudit",
+    "OtherFormat",
     "Proof",
     "Receipt",
     "audit_node",

@@ -20,8 +20,9 @@ from .block_files import (
     read_file_header,
     read_frames,
 )
-from .blocks import KINDS, Block, Head, decode_block, genesis, parse_command
+from .blocks import FORMAT_VERSION, KINDS, Block, Head, genesis, parse_command
 from .checkpoints import Checkpoint
+from .formats import ChainFormat, find_format
 from .merkle import Frontier
 from .node_files import NodeFiles
 from .reader import Damage
@@ -61,6 +62,7 @@ class NodeAudit:
     checkpoints: dict[Checkpoint, int] = field(default_factory=dict)  # with the block that logs it
     snapshots: list[Snapshot] = field(default_factory=list)  # intact ones, the oldest first
     confirmed: Checkpoint | None = None  # the newest one that matches its chain
+    format: ChainFormat = field(default_factory=ChainFormat)
 
     def show(self, block: Block) -> None:
         """Is called with every intact block in order; a subclass may look at it."""
@@ -95,7 +97,7 @@ def _audit_frames(
     try:
         for offset, height, data in read_frames(file, size):
             try:
-                block = decode_block(data)
+                block = audit.format.decode_block(data)
                 head = head.then(block)
             except Damage as damage:
                 damage.offset += offset + FRAME_HEADER.size
@@ -271,10 +273,13 @@ def audit_node(
     """Check a data directory or an archive (docs/reference/chain-format.md, "How to verify").
 
     `cluster` is the id that it must have. `archive` has the pruned blocks of a data directory.
-    The node may be running. Raises OSError if a file cannot be read.
+    The node may be running. Raises OSError if a file cannot be read, and OtherFormat.
     """
     audit = audit or NodeAudit(path)
     audit.cluster = cluster
+    audit.format = find_format(path)
+    if audit.format.version != FORMAT_VERSION:
+        audit.notes.append(f"{path}: the blocks have format {audit.format.version}")
     _audit_identity(audit)
     with contextlib.closing(NodeFiles(path, archive)) as listed:
         _audit_snapshots(audit, listed)
@@ -295,12 +300,12 @@ def find_nodes(directory: Path) -> list[Path]:
 
 def compare_nodes(audits: Sequence[NodeAudit]) -> list[Problem]:
     """Where the chain of a node first differs from that of the nodes before it."""
-    agreed: dict[int, tuple[bytes, Path]] = {}
+    agreed: dict[tuple[int, int], tuple[bytes, Path]] = {}  # each format has its own chain
     problems = []
     for audit in audits:
         for height in sorted(audit.hashes):
             found = audit.hashes[height]
-            known, where = agreed.setdefault(height, (found, audit.path))
+            known, where = agreed.setdefault((audit.format.version, height), (found, audit.path))
             if known != found:
                 text = f"hash {found.hex()}, but {where} has {known.hex()}"
                 problems.append(Problem(audit.path, 0, height, text))

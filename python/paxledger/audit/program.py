@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import argparse
+import re
 import sys
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from .blocks import Block, Head, cluster_id, parse_command
+from .blocks import Block, Head, cluster_id
 from .checkpoints import Checkpoint, ClusterKeys
 from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
 from .proofs import BACKUP_MAGIC, verify_backup, verify_receipt
-from .reader import Damage
+from .reader import Damage, OtherFormat
 from .text_files import STANDARD_INPUT, open_input, read_lines, read_note
 
 _ZSTD_MAGIC = bytes.fromhex("28b52ffd")
@@ -38,7 +39,7 @@ class _Shown(NodeAudit):
         print(f"nonce {block.nonce} work_bits {block.work_bits}")
         for data in block.commands:
             try:
-                command = parse_command(data)
+                command = self.format.parse_command(data)
             except ValueError as error:
                 print(f"    {error}: {data[:64]!r}")
                 continue
@@ -77,7 +78,10 @@ def _audit_file(path: Path, keys: ClusterKeys) -> int:
             checkpoint, count = verify_backup(file, keys)
             print(f"{path}: a complete backup of {count} keys\n{_signed(checkpoint, keys)}")
             return 0
-        write = verify_receipt(start + file.read(), keys)
+        data = start + file.read()
+    if (named := re.match(rb"paxledger/(backup|receipt)/(\d{1,9})\n", data)) and int(named[2]) > 1:
+        raise OtherFormat.of(f"{path}: the {named[1].decode()}", int(named[2]), 1)
+    write = verify_receipt(data, keys)
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(write.timestamp // 10**6))
     print(f"{path}: {write.key!r} was set to {write.value!r}", end=" ")
     print(f"with revision {write.revision} in block {write.height}, at {when}")
@@ -167,6 +171,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if not keys or options.cluster or options.head or options.checkpoint or options.archive:
             parser.error("a file needs --keys, and no other option")
         return _audit_file(options.path, keys)
+    except OtherFormat as other:
+        print(other.text, file=sys.stderr)
+        return 2
     except Damage as damage:
         print(f"PROBLEM {damage.text}")
         return 1

@@ -13,6 +13,18 @@ class Damage(Exception):
         self.height = height
 
 
+class OtherFormat(Damage):
+    """Bytes of a format that this auditor cannot read. They may well be intact."""
+
+    @classmethod
+    def of(cls, what: str, found: object, own: int) -> OtherFormat:
+        """Say which version was found."""
+        return cls(
+            f"{what} has format {found}, and this auditor reads format {own}; "
+            "use that of the release that wrote it"
+        )
+
+
 class Reader:
     """Takes fields from the front of some bytes. Raises Damage if they end too early."""
 

@@ -8,6 +8,8 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import BinaryIO
 
+from .reader import OtherFormat
+
 STANDARD_INPUT = Path("/dev/stdin")
 
 
@@ -34,6 +36,10 @@ def read_lines(path: Path) -> list[str]:
 def read_note(path: Path) -> str:
     """Return a signed note, which may follow the keys, as in the trust file of a client."""
     lines = read_lines(path)
+    if lines and lines[0].startswith("paxledger/trust/"):
+        version = lines.pop(0).strip().removeprefix("paxledger/trust/")
+        if version != "1":
+            raise OtherFormat.of(f"{path}: the trust file", version, 1)
     if len(lines) > 1 and lines[1].startswith("node-"):
         origins = [at for at, line in enumerate(lines) if line.startswith("paxledger/")]
         lines = lines[origins[1] :] if len(origins) > 1 else []

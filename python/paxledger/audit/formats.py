@@ -1,0 +1,66 @@
+"""Tells which format a directory has, and how to read its blocks."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import compat
+from .block_files import FILE_NAME, crc32c, read_file_header, read_frames
+from .blocks import FORMAT_VERSION, Block, Command, decode_block, parse_command
+from .reader import Damage, OtherFormat
+
+DIRECTORY_VERSION = 3
+
+
+@dataclass(frozen=True)
+class ChainFormat:
+    """The readers for one chain."""
+
+    version: int = FORMAT_VERSION
+    decode_block: Callable[[bytes], Block] = decode_block
+    parse_command: Callable[[bytes], Command] = parse_command
+
+
+def _directory_version(root: Path) -> int | None:
+    """Return what an intact identity says."""
+    path = root / "identity"
+    data = path.read_bytes() if path.exists() else b""
+    found = re.fullmatch(rb"(paxledger-data-directory (\d+)\n.*)crc32c (\w{8})\n", data, re.DOTALL)
+    if not found or found[3] != b"%08x" % crc32c(found[1]):
+        return None
+    if b"\nstate upgrading\n" in data:
+        raise OtherFormat(f"{root}: its upgrade was interrupted; `paxledger upgrade` completes it")
+    return int(found[2])
+
+
+def _first_block_version(root: Path) -> int | None:
+    """Return the version of the first block, if its checksum is right."""
+    folder = root / "blocks" if (root / "blocks").is_dir() else root
+    paths = sorted(path for path in folder.iterdir() if FILE_NAME.fullmatch(path.name))
+    if not paths:
+        return None
+    with contextlib.suppress(Damage, FileNotFoundError), paths[0].open("rb") as file:
+        read_file_header(file)
+        for _, _, block in read_frames(file, os.fstat(file.fileno()).st_size):
+            return int.from_bytes(block[:2], "little")
+    return None
+
+
+def find_format(root: Path) -> ChainFormat:
+    """Return the format of a data directory or an archive. Raises OtherFormat or OSError."""
+    directory = _directory_version(root)
+    if directory == DIRECTORY_VERSION:
+        return ChainFormat()
+    if directory not in (None, 1):
+        raise OtherFormat.of(f"{root}: the directory", directory, DIRECTORY_VERSION)
+    version = _first_block_version(root) or directory or FORMAT_VERSION
+    if version > FORMAT_VERSION:
+        raise OtherFormat.of(f"{root}: the chain", version, FORMAT_VERSION)
+    if version == FORMAT_VERSION:
+        return ChainFormat()
+    return ChainFormat(1, compat.OldDecoder(), compat.parse_old_command)
