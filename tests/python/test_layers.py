@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from graphlib import TopologicalSorter
 
 from cluster import ROOT
@@ -10,8 +11,8 @@ from cluster import ROOT
 PACKAGE = ROOT / "python/paxledger"
 # From low to high.
 LAYERS = (
-    "_core errors _paths programs ports audit codecs display status chain _connection operations "
-    "client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
+    "_core errors _paths programs ports audit compat codecs display status chain _connection "
+    "operations client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
 ).split()
 
 
@@ -43,3 +44,23 @@ def test_modules_import_lower_layers_only() -> None:
         for other in graph[module]:
             assert other.partition(".")[0] in lower, f"{module} imports {other}"
     TopologicalSorter(graph).prepare()  # raises CycleError
+
+
+def naming(word: str) -> set[str]:
+    """Return the files with an import that has this word, also a relative one or one for types."""
+    return {
+        str(path.relative_to(PACKAGE))
+        for path in PACKAGE.rglob("*.py")
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        if isinstance(node, ast.Import | ast.ImportFrom)
+        and word in re.findall(r"\w+", ast.unparse(node))
+    }
+
+
+def test_only_two_hooks_use_the_readers_of_old_formats() -> None:
+    assert naming("compat") == {"audit/formats.py", "lab/result.py"}
+
+
+def test_plots_do_not_import_the_result() -> None:
+    assert "lab/result.py" in naming("plots")
+    assert "lab/plots.py" not in naming("result")

@@ -7,7 +7,7 @@ red for failures, black and grey for nodes, the others for groups of requests.
 from __future__ import annotations
 
 import io
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 import numpy as np
 import pandas as pd
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
     from matplotlib.axes import Axes
 
-    from paxledger.lab.result import Result
-
 _FAILED, _NO_WRITES = "#B00040", "#F8DCE4"
 _GROUPS = ("#0072B2", "#E69F00", "#009E73", "#56B4E9")
 _ROLES = {"leader": ("black", 0.75), "candidate": ("#CC79A7", 0.75), "follower": ("#BBBBBB", 0.25)}
@@ -35,6 +33,24 @@ _NAME_MAX, _FAULT_MAX = 24, 80  # letters; longer ones leave no room for the pan
 _BINS = 60  # of throughput and latency
 
 
+class Recording(Protocol):
+    """What is drawn of a `Result`."""
+
+    operations: pd.DataFrame
+    faults: pd.DataFrame
+    leaders: pd.DataFrame
+    heights: pd.DataFrame
+
+    @property
+    def duration(self) -> float:
+        """The length of the experiment in seconds."""
+
+    def gaps(self) -> pd.DataFrame:
+        """Return how long each fault interrupted the writes."""
+
+    def _states(self) -> pd.DataFrame: ...
+
+
 class SvgFigure(Figure):
     """A figure that notebooks show as SVG, whatever format the user has set for others."""
 
@@ -44,7 +60,7 @@ class SvgFigure(Figure):
         return file.getvalue()
 
 
-def plot(result: Result, *panels: str, title: str = "", by: str | None = None) -> Figure:
+def plot(result: Recording, *panels: str, title: str = "", by: str | None = None) -> Figure:
     """Draw panels over one time axis; see `Result.plot`."""
     panels = panels or ("throughput", "latency", "roles")
     for panel in panels:
@@ -92,7 +108,7 @@ def _draw_legend(ax: Axes) -> None:
         text.set(text=text.get_text().removeprefix(" "), **literal.LITERAL)  # see _groups
 
 
-def _shade_gaps(ax: Axes, result: Result, *, named: bool) -> None:
+def _shade_gaps(ax: Axes, result: Recording, *, named: bool) -> None:
     """Shade the gap after each fault, if it is wide enough to see."""
     operations, gaps = result.operations, result.gaps()
     last = operations.loc[operations["kind"] != "get", "end"].clip(upper=result.duration).max()
@@ -104,7 +120,7 @@ def _shade_gaps(ax: Axes, result: Result, *, named: bool) -> None:
         label = ""  # once is enough
 
 
-def _draw_faults(figure: Figure, ax: Axes, result: Result) -> None:
+def _draw_faults(figure: Figure, ax: Axes, result: Recording) -> None:
     """Name the faults above a panel, each on a line on which it covers no other one."""
     letter = result.duration / (_WIDTH_INCHES * 0.75) * _LETTER_INCHES
     free_from: list[float] = []
@@ -128,7 +144,7 @@ def _draw_faults(figure: Figure, ax: Axes, result: Result) -> None:
     figure.set_figheight(figure.get_figheight() + len(free_from) * _LANE_INCHES)
 
 
-def _groups(result: Result, by: str | None) -> Iterator[tuple[str, str, pd.DataFrame]]:
+def _groups(result: Recording, by: str | None) -> Iterator[tuple[str, str, pd.DataFrame]]:
     """Return the label, the colour and the answered requests of each group."""
     table = result.operations
     keys = table[by] if by else np.where(table["kind"] == "get", "reads", "writes")
@@ -143,7 +159,7 @@ def _groups(result: Result, by: str | None) -> Iterator[tuple[str, str, pd.DataF
             yield label, colour, table[(keys == name) & (table["outcome"] == "ok")]
 
 
-def _draw_throughput(ax: Axes, result: Result, by: str | None) -> None:
+def _draw_throughput(ax: Axes, result: Recording, by: str | None) -> None:
     edges = np.linspace(0, result.duration, _BINS + 1)
 
     def rate(rows: pd.DataFrame) -> Any:
@@ -160,7 +176,7 @@ def _draw_throughput(ax: Axes, result: Result, by: str | None) -> None:
     ax.set_ylabel("requests / s")
 
 
-def _draw_latency(ax: Axes, result: Result, by: str | None) -> None:
+def _draw_latency(ax: Axes, result: Recording, by: str | None) -> None:
     width = result.duration / _BINS
     middles = (np.arange(_BINS) + 0.5) * width
 
@@ -178,7 +194,7 @@ def _draw_latency(ax: Axes, result: Result, by: str | None) -> None:
     ax.set_ylabel("median latency (ms)")
 
 
-def _draw_roles(ax: Axes, result: Result) -> None:
+def _draw_roles(ax: Axes, result: Recording) -> None:
     # `leaders` knows what happened between two samples. Of rows at the same time, the last counts.
     ended = result.leaders.assign(time=result.leaders["end"], role="follower")
     begun = result.leaders.assign(time=result.leaders["start"], role="leader")
@@ -197,7 +213,7 @@ def _draw_roles(ax: Axes, result: Result) -> None:
             ax.broken_barh(bars, (place - height / 2, height), color=colour, lw=0)
 
 
-def _draw_lag(ax: Axes, result: Result) -> None:
+def _draw_lag(ax: Axes, result: Recording) -> None:
     """Draw how many blocks each node is behind, all with the same scale."""
     heights = result.heights[["time", "node", "height"]].copy()
     heights["height"] = heights.groupby("node")["height"].ffill()  # of nodes that are down
@@ -211,7 +227,7 @@ def _draw_lag(ax: Axes, result: Result) -> None:
         label = ""
 
 
-def _node_rows(ax: Axes, result: Result) -> list[int]:
+def _node_rows(ax: Axes, result: Recording) -> list[int]:
     """Give each node a row, the first one on top."""
     nodes = sorted(result.heights["node"].unique())
     ax.set_yticks(range(len(nodes)), [f"node {node}" for node in nodes])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import os
 from typing import TYPE_CHECKING, Any
 
@@ -13,9 +14,12 @@ from pyarrow import parquet
 
 from paxledger import display
 from paxledger._paths import typed_path
+from paxledger.compat import lab_result
 from paxledger.lab import plots
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
@@ -59,6 +63,7 @@ SCHEMAS = {
     ),
 }
 _METADATA_KEY = b"paxledger"
+_VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # also that of files without the key
 _STOPPING = ("kill", "stop", "crash", "lose_disk", "pause")  # kinds of faults
 
 
@@ -115,7 +120,8 @@ class Result:
         stopped = self.faults[self.faults["kind"].isin(_STOPPING)]
         if stopped.empty:
             return samples
-        rows = pd.DataFrame({"time": stopped["start"], "node": stopped["nodes"].astype(int)})
+        rows = pd.DataFrame({"time": stopped["start"], "node": stopped["nodes"].str.split()})
+        rows = rows.explode("node").dropna().astype({"node": int})
         rows = rows.assign(role="unreachable", ballot="")
         return pd.concat([samples, rows]).sort_values("time", kind="stable", ignore_index=True)
 
@@ -218,27 +224,50 @@ class Result:
             True
         """
         path = typed_path(directory, "directory")
+        text = json.dumps(_finite(self.metadata), allow_nan=False)
+        metadata = {_METADATA_KEY: text.encode(), _VERSION_KEY: _VERSION}
         path.mkdir(exist_ok=True)
         for name, schema in SCHEMAS.items():
-            metadata = {_METADATA_KEY: json.dumps(self.metadata).encode()}
             table = pa.Table.from_pandas(getattr(self, name), schema, preserve_index=False)
             parquet.write_table(table.replace_schema_metadata(metadata), path / f"{name}.parquet")
 
     @classmethod
     def load(cls, directory: str | os.PathLike[str]) -> Result:
-        """Return a saved result.
+        """Return a saved result, also one of an older release.
 
         Raises:
             FileNotFoundError: There is none.
-            ValueError: It was saved by another program.
+            ValueError: It was saved by another program, or by a newer release.
         """
         path = typed_path(directory, "directory")
-        tables = {name: parquet.read_table(path / f"{name}.parquet") for name in SCHEMAS}
-        metadata = tables["operations"].schema.metadata or {}
-        if _METADATA_KEY not in metadata:
-            raise ValueError(f"not a result of paxledger.lab: {os.fspath(directory)}")
-        frames = {name: table.to_pandas() for name, table in tables.items()}
-        return cls(metadata=json.loads(metadata[_METADATA_KEY]), **frames)
+        stored = {} if path.is_file() else parquet.read_schema(path / "operations.parquet").metadata
+        stored = stored or {}
+        if (version := stored.get(_VERSION_KEY, _VERSION)) != _VERSION:
+            raise ValueError(
+                f"{path} is a result of version {version.decode()}, and this package reads up to "
+                f"{_VERSION.decode()}; use the release that wrote it"
+            )
+        if _METADATA_KEY not in stored:
+            return cls._load_old(path)
+        metadata = json.loads(stored[_METADATA_KEY])
+        for action in metadata.get("schedule", ()):
+            if isinstance(action, dict) and action.get("until", 0) is None:
+                action["until"] = math.inf
+        frames = {
+            name: parquet.read_table(path / f"{name}.parquet").to_pandas() for name in SCHEMAS
+        }
+        return cls(metadata=metadata, **frames)
+
+    @classmethod
+    def _load_old(cls, path: Path) -> Result:
+        """Load version 1, and keep the columns that only it has."""
+        metadata, frames = lab_result.read(path)
+        result = cls(metadata=metadata, **frames)
+        for name, frame in frames.items():
+            for column in frame.columns.difference(SCHEMAS[name].names):
+                rows = frame.sort_values(SCHEMAS[name].names[0], kind="stable", ignore_index=True)
+                getattr(result, name)[column] = rows[column]
+        return result
 
     # --- plots
 
@@ -285,6 +314,15 @@ def gaps_after(times: Any, starts: Any, ends: Any) -> Any:
     order = np.argsort(starts)
     first_ends = np.append(np.minimum.accumulate(ends[order][::-1])[::-1], np.nan)
     return first_ends[np.searchsorted(starts[order], times)] - times
+
+
+def _finite(value: Any) -> Any:
+    """Replace the numbers that JSON does not have by None."""
+    if isinstance(value, dict):
+        return {name: _finite(each) for name, each in value.items()}
+    if isinstance(value, list | tuple):
+        return [_finite(each) for each in value]
+    return None if isinstance(value, float) and not math.isfinite(value) else value
 
 
 def _count(rows: pd.DataFrame, word: str) -> str:
