@@ -47,16 +47,26 @@ def check_it_serves(folder, expected):
     assert folder.json("verify")["ok"]
 
 
+def after_the_upgrade(item):
+    """A key whose prefix is reserved today gets another (docs/guide/upgrade.md)."""
+    key = re.sub(b"^\xffpaxledger/", b"\xffpaxledger_", as_bytes(item, "key"))
+    others = {name: value for name, value in item.items() if name != "key"}
+    return {**others, "key_base64": base64.b64encode(key)}
+
+
 def check_cluster(folder, expected):
     assert audit.main([str(folder.path / "data")]) == 0
+    assert folder.json("verify", "--data-dir", "data")["ok"]
+    log = ["log", "--from", expected["height"], "--to", expected["height"]]
+    if expected["release"] == "6ae62e5":  # its chain is kept beside the new one
+        log.append("--before-upgrade")
+        expected["items"] = [after_the_upgrade(item) for item in expected["items"]]
     folder.json("up")
     folder.json("fault", "heal")  # waits until every node has every block
     check_items(folder.json("scan")["items"], expected)
     for node in (1, 2, 3):
         check_items(folder.json("scan", "--node", node)["items"], expected)
-    (block,) = folder.json("log", "--from", expected["height"], "--to", expected["height"])[
-        "blocks"
-    ]
+    (block,) = folder.json(*log)["blocks"]
     assert block["hash"] == expected["head"]
     if "trust_file" in expected:  # the history continues the checkpoint that was kept
         shutil.copy(folder.path / expected["trust_file"], folder.path / "data/client.trust")
