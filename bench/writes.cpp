@@ -212,10 +212,7 @@ class Cluster {
         if (node->is_leader()) leader_ = node.get();
       }
     }
-    kv::Command open;
-    open.kind = kv::CommandKind::open_session;
-    open.session = SessionId(1);
-    open.argument = 30'000;
+    const kv::Command open{kv::OpenSession{30'000}, SessionId(1)};
     wire::RequestWriter writer(cluster_);
     invariant(writer.add(wire::ExecuteRequest{0, 5000, SharedBytes(kv::encode_command(open))}),
               "a packet has room for a request");
@@ -228,15 +225,13 @@ class Cluster {
     std::vector<wire::RequestWriter> writers(std::min(count, kConnections),
                                              wire::RequestWriter(cluster_));
     kv::Command put;
-    put.kind = kv::CommandKind::put;
     put.session = SessionId(1);
     put.acknowledged = Sequence(sequence_);
     for (std::size_t i = 0; i < count; ++i) {
       put.sequence = Sequence(++sequence_);
       const std::string key = "bench/" + std::to_string(sequence_ * 7919 % 10'000);
       const std::string value(256, static_cast<char>(sequence_));
-      put.key = key;
-      put.value = value;
+      put.operation = kv::Put{key, value};
       invariant(writers[i % writers.size()].add(
                     wire::ExecuteRequest{sequence_, 5000, SharedBytes(kv::encode_command(put))}),
                 "the puts of one connection fit into a packet");

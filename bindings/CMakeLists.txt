@@ -10,7 +10,7 @@ set_target_properties(paxledger_core PROPERTIES OUTPUT_NAME _core
 target_include_directories(paxledger_core PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(paxledger_core PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 target_link_libraries(paxledger_core PRIVATE paxledger_options paxledger::client
-                                             paxledger::control paxledger::node_configuration
+                                             paxledger::control paxledger::config
                                              paxledger::sim paxledger::compat)
 install(TARGETS paxledger_core LIBRARY DESTINATION paxledger COMPONENT python)
 # What a notebook shows of a cluster.

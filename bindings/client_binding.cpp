@@ -15,9 +15,9 @@
 
 #include "client/receipt.hpp"
 #include "client/signer_keys.hpp"
+#include "config/configuration.hpp"
 #include "control/client_options.hpp"
 #include "errors.hpp"
-#include "node/configuration.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
@@ -25,7 +25,6 @@ namespace py = pybind11;
 namespace {
 
 using client::CallOptions;
-using client::ReadMode;
 
 using Clock = std::chrono::steady_clock;
 
@@ -139,19 +138,20 @@ ClientBinding::Started ClientBinding::begin(const Call& call, Start start) {
   return Started(py::cast(operation));
 }
 
-ClientBinding::Started ClientBinding::execute(const kv::Command& command, const Call& call) {
+ClientBinding::Started ClientBinding::execute(const kv::Operation& command, const Call& call) {
   return begin(call, [&](const CallOptions& options, auto done) {
     client_->execute(command, options, client::Client::Callback(std::move(done)));
   });
 }
 
-ClientBinding::Started ClientBinding::get(std::string_view key, ReadMode mode, const Call& call) {
+ClientBinding::Started ClientBinding::get(std::string_view key, kv::Consistency mode,
+                                          const Call& call) {
   return begin(call, [&](const CallOptions& options, auto done) {
     client_->get(key, mode, options, client::Client::Callback(std::move(done)));
   });
 }
 
-ClientBinding::Started ClientBinding::put_with_receipt(const kv::Command& command,
+ClientBinding::Started ClientBinding::put_with_receipt(const kv::Put& command,
                                                        const std::filesystem::path& file,
                                                        const Call& call) {
   return begin(call, [&](const CallOptions& options, const auto& done) {
@@ -248,7 +248,7 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                            const std::optional<std::filesystem::path>& trust_file) {
   client::Options options;
   if (file) {
-    const auto configuration = value_or_raise(node::read_configuration(*file));
+    const auto configuration = value_or_raise(config::read_configuration(*file));
     options = value_or_raise(control::client_options(configuration));
   }
   options.endpoints = std::move(endpoints);
@@ -267,39 +267,33 @@ ClientBinding::Call call_of(double timeout_s, int endpoint, const Queue& queue) 
   return {timeout_s, endpoint, queue.value_or(nullptr)};
 }
 
-constexpr auto kWrites = {kv::CommandKind::put, kv::CommandKind::remove,
-                          kv::CommandKind::compare_and_put};
-
 // A number of the enumeration; the enumeration itself would be read by Python code, at each call.
-ReadMode mode_of(int number) {
-  if (number < 0 || number > static_cast<int>(ReadMode::ledger)) {
+kv::Consistency mode_of(int number) {
+  if (number < 0 || number > static_cast<int>(kv::Consistency::ledger)) {
     throw py::value_error("there is no ReadMode " + std::to_string(number));
   }
-  return static_cast<ReadMode>(number);
-}
-
-kv::CommandKind kind_of(int number) {
-  for (const auto kind : kWrites) {
-    if (number == static_cast<int>(kind)) return kind;
-  }
-  throw py::value_error("there is no CommandKind " + std::to_string(number));
+  return static_cast<kv::Consistency>(number);
 }
 
 std::string_view view_of(const py::bytes& bytes) {
   return std::string_view(bytes);
 }
 
+kv::Put put_of(const py::bytes& key, const py::bytes& value,
+               std::optional<std::uint64_t> revision) {
+  kv::Put put{view_of(key), view_of(value)};
+  if (revision) put.if_revision = Revision(*revision);
+  return put;
+}
+
 }  // namespace
 
 void define_client(py::module_& module) {
-  py::native_enum<ReadMode>(module, "ReadMode", "enum.IntEnum", "How fresh a read must be.")
-      .value("linearizable", ReadMode::linearizable)
-      .value("local", ReadMode::local)
-      .value("ledger", ReadMode::ledger)
+  py::native_enum<kv::Consistency>(module, "ReadMode", "enum.IntEnum", "How fresh a read must be.")
+      .value("linearizable", kv::Consistency::linearizable)
+      .value("local", kv::Consistency::local)
+      .value("ledger", kv::Consistency::ledger)
       .finalize();
-  py::native_enum<kv::CommandKind> kinds(module, "CommandKind", "enum.IntEnum", "The writes.");
-  for (const auto kind : kWrites) kinds.value(std::string(to_string(kind)).c_str(), kind);
-  kinds.finalize();
 
   define_completions(module);
 
@@ -313,17 +307,19 @@ void define_client(py::module_& module) {
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
            py::arg("trust_file") = py::none())
       .def(
-          "execute",
-          [](ClientBinding& self, int kind, const py::bytes& key, const py::bytes& value,
-             std::uint64_t revision, double t, int e, const Queue& q) {
-            return self.execute({.kind = kind_of(kind),
-                                 .argument = revision,
-                                 .key = view_of(key),
-                                 .value = view_of(value)},
-                                call_of(t, e, q));
+          "put",
+          [](ClientBinding& self, const py::bytes& key, const py::bytes& value,
+             std::optional<std::uint64_t> revision, double t, int e, const Queue& q) {
+            return self.execute(put_of(key, value, revision), call_of(t, e, q));
           },
-          py::arg("kind"), py::arg("key"), py::arg("value"), py::arg("revision"), timeout, endpoint,
-          queue, "Runs a CommandKind.")
+          py::arg("key"), py::arg("value"), py::arg("revision"), timeout, endpoint, queue)
+      .def(
+          "remove",
+          [](ClientBinding& self, const py::bytes& key, std::uint64_t revision, double t, int e,
+             const Queue& q) {
+            return self.execute(kv::Remove{view_of(key), Revision(revision)}, call_of(t, e, q));
+          },
+          py::arg("key"), py::arg("revision"), timeout, endpoint, queue)
       .def(
           "get",
           [](ClientBinding& self, const py::bytes& key, int mode, double t, int e, const Queue& q) {
@@ -332,16 +328,12 @@ void define_client(py::module_& module) {
           py::arg("key"), py::arg("mode"), timeout, endpoint, queue)
       .def(
           "put_with_receipt",
-          [](ClientBinding& self, int kind, const py::bytes& key, const py::bytes& value,
-             std::uint64_t revision, const std::filesystem::path& file, double t, const Queue& q) {
-            return self.put_with_receipt({.kind = kind_of(kind),
-                                          .argument = revision,
-                                          .key = view_of(key),
-                                          .value = view_of(value)},
-                                         file, call_of(t, -1, q));
+          [](ClientBinding& self, const py::bytes& key, const py::bytes& value,
+             std::optional<std::uint64_t> revision, const std::filesystem::path& file, double t,
+             const Queue& q) {
+            return self.put_with_receipt(put_of(key, value, revision), file, call_of(t, -1, q));
           },
-          py::arg("kind"), py::arg("key"), py::arg("value"), py::arg("revision"), py::arg("file"),
-          timeout, queue)
+          py::arg("key"), py::arg("value"), py::arg("revision"), py::arg("file"), timeout, queue)
       .def(
           "get_verified",
           [](ClientBinding& self, const py::bytes& key, double t, int e, const Queue& q) {

@@ -43,10 +43,10 @@ class ClientBinding {
 
   // Each returns a token of the queue, or an Operation.
   using Started = pybind11::typing::Union<Operation, int>;
-  Started execute(const kv::Command& command, const Call& call);
-  Started get(std::string_view key, client::ReadMode mode, const Call& call);
+  Started execute(const kv::Operation& command, const Call& call);
+  Started get(std::string_view key, kv::Consistency mode, const Call& call);
   // If only the receipt fails, the outcome is ok and has a message.
-  Started put_with_receipt(const kv::Command& command, const std::filesystem::path& file,
+  Started put_with_receipt(const kv::Put& command, const std::filesystem::path& file,
                            const Call& call);
   Started get_verified(std::string_view key, const Call& call);
   Started scan(client::Query query, bool verify, const Call& call);

@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
+#include "config/configuration.hpp"
 #include "control/local_cluster.hpp"
 #include "errors.hpp"
-#include "node/configuration.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
@@ -45,9 +45,9 @@ py::str path_text(const std::filesystem::path& path) {
   return py::reinterpret_steal<py::str>(decoded);
 }
 
-py::dict to_python(const node::Configuration& configuration) {
+py::dict to_python(const config::Configuration& configuration) {
   py::list nodes;
-  for (const node::NodeEntry& entry : configuration.nodes) {
+  for (const config::NodeEntry& entry : configuration.nodes) {
     py::dict each;
     each["id"] = entry.id.value();
     each["peer"] = entry.peer.text();
@@ -119,7 +119,7 @@ class ClusterBinding {
 
   ClusterBinding(const std::filesystem::path& file, const std::filesystem::path& daemon,
                  const Progress& progress)
-      : configuration_(value_or_raise(node::read_configuration(file))),
+      : configuration_(value_or_raise(config::read_configuration(file))),
         cluster_(configuration_, daemon,
                  [progress](const std::string& line) { tell(progress, line); }),
         observer_(configuration_, daemon) {
@@ -246,7 +246,7 @@ class ClusterBinding {
                  "ends it by raising an exception"});
   }
 
-  const node::Configuration configuration_;
+  const config::Configuration configuration_;
   std::atomic<bool> ended_ = false;
   std::atomic<Owner> owner_ = Owner::unknown;
   std::timed_mutex mutex_;  // never waited for with the GIL
@@ -300,7 +300,7 @@ void define_cluster(py::module_& module) {
   module.def(
       "read_configuration",
       [](const std::filesystem::path& file) {
-        return to_python(value_or_raise(node::read_configuration(file)));
+        return to_python(value_or_raise(config::read_configuration(file)));
       },
       py::arg("file"), "The content of a cluster.yaml.");
   py::class_<ClusterBinding>(module, "LocalCluster", "The nodes of a cluster.yaml as processes.")

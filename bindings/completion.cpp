@@ -56,7 +56,7 @@ std::optional<PythonPage> next_page(client::Spool& pages) {
   const client::Page page = value_or_raise(pages.pop());
   PythonPage items(py::list(page.items.size()));
   for (std::size_t at = 0; at < page.items.size(); ++at) {
-    const wire::ScanItem& item = page.items[at];
+    const kv::ScanItem& item = page.items[at];
     items[at] = py::make_tuple(bytes_of(item.key), bytes_of(item.value), item.revision.value());
   }
   return items;

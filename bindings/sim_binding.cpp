@@ -14,10 +14,10 @@
 
 #include "errors.hpp"
 #include "ledger/block.hpp"
-#include "sim/broken_invariant.hpp"
-#include "sim/live_view.hpp"
-#include "sim/plan_json.hpp"
-#include "sim/simulation.hpp"
+#include "sim/checks/broken_invariant.hpp"
+#include "sim/plan/plan_json.hpp"
+#include "sim/run/live_view.hpp"
+#include "sim/run/simulation.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
@@ -275,7 +275,7 @@ class RecordedSimulation {
     const auto page = kv::scan(simulation_->world().replica(node).applied().store().tree(), "", "",
                                SIZE_MAX, SIZE_MAX);
     for (const auto& item : page.items) {
-      all[py::bytes(item.key)] = py::bytes(std::string(item.value.view()));
+      all[py::bytes(std::string(item.key.view()))] = py::bytes(std::string(item.value.view()));
     }
     return all;
   }
@@ -445,13 +445,8 @@ class RecordedSimulation {
 
   // Errors: bad_request, too_large.
   [[nodiscard]] static Result<void> check(const std::string& key, const std::string& value) {
-    kv::Command command;
-    command.kind = kv::CommandKind::put;
-    command.session = SessionId(1);
-    command.sequence = Sequence(1);
-    command.key = key;
-    command.value = value;
-    auto parsed = kv::parse_command(kv::encode_command(command));
+    const auto parsed =
+        kv::parse_command(kv::encode_command({kv::Put{key, value}, SessionId(1), Sequence(1)}));
     if (!parsed) return parsed.error();
     return {};
   }

@@ -22,14 +22,15 @@ function(paxledger_library name)
   add_library(paxledger::${name} ALIAS paxledger_${name})
 endfunction()
 
-# paxledger_module(NAME [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
+# paxledger_module(NAME [FOLDERS subfolder…] [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
 #
 # One folder = one module = one static library `paxledger_NAME` with the alias `paxledger::NAME`,
-# made of every .cpp file of the folder but main.cpp. DEPS are the modules that it may include
+# made of every .cpp file of the folder and FOLDERS but main.cpp. DEPS are the modules that it may include
 # (scripts/check_includes.py checks them against its table).
 function(paxledger_module name)
-  cmake_parse_arguments(ARG "" "" "DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  cmake_parse_arguments(ARG "" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
+  list(TRANSFORM ARG_FOLDERS APPEND /*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS *.cpp ${ARG_FOLDERS})
   list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
   if(NOT sources)
     set(sources ${stand_in})
@@ -55,12 +56,12 @@ function(paxledger_build_quickly name)
   endif()
 endfunction()
 
-# paxledger_program(NAME [SOURCES file…] [DEPS module…] [LIBS library…])
+# paxledger_program(NAME [FOLDER subfolder] [DEPS module…] [LIBS library…])
 #
-# The program NAME from the folder's main.cpp and SOURCES, put into PAXLEDGER_BIN_DIR (build/bin for the
+# The program NAME from the folder's main.cpp and the files of FOLDER, put into PAXLEDGER_BIN_DIR (build/bin for the
 # release preset) and installed with the project.
 function(paxledger_program name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS;LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "" "FOLDER" "DEPS;LIBS" ${ARGN})
   if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
     message(WARNING "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp is missing, so ${name} is not built")
     return()
@@ -74,7 +75,11 @@ function(paxledger_program name)
     install(PROGRAMS ${prebuilt_PAXLEDGER_BIN_DIR}/${name} DESTINATION ${folder} COMPONENT python)
     return()
   endif()
-  add_executable(program_${name} main.cpp ${ARG_SOURCES})
+  set(sources)
+  if(ARG_FOLDER)
+    file(GLOB sources CONFIGURE_DEPENDS ${ARG_FOLDER}/*.cpp)
+  endif()
+  add_executable(program_${name} main.cpp ${sources})
   set_target_properties(program_${name} PROPERTIES OUTPUT_NAME ${name}
                                                    RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
   target_link_libraries(program_${name} PRIVATE paxledger_options ${ARG_LIBS})

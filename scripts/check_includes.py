@@ -25,27 +25,26 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
     "client": frozenset({"base", "wire", "ledger", "net", "kv"}),
+    "config": frozenset(
+        {"base", "ledger", "net", "kv/user.hpp", "engine/settings.hpp", "client/client.hpp"}
+    ),
     "node": frozenset(
-        {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "net", "client/client.hpp"}
+        {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "net", "config"}
     ),
     "control": frozenset(
         {
             "base",
             "client",
             "net/address.hpp",
-            "node/configuration.hpp",
-            "node/node_list.hpp",
-            "node/replace_file.hpp",
+            "config",
             "storage/directory.hpp",
             "storage/posix_disk.hpp",
             "wire/peer_messages.hpp",
         }
     ),
-    "paxledger": frozenset(
-        {"base", "client", "ledger", "control/client_options.hpp", "node/configuration.hpp"}
-    ),
+    "paxledger": frozenset({"base", "client", "ledger", "control/client_options.hpp", "config"}),
     "console": frozenset(
-        {"base", "client", "control", "ledger", "kv", "net/address.hpp", "node/configuration.hpp"}
+        {"base", "client", "control", "ledger", "kv", "net/address.hpp", "config"}
     ),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage"}),
     "compat": frozenset({"base", "ledger", "kv", "engine", "storage"}),
@@ -58,20 +57,13 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "control",
             "sim",
             "ledger",
-            "engine/membership_change.hpp",
             "engine/snapshot.hpp",
             "kv",
             "net/address.hpp",
             "net/curve.hpp",
             "net/input_file.hpp",
             "net/key_file.hpp",
-            "node/address_book.hpp",
-            "node/argument_checks.hpp",
-            "node/configuration.hpp",
-            "node/node_list.hpp",
-            "node/quantities.hpp",
-            "node/replace_file.hpp",
-            "node/typed_path.hpp",
+            "config",
             "storage/lost_blocks.hpp",
             "storage/posix_disk.hpp",
             "storage/recovery.hpp",
@@ -82,11 +74,11 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
 
 # `compat` reads the formats of old releases. Only these files call it, each through one header.
 COMPAT_HOOKS = {
-    "cli/export_file.cpp": "compat/old_export.hpp",
-    "cli/log_command.cpp": "compat/old_directory.hpp",
-    "cli/sim_command.cpp": "compat/sim_case.hpp",
-    "cli/upgrade_command.cpp": "compat/upgrade.hpp",
-    "cli/verify_command.cpp": "compat/old_directory.hpp",
+    "cli/history/export_file.cpp": "compat/old_export.hpp",
+    "cli/history/log_command.cpp": "compat/old_directory.hpp",
+    "cli/simulator/sim_command.cpp": "compat/sim_case.hpp",
+    "cli/cluster/upgrade_command.cpp": "compat/upgrade.hpp",
+    "cli/history/verify_command.cpp": "compat/old_directory.hpp",
 }
 
 # The modules that are a function of their inputs alone.
@@ -103,7 +95,7 @@ IMPURE_HEADERS = frozenset(
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 MODULE_CALL = re.compile(r"paxledger_(module|program)\s*\(([^)]*)\)")
-KEYWORDS = frozenset({"DEPS", "LIBS", "PRIVATE_LIBS"})
+KEYWORDS = frozenset({"FOLDER", "FOLDERS", "DEPS", "LIBS", "PRIVATE_LIBS"})
 
 
 def is_allowed(module: str, header: str) -> bool:
@@ -140,14 +132,8 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
 
 
 def linkable(module: str) -> set[str]:
-    """The targets that `module` may link: its row, and for one header the target that defines it.
-
-    A header like node/configuration.hpp may come with a target of its own, node_configuration.
-    """
-    targets = set()
-    for entry in MAY_INCLUDE[module]:
-        targets |= {entry.split("/")[0], entry.removesuffix(".hpp").replace("/", "_")}
-    return targets
+    """The targets that `module` may link: its row, and for one header its module."""
+    return {entry.split("/")[0] for entry in MAY_INCLUDE[module]}
 
 
 def check_cmake(cpp: Path, path: Path) -> list[str]:

@@ -64,7 +64,7 @@ def main(build: str, output: str, *names: str) -> None:
     entries = json.loads(Path(build, "compile_commands.json").read_text(encoding="utf-8"))
     text = json.dumps(database(entries, files, ROOT, folder), indent=1)
     (folder / "compile_commands.json").write_text(text, encoding="utf-8")
-    print("(" + "|".join([r"cpp/[a-z]+/[a-z0-9_]+\.[ch]pp", *names]) + ")$")
+    print("(" + "|".join([r"cpp/[a-z/]+/[a-z0-9_]+\.[ch]pp", *names]) + ")$")
 
 
 if __name__ == "__main__":

@@ -50,9 +50,9 @@ def planted_text(bug: Bug) -> str:
 def plant(root: Path, bugs: list[Bug]) -> dict[str, str]:
     """The texts of all copies by their path below cpp/."""
     texts = {
-        f"{module}/{path.name}": path.read_text(encoding="utf-8")
+        path.relative_to(root / "cpp").as_posix(): path.read_text(encoding="utf-8")
         for module in MODULES
-        for path in sorted((root / "cpp" / module).glob("*.[ch]pp"))
+        for path in sorted((root / "cpp" / module).rglob("*.[ch]pp"))
     }
     original = dict(texts)
     faults = []

@@ -62,6 +62,7 @@ if(TARGET sim_test)
   set_tests_properties(simulated_disks PROPERTIES LABELS sim TIMEOUT 600 COST 190)
 endif()
 paxledger_test(net LIBS paxledger::zmq paxledger::msgpack LABELS threads)
+paxledger_test(config LIBS paxledger::yaml)
 paxledger_test(node LIBS paxledger::zmq paxledger::yaml paxledger::json
                LABELS threads)
 paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
@@ -69,7 +70,7 @@ paxledger_test(control LIBS paxledger::json paxledger::zmq paxledger::msgpack LA
 paxledger_test(console LABELS threads)
 paxledger_test(cli LIBS paxledger::json paxledger::cli11 paxledger::zmq)
 if(TARGET cli_test)
-  target_sources(cli_test PRIVATE ${PROJECT_SOURCE_DIR}/cpp/cli/start_simulator.cpp)
+  target_sources(cli_test PRIVATE ${PROJECT_SOURCE_DIR}/cpp/cli/launcher/start_simulator.cpp)
 endif()
 
 file(GLOB scenario_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenario/*.cpp)

@@ -10,12 +10,12 @@
 #include <set>
 
 #include "cli/commands.hpp"
-#include "cli/escape.hpp"
-#include "cli/progress.hpp"
-#include "cli/report.hpp"
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/progress.hpp"
+#include "cli/terminal/report.hpp"
 #include "client/client.hpp"
+#include "config/argument_checks.hpp"
 #include "ledger/block.hpp"
-#include "node/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -106,9 +106,9 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   line.app.footer(kExitCodes);
   // An empty prefix means all keys. The client refuses an empty key, with its own exit code.
   const std::set<std::string> may_be_empty{"key", "value", "prefix", "--prefix"};
-  node::check_arguments(line.app, may_be_empty);
+  config::check_arguments(line.app, may_be_empty);
   try {
-    line.app.parse(node::parser_input(arguments, may_be_empty));
+    line.app.parse(config::parser_input(arguments, may_be_empty));
     common.is_output_taken = line.claim_streams();
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return line.app.exit(error);  // help, or the version

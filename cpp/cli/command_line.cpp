@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "cli/commands.hpp"
-#include "cli/streams.hpp"
-#include "node/quantities.hpp"
-#include "node/typed_path.hpp"
+#include "cli/terminal/streams.hpp"
+#include "config/quantities.hpp"
+#include "config/typed_path.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -26,7 +26,7 @@ CLI::Option* add_path_option(CLI::App& app, const std::string& name, std::string
     // A shell leaves the tilde of --file=~/x alone.
     std::error_code unknown;
     if (text.starts_with("~/") && !std::filesystem::exists("~", unknown)) {
-      const auto path = node::expand_home(text);
+      const auto path = config::expand_home(text);
       if (!path) return path.error().message;
       text = *path;
     }
@@ -94,13 +94,13 @@ CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& targ
 CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
                           const std::string& description) {
   const auto parse = [&target, name](const std::string& text) {
-    const auto duration = node::parse_duration(text);
+    const auto duration = config::parse_duration(text);
     if (!duration) throw CLI::ValidationError(name, duration.error().message);
     target = *duration;
   };
   auto* option = app.add_option_function<std::string>(name, parse, description);
   option->type_name("DURATION");
-  if (target > Duration::zero()) option->default_str(node::format_duration(target));
+  if (target > Duration::zero()) option->default_str(config::format_duration(target));
   return option;
 }
 

@@ -1,5 +1,5 @@
 // The commands of `paxledger`. Each file declares the options of its commands beside what they do.
-// node/argument_checks.hpp has the rules for all values.
+// config/argument_checks.hpp has the rules for all values.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -9,7 +9,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/report.hpp"
+#include "cli/terminal/report.hpp"
 #include "net/input_file.hpp"
 
 namespace paxledger::cli {
@@ -24,7 +24,8 @@ struct CommandLine {
   // Adds a command to `parent`, which is `app` or a group of commands.
   CLI::App* add(CLI::App& parent, const char* name, const char* description, Action action);
 
-  // A file to read or to write. `-` becomes kStandardInput or kStandardOutput (cli/streams.hpp).
+  // A file to read or to write. `-` becomes kStandardInput or kStandardOutput
+  // (cli/terminal/streams.hpp).
   CLI::Option* add_input(CLI::App& command, const std::string& name, std::string& target,
                          const std::string& description);
   CLI::Option* add_output(CLI::App& command, const std::string& name, std::string& target,

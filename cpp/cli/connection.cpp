@@ -16,9 +16,9 @@
 #include <utility>
 
 #include "base/text.hpp"
-#include "cli/new_cluster.hpp"
-#include "cli/progress.hpp"
-#include "cli/streams.hpp"
+#include "cli/recovery/new_cluster.hpp"
+#include "cli/terminal/progress.hpp"
+#include "cli/terminal/streams.hpp"
 #include "control/client_options.hpp"
 #include "ledger/sha256.hpp"
 
@@ -32,13 +32,13 @@ bool is_piped(const CommonOptions& options) {
           !std::filesystem::exists(std::filesystem::canonical(options.file, missing), missing));
 }
 
-Result<node::Configuration> read_configuration(const CommonOptions& options) {
+Result<config::Configuration> read_configuration(const CommonOptions& options) {
   if (is_piped(options)) {
     const auto bytes = net::read_whole_file(options.file);
     if (!bytes) return bytes.error();
     // As if it were a file of this folder.
-    return node::read_configuration(options.file == kStandardInput ? "(standard input)" : "(pipe)",
-                                    *bytes);
+    return config::read_configuration(
+        options.file == kStandardInput ? "(standard input)" : "(pipe)", *bytes);
   }
   std::error_code ignored;
   if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
@@ -48,7 +48,7 @@ Result<node::Configuration> read_configuration(const CommonOptions& options) {
         "-f FILE names another configuration, and --endpoint HOST:PORT a node"};
   }
   auto configuration =
-      node::read_configuration(options.file.empty() ? "cluster.yaml" : options.file);
+      config::read_configuration(options.file.empty() ? "cluster.yaml" : options.file);
   if (!configuration) return configuration;
   if (auto complete = check_complete(*configuration); !complete) return complete.error();
   return configuration;

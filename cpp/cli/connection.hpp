@@ -12,18 +12,18 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/json.hpp"
-#include "cli/report.hpp"
+#include "cli/terminal/json.hpp"
+#include "cli/terminal/report.hpp"
 #include "client/client.hpp"
 #include "client/verifier.hpp"
+#include "config/configuration.hpp"
 #include "control/local_cluster.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger::cli {
 
 // Endpoints are indices into the client's list.
 struct Connection {
-  std::optional<node::Configuration> configuration;  // none with --endpoint
+  std::optional<config::Configuration> configuration;  // none with --endpoint
   std::unique_ptr<client::Client> client;
   Duration status_timeout{0};      // for questions to every node
   std::filesystem::path data_dir;  // if the configuration has nodes of this machine

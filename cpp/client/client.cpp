@@ -76,10 +76,6 @@ Error page_error(const wire::ClientReply& reply) {
           value->message.empty() ? std::string(to_string(value->code)) : value->message};
 }
 
-wire::Consistency consistency_of(ReadMode mode) {
-  return mode == ReadMode::local ? wire::Consistency::local : wire::Consistency::linearizable;
-}
-
 }  // namespace
 
 Result<void> check_sizes(std::string_view key, std::string_view value) {
@@ -90,7 +86,8 @@ Result<void> check_sizes(std::string_view key, std::string_view value) {
   }
   if (value.size() > kv::kValueBytesMax) {
     return Error{ErrorCode::too_large, "invalid value: " + std::to_string(value.size()) +
-                                           " bytes; at most 1048576 are allowed"};
+                                           " bytes; at most " + std::to_string(kv::kValueBytesMax) +
+                                           " are allowed"};
   }
   return {};
 }
@@ -134,29 +131,25 @@ bool Client::wait_closed(std::chrono::steady_clock::time_point until) {
   return loop_->wait_closed(until);
 }
 
-void Client::execute(const kv::Command& command, const CallOptions& call, Callback done) {
-  const bool has_key = command.kind != kv::CommandKind::raise_revision;
-  if (const auto fits = check_sizes(command.key, command.value); has_key && !fits) {
-    return done({.code = fits.error().code, .message = fits.error().message});
-  }
-  Write write;
-  write.kind = command.kind;
-  write.argument = command.argument;
-  write.key = command.key;
-  write.value = command.value;
-  write.receipt = command.receipt;
-  loop_->submit(std::move(write), call, to_outcome(std::move(done)));
+void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done) {
+  Result<void> fits;
+  kv::for_each_access(operation, [&fits](const kv::KeyAccess& access) {
+    if (fits) fits = check_sizes(access.key, access.value);
+  });
+  if (!fits) return done({.code = fits.error().code, .message = fits.error().message});
+  loop_->submit(Write(operation), call, to_outcome(std::move(done)));
 }
 
-void Client::get(std::string_view key, ReadMode mode, const CallOptions& call, Callback done) {
-  if (mode == ReadMode::ledger) {
-    return execute({.kind = kv::CommandKind::read, .key = key}, call, std::move(done));
+void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& call,
+                 Callback done) {
+  if (mode == kv::Consistency::ledger) {
+    return execute(kv::Read{key}, call, std::move(done));
   }
   if (const auto fits = check_sizes(key, {}); !fits) {
     return done({.code = fits.error().code, .message = fits.error().message});
   }
   wire::GetRequest request;
-  request.consistency = consistency_of(mode);
+  request.consistency = mode;
   request.key = SharedBytes::copy_of(key);
   loop_->submit(std::move(request), call, to_outcome(std::move(done)));
 }
@@ -204,21 +197,22 @@ void Client::admin(std::string_view action, std::string_view argument, const Cal
   loop_->submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
-std::future<Outcome> Client::execute(const kv::Command& command, const CallOptions& call) {
-  return as_future<Outcome>([&](Callback done) { execute(command, call, std::move(done)); });
+std::future<Outcome> Client::execute(const kv::Operation& operation, const CallOptions& call) {
+  return as_future<Outcome>([&](Callback done) { execute(operation, call, std::move(done)); });
 }
 
-std::future<Outcome> Client::get(std::string_view key, ReadMode mode, const CallOptions& call) {
+std::future<Outcome> Client::get(std::string_view key, kv::Consistency mode,
+                                 const CallOptions& call) {
   return as_future<Outcome>([&](Callback done) { get(key, mode, call, std::move(done)); });
 }
 
 std::future<Result<wire::ScanReply>> Client::scan(std::string_view prefix, std::string_view after,
-                                                  ReadMode mode, const CallOptions& call) {
+                                                  kv::Consistency mode, const CallOptions& call) {
   return as_future<Result<wire::ScanReply>>([&](const auto& done) {
-    if (mode == ReadMode::ledger) {
+    if (mode == kv::Consistency::ledger) {
       return done(Error{ErrorCode::bad_request, "a scan is linearizable or local"});
     }
-    scan({.consistency = consistency_of(mode),
+    scan({.consistency = mode,
           .prefix = SharedBytes::copy_of(prefix),
           .after = SharedBytes::copy_of(after)},
          call, [done](Result<wire::ScanReply> page, std::size_t) { done(std::move(page)); });

@@ -30,6 +30,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "kv/command.hpp"
+#include "kv/consistency.hpp"
 #include "wire/client_messages.hpp"
 
 namespace paxledger::client {
@@ -65,12 +66,6 @@ struct Options {
   Duration session_ttl = std::chrono::minutes(2);
   // Calls under way at once; one more is `overloaded`.
   std::size_t outstanding_max = 4096;
-};
-
-enum class ReadMode : std::uint8_t {
-  linearizable,  // sees every write that was acknowledged before the call
-  local,         // what the asked node has applied, possibly stale; says from which height
-  ledger,        // a linearizable read that goes through the log and leaves a block behind
 };
 
 struct CallOptions {
@@ -139,10 +134,9 @@ class Client {
 
   // Asynchronous calls. Bytes are copied before the call returns.
 
-  // Runs a put, remove, read, compare_and_put or raise_revision through the log. The client sets
-  // its session, sequence and acknowledged.
-  void execute(const kv::Command& command, const CallOptions& call, Callback done);
-  void get(std::string_view key, ReadMode mode, const CallOptions& call, Callback done);
+  // Runs an operation through the log, in the session of this client.
+  void execute(const kv::Operation& operation, const CallOptions& call, Callback done);
+  void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
   // One page of keys; client/scan.hpp reads all pages. The client sets id and budget.
   void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
   // The value of the outcome is a proof that nobody has checked; client/verifier.hpp does.
@@ -155,11 +149,12 @@ class Client {
              Callback done);
 
   // The same as futures, which are always fulfilled.
-  std::future<Outcome> execute(const kv::Command& command, const CallOptions& call = {});
-  std::future<Outcome> get(std::string_view key, ReadMode mode = ReadMode::linearizable,
+  std::future<Outcome> execute(const kv::Operation& operation, const CallOptions& call = {});
+  std::future<Outcome> get(std::string_view key,
+                           kv::Consistency mode = kv::Consistency::linearizable,
                            const CallOptions& call = {});
   std::future<Result<wire::ScanReply>> scan(std::string_view prefix, std::string_view after = {},
-                                            ReadMode mode = ReadMode::linearizable,
+                                            kv::Consistency mode = kv::Consistency::linearizable,
                                             const CallOptions& call = {});
   std::future<Result<wire::ChainReply>> chain(Height first, const CallOptions& call = {});
   std::future<Outcome> admin(std::string_view action, std::string_view argument = {},

@@ -273,7 +273,7 @@ void Dispatcher::close(Clock::time_point now) {
   }
   if (!session_is_fresh(now) || !session_.has_room()) return;
   Request close_session;
-  close_session.body = Write{.kind = kv::CommandKind::close_session};
+  close_session.body = Write(kv::CloseSession{});
   close_session.deadline = now + kCloseSessionTimeout;
   close_session.done = [](const Ended&) {};
   submit(std::move(close_session), now);

@@ -32,16 +32,9 @@ void Dispatcher::open_session(Clock::time_point now) {
   if (session_state_ != SessionState::none || closing_) return;
   session_state_ = SessionState::opening;
 
-  kv::Command command;
-  command.kind = kv::CommandKind::open_session;
-  command.session = SessionId(draw_random());
-  command.value = public_key_;
-  command.argument =
-      static_cast<std::uint64_t>(duration_cast<milliseconds>(options_.session_ttl).count());
-  Write write;
-  write.kind = command.kind;
-  write.session = command.session;
-  write.bytes = SharedBytes(kv::encode_command(command));
+  const auto ttl = duration_cast<milliseconds>(options_.session_ttl);
+  Write write(kv::OpenSession{static_cast<std::uint64_t>(ttl.count()), public_key_});
+  write.set_session(SessionId(draw_random()), {}, {});
 
   Request request;
   request.body = std::move(write);
@@ -94,12 +87,8 @@ void Dispatcher::release_waiting(Clock::time_point now) {
 }
 
 void Dispatcher::give_sequence(Write& write) {
-  write.session = session_.id();
-  write.sequence = session_.take();
-  write.bytes = SharedBytes(
-      kv::encode_command({write.kind, write.session, write.sequence, session_.acknowledged(),
-                          write.argument, write.key, write.value, write.receipt}));
-  write.value = {};  // only a read ever gets another sequence, and it has no value
+  const Sequence sequence = session_.take();
+  write.set_session(session_.id(), sequence, session_.acknowledged());
 }
 
 // A result of a command proves that the session was open when the command was applied.
@@ -108,7 +97,7 @@ void Dispatcher::session_was_used(const Request& request, ErrorCode code) {
   const bool was_applied =
       code == ErrorCode::ok || code == ErrorCode::not_found || code == ErrorCode::compare_failed;
   if (write == nullptr || !was_applied) return;
-  const bool opened = write->kind == kv::CommandKind::open_session;
+  const bool opened = write->sender == kv::Sender::opener;
   if (opened || write->session == session_.id()) {
     session_used_ = std::max(session_used_, request.first_sent);
   }

@@ -28,16 +28,22 @@ void Dispatcher::measured(std::size_t endpoint, const net::TcpState& tcp, Clock:
 void Dispatcher::probe_if_silent(const Request& request, Clock::time_point now) {
   Link& link = links_[request.endpoint];
   const auto* write = std::get_if<Write>(&request.body);
-  if (write == nullptr || write->key.empty() || request.phase != Phase::sent ||
-      link.sent_bytes < kLargeBytes || link.probe_id != 0 ||
+  if (write == nullptr || request.phase != Phase::sent || link.sent_bytes < kLargeBytes ||
+      link.probe_id != 0 ||
       now - std::max(link.last_reply, link.last_probe_reply) < request.attempt_timeout / 4) {
     return;
   }
   // Next to the key of the write, which the user may read, but hardly a key that has a value.
-  const std::string key = write->key.substr(0, kv::kKeyBytesMax - 1) + '\0';
+  const auto command = kv::parse_command(write->bytes.view());
+  if (!command) return;
+  std::string key;
+  kv::for_each_access(command->operation, [&key](const kv::KeyAccess& access) {
+    key = std::string(access.key.substr(0, kv::kKeyBytesMax - 1)) + '\0';
+  });
+  if (key.empty()) return;
   link.probe_id = ++last_id_;
   link.probe = wire::GetRequest{
-      .id = link.probe_id, .consistency = wire::Consistency::local, .key = SharedBytes(key)};
+      .id = link.probe_id, .consistency = kv::Consistency::local, .key = SharedBytes(key)};
 }
 
 bool Dispatcher::is_on_its_way(const Request& request, Clock::time_point now) const {

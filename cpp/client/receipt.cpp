@@ -32,7 +32,7 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
   std::function<void(ReceiptOutcome)> done;
   Height known;  // of the newest checkpoint before the put
 
-  void begin(kv::Command command, const Budget& budget) {
+  void begin(kv::Put command, const Budget& budget) {
     const auto writable = file ? check_writable(*file) : Result<void>();
     const auto height = writable ? verifier->remembered_height() : writable.error();
     if (!height) {
@@ -111,7 +111,7 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
                      fields->height, fields->timestamp,  *checkpoint};
 }
 
-void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
+void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Put command,
                       const std::optional<std::filesystem::path>& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done) {
   Client& client = verifier->client();

@@ -36,9 +36,9 @@ struct ReceiptOutcome {
   std::string bytes;     // of the receipt
 };
 
-// Runs a put or compare_and_put, then fetches its receipt, verifies it and writes it to `file`, if
+// Runs a put, then fetches its receipt, verifies it and writes it to `file`, if
 // there is one. The deadline is for each of the two requests.
-void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Command command,
+void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Put command,
                       const std::optional<std::filesystem::path>& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done);
 

@@ -37,21 +37,32 @@ class Budget {
 // Errors: bad_request (empty key), too_large.
 [[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
 
-// A command. `bytes` is its encoding, made once it has a session and a sequence, so that every
-// attempt sends the same.
+// A command. It is encoded once, and every attempt sends the same bytes.
 struct Write {
-  kv::CommandKind kind = kv::CommandKind::put;
-  std::uint64_t argument = 0;
-  std::string key;
-  std::string value;  // empty once `bytes` has it
+  explicit Write(const kv::Operation& operation)
+      : unsent(kv::encode_command({operation})),
+        sender(kv::sender_of(operation)),
+        only_reads(kv::only_reads(operation)) {}
+
+  // Fills `bytes`. Only a read ever gets another session.
+  void set_session(SessionId id, Sequence position, Sequence acknowledged) {
+    if (unsent.empty()) unsent = bytes.view();
+    session = id;
+    sequence = position;
+    kv::set_session(unsent, session, sequence, acknowledged);
+    bytes = SharedBytes(std::exchange(unsent, {}));
+  }
+
+  std::string unsent;  // until it has a session
   SharedBytes bytes;
+  kv::Sender sender;
+  bool only_reads;
   SessionId session;
   Sequence sequence;
-  bool receipt = false;
 };
 
 // What is to be sent; ids and budgets of the messages are filled in when they are sent.
-using Body = std::variant<Write, wire::GetRequest, wire::ScanRequest, wire::ChainRequest,
+using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
                           wire::AdminRequest, wire::ProveRequest>;
 
 // Where a request stands.
@@ -120,7 +131,7 @@ struct Request {
   // Reading through the log is a write that changes nothing.
   [[nodiscard]] bool changes_something() const {
     const auto* write = std::get_if<Write>(&body);
-    return write != nullptr && write->kind != kv::CommandKind::read;
+    return write != nullptr && !write->only_reads;
   }
   // Whether an attempt may have had, or may yet have, an effect.
   [[nodiscard]] bool may_have_effect() const { return unanswered > 0 || lost; }

@@ -41,16 +41,15 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
         return query_.verifier->prove_at(result_.height, result_.note, ranges_.front(), call, done);
       return query_.verifier->prove(ranges_.front(), call, done);
     }
-    const bool is_local = endpoint_ || query_.mode == ReadMode::local;
-    client_.scan(
-        {.consistency = is_local ? wire::Consistency::local : wire::Consistency::linearizable,
-         .prefix = SharedBytes(query_.prefix),
-         .after = last_key_,
-         .count_max = static_cast<std::uint32_t>(std::min(wanted_, kPageItemsMax)),
-         .at = result_.height},
-        call, [self](Result<wire::ScanReply> page, std::size_t endpoint) {
-          self->take_plain(std::move(page), endpoint);
-        });
+    const bool is_local = endpoint_ || query_.mode == kv::Consistency::local;
+    client_.scan({.consistency = is_local ? kv::Consistency::local : kv::Consistency::linearizable,
+                  .prefix = SharedBytes(query_.prefix),
+                  .after = last_key_,
+                  .count_max = static_cast<std::uint32_t>(std::min(wanted_, kPageItemsMax)),
+                  .at = result_.height},
+                 call, [self](Result<wire::ScanReply> page, std::size_t endpoint) {
+                   self->take_plain(std::move(page), endpoint);
+                 });
   }
 
  private:
@@ -119,7 +118,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
 }  // namespace
 
 void scan(Client& client, Query query, const CallOptions& call, Done<Scanned> done) {
-  if (query.mode == ReadMode::ledger) {
+  if (query.mode == kv::Consistency::ledger) {
     return done(Error{ErrorCode::bad_request, "a scan is linearizable or local"});
   }
   if (query.prefix.size() > kv::kKeyBytesMax) {

@@ -22,7 +22,7 @@ class Verifier;
 
 struct Query {
   std::string prefix;  // system keys are left out unless the prefix is one
-  ReadMode mode = ReadMode::linearizable;
+  kv::Consistency mode = kv::Consistency::linearizable;
   std::size_t limit = SIZE_MAX;  // of entries; at least 1
   // If set, is told the number of entries so far, on a thread of the client.
   std::function<void(std::size_t)> progress;

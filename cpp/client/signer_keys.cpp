@@ -44,7 +44,7 @@ std::optional<Claim> claim_of(const Result<wire::ScanReply>& signers, const Outc
     // Nodes that do not vote serve no reads. A voter that serves none may be out of date.
     if (!signers)
       return claim.voters.contains(claim.node.value()) ? std::nullopt : std::optional(claim);
-    for (const wire::ScanItem& item : signers->items) {
+    for (const kv::ScanItem& item : signers->items) {
       const NodeId node(static_cast<std::uint32_t>(kv::number_of(item.key.view())));
       if (item.value.size() == ledger::kPublicKeyBytes) claim.keys.emplace(node, item.value.view());
     }

@@ -13,7 +13,7 @@
 namespace paxledger::client {
 
 struct Page {
-  std::vector<wire::ScanItem> items;
+  std::vector<kv::ScanItem> items;
   SharedBytes proof;  // an encoded kv::Proof of the items, with Query::keep_proofs
 };
 

@@ -54,7 +54,7 @@ Outcome outcome_of(const Result<Proven>& proven) {
   if (!proven) return {.code = proven.error().code, .message = proven.error().message};
   const Height height = proven->checkpoint.height;
   if (proven->page.items.empty()) return {.code = ErrorCode::not_found, .height = height};
-  const wire::ScanItem& item = proven->page.items.front();
+  const kv::ScanItem& item = proven->page.items.front();
   return {.revision = item.revision, .height = height, .value = item.value};
 }
 

@@ -23,22 +23,21 @@ class ChainWriter {
   void begin(const std::vector<NodeId>& nodes) {
     add_encoded(engine::encode_change(paxos::Membership(nodes)));
     flush();
-    add_encoded(SharedBytes(kv::encode_command({.kind = kv::CommandKind::open_session,
-                                                .session = SessionId(1),
-                                                .argument = kv::kSessionMillisecondsMin})));
+    add_encoded(SharedBytes(
+        kv::encode_command({kv::OpenSession{kv::kSessionMillisecondsMin}, SessionId(1)})));
     flush();
   }
 
   void put(std::string_view key, std::string_view value, Revision revision) {
     if (revision != revision_.next()) {
-      add({.kind = kv::CommandKind::raise_revision, .argument = revision.value() - 1});
+      add(kv::RaiseRevision{Revision(revision.value() - 1)});
     }
-    add({.kind = kv::CommandKind::put, .key = key, .value = value});
+    add(kv::Put{key, value});
     revision_ = revision;
   }
 
   void end() {
-    add({.kind = kv::CommandKind::close_session});
+    add(kv::CloseSession{});
     flush();
   }
 
@@ -46,8 +45,8 @@ class ChainWriter {
   Result<void> status;
 
  private:
-  void add(kv::Command command) {
-    command.session = state.store().last_session();
+  void add(const kv::Operation& operation) {
+    kv::Command command{operation, state.store().last_session()};
     command.acknowledged = sequence_;
     command.sequence = sequence_ = sequence_.next();
     add_encoded(SharedBytes(kv::encode_command(command)));

@@ -77,10 +77,10 @@ std::vector<std::string_view> commands_of(const ledger::Block& block) {
   return *ledger::split_ops(block.ops.view(), block.header.op_count);
 }
 
-std::optional<kv::Command> parse_old_command(std::string_view bytes) {
+std::optional<kv::Layout> parse_old_command(std::string_view bytes) {
   using Kind = kv::CommandKind;
   ByteReader in(bytes);
-  kv::Command command;
+  kv::Layout command;
   const auto version = in.number<std::uint8_t>();
   const Kind kind = command.kind = static_cast<Kind>(in.number<std::uint8_t>());
   const auto key_length = in.number<std::uint16_t>();
@@ -109,7 +109,7 @@ ledger::Block with_current_commands(ledger::Block block) {
   for (const std::string_view bytes : commands_of(block)) {
     const auto command = parse_old_command(bytes);
     // What was no command must not look like one, so it loses its bytes if it is one today.
-    append_sized(ops, command                    ? kv::encode_command(*command)
+    append_sized(ops, command                    ? kv::encode_layout(*command)
                       : kv::parse_command(bytes) ? std::string()
                                                  : std::string(bytes));
   }

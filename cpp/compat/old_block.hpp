@@ -5,7 +5,7 @@
 //              previous:bytes[32] ops_root:bytes[32]
 //   hash    := SHA-256("paxledger/block/1" 0x00 header)
 //   batch   := 1:u8 work_bits:u8 0:u16 op_count:u32 timestamp:u64 nonce:u64 ops
-//   command := as in kv/command.hpp, with version 1 and the kinds 1 to 6
+//   command := as in kv/layout.hpp, with version 1 and the kinds 1 to 6
 //
 // `ops`, the Merkle root, the proof of work and genesis are those of ledger/block.hpp. In memory an
 // old block is a ledger::Block with format_version 1, whose proposal has only a timestamp.
@@ -29,7 +29,7 @@ namespace paxledger::compat {
 // Views into the block. Precondition: it came from this file.
 [[nodiscard]] std::vector<std::string_view> commands_of(const ledger::Block& block);
 // Nothing for bytes that the old release refused without an effect.
-[[nodiscard]] std::optional<kv::Command> parse_old_command(std::string_view bytes);
+[[nodiscard]] std::optional<kv::Layout> parse_old_command(std::string_view bytes);
 
 // The block with its commands in today's encoding, to show it. It keeps its hash.
 [[nodiscard]] ledger::Block with_current_commands(ledger::Block block);

@@ -45,7 +45,7 @@ void OldState::expire_sessions() {
   }
 }
 
-void OldState::open(const kv::Command& command) {
+void OldState::open(const kv::Layout& command) {
   if (sessions_.size() >= kOldSessionsMax) {
     forget((closed_.empty() ? open_ : closed_).begin()->second);
   }
@@ -54,7 +54,7 @@ void OldState::open(const kv::Command& command) {
   touch(command.session, true);
 }
 
-void OldState::run(const kv::Command& command, Session& session) {
+void OldState::run(const kv::Layout& command, Session& session) {
   session.acknowledged = std::max(session.acknowledged, command.acknowledged);
   results_ -= session.results.size();
   session.results.erase(session.results.begin(), session.results.upper_bound(session.acknowledged));
@@ -75,7 +75,7 @@ void OldState::run(const kv::Command& command, Session& session) {
   ++results_;
 }
 
-void OldState::execute(const kv::Command& command) {
+void OldState::execute(const kv::Layout& command) {
   const auto found = entries.find(command.key);
   const Revision current = found == entries.end() ? Revision(0) : found->second.revision;
   if (command.kind == kv::CommandKind::remove) {

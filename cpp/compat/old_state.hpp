@@ -47,9 +47,9 @@ class OldState {
   };
 
   void expire_sessions();
-  void open(const kv::Command& command);
-  void run(const kv::Command& command, Session& session);
-  void execute(const kv::Command& command);
+  void open(const kv::Layout& command);
+  void run(const kv::Layout& command, Session& session);
+  void execute(const kv::Layout& command);
   // Restarts the time of a session, and puts it last among the open or the closed ones.
   void touch(SessionId id, bool is_open);
   void unlist(SessionId id, const Session& session);

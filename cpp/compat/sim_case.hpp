@@ -1,6 +1,6 @@
 // Saved cases of the simulator, of every version.
 //
-//   case := a plan (sim/plan_json.hpp) whose first member is "paxledger_case": 2
+//   case := a plan (sim/plan/plan_json.hpp) whose first member is "paxledger_case": 2
 //
 // A plan without that member is a case too: of version 1 if it has the names of the release
 // 6ae62e5, else of version 2.

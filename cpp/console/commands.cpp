@@ -34,7 +34,7 @@ constexpr auto kHistoryTime = std::chrono::milliseconds(500);
 // What a command works with.
 struct Context {
   const Json& command;
-  const node::Configuration& configuration;
+  const config::Configuration& configuration;
   client::Client& db;
   Watcher& watcher;
   const std::atomic<bool>& ended;
@@ -129,29 +129,27 @@ Result<Json> switch_workload(const Context& context) {
 
 // --- Keys ---------------------------------------------------------------------------------------
 
-Result<Json> write(const Context& context, kv::CommandKind kind) {
-  const std::string key = bytes_of(context.command, "key");
-  const std::string value = bytes_of(context.command, "value");
-  kv::Command command;
-  command.kind = kind;
-  command.key = key;
-  command.value = value;
-  if (context.command.contains("revision")) {
-    if (kind == kv::CommandKind::put) command.kind = kv::CommandKind::compare_and_put;
-    command.argument = context.command.at("revision").get<std::uint64_t>();
-  }
-  const client::Outcome outcome = context.db.execute(command).get();
+Result<Json> write(const Context& context, const kv::Operation& operation) {
+  const client::Outcome outcome = context.db.execute(operation).get();
   if (outcome.code == ErrorCode::not_found) return Json{{"found", false}};
   if (!outcome.ok()) return outcome.error();
   return Json{{"found", true}, {"revision", outcome.revision.value()}};
 }
 
 Result<Json> put(const Context& context) {
-  return write(context, kv::CommandKind::put);
+  const std::string key = bytes_of(context.command, "key");
+  const std::string value = bytes_of(context.command, "value");
+  kv::Put operation{key, value};
+  if (context.command.contains("revision")) {
+    operation.if_revision = Revision(context.command.at("revision").get<std::uint64_t>());
+  }
+  return write(context, operation);
 }
 
 Result<Json> remove(const Context& context) {
-  return write(context, kv::CommandKind::remove);
+  const std::string key = bytes_of(context.command, "key");
+  return write(context,
+               kv::Remove{key, Revision(context.command.value("revision", std::uint64_t{0}))});
 }
 
 Result<Json> get(const Context& context) {
@@ -185,7 +183,7 @@ Result<Json> scan(const Context& context) {
   while (has_unread && count <= limit) {  // a page of long values may have one
     const auto page = context.db.scan(prefix, after).get();
     if (!page) return page.error();
-    for (const wire::ScanItem& item : page->items) {
+    for (const kv::ScanItem& item : page->items) {
       if (entries.size() == limit) break;
       entries.push_back({{"key", to_hex(item.key.view())},
                          {"value", to_hex(item.value.view().substr(0, kValueBytesShown))},
@@ -209,17 +207,15 @@ void add_changes(const ledger::Block& block, const std::string& key, std::vector
   const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
   for (const std::string_view bytes : commands) {
     const auto command = kv::parse_command(bytes);
-    const bool changes_keys = command && (command->kind == kv::CommandKind::put ||
-                                          command->kind == kv::CommandKind::compare_and_put ||
-                                          command->kind == kv::CommandKind::remove);
-    if (!changes_keys || command->key != key) continue;
-    changes.push_back({{"height", block.header.height.value()},
-                       {"time", block.header.proposal.timestamp.microseconds() / 1000},
-                       {"kind", command->kind == kv::CommandKind::remove ? "delete" : "put"},
-                       {"value", to_hex(command->value.substr(0, kValueBytesShown))}});
-    const bool compares =
-        command->kind == kv::CommandKind::compare_and_put || command->argument != 0;
-    if (compares) changes.back()["if_revision"] = command->argument;
+    if (!command) continue;
+    kv::for_each_access(command->operation, [&](const kv::KeyAccess& access) {
+      if (access.kind == kv::KeyAccess::Kind::read || access.key != key) return;
+      changes.push_back({{"height", block.header.height.value()},
+                         {"time", block.header.proposal.timestamp.microseconds() / 1000},
+                         {"kind", access.kind == kv::KeyAccess::Kind::remove ? "delete" : "put"},
+                         {"value", to_hex(access.value.substr(0, kValueBytesShown))}});
+      if (access.if_revision) changes.back()["if_revision"] = access.if_revision->value();
+    });
   }
 }
 

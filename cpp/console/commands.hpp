@@ -4,16 +4,16 @@
 #include <atomic>
 
 #include "client/client.hpp"
+#include "config/configuration.hpp"
 #include "console/event_log.hpp"
 #include "console/watcher.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger::console {
 
 // Threads: any. Each call waits until the command is done.
 class Commands {
  public:
-  Commands(const node::Configuration& configuration, client::Client& db, Watcher& watcher)
+  Commands(const config::Configuration& configuration, client::Client& db, Watcher& watcher)
       : configuration_(configuration), db_(db), watcher_(watcher) {}
 
   // The answer, with an "error" if the command failed. With `read_only`, refuses what changes
@@ -24,7 +24,7 @@ class Commands {
   void end() { ended_ = true; }
 
  private:
-  const node::Configuration configuration_;
+  const config::Configuration configuration_;
   client::Client& db_;
   Watcher& watcher_;
   std::atomic<bool> ended_ = false;

@@ -6,7 +6,7 @@
 
 namespace paxledger::console {
 
-Result<std::unique_ptr<Console>> Console::open(const node::Configuration& configuration) {
+Result<std::unique_ptr<Console>> Console::open(const config::Configuration& configuration) {
   auto options = control::client_options(configuration);
   if (!options) return options.error();
   auto db = client::Client::connect(std::move(*options));
@@ -14,7 +14,7 @@ Result<std::unique_ptr<Console>> Console::open(const node::Configuration& config
   return std::unique_ptr<Console>(new Console(configuration, std::move(*db)));
 }
 
-Console::Console(const node::Configuration& configuration, std::unique_ptr<client::Client> db)
+Console::Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db)
     : configuration_(configuration),
       db_(std::move(db)),
       watcher_(configuration, *db_, events_),

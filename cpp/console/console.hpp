@@ -5,18 +5,18 @@
 
 #include "base/result.hpp"
 #include "client/client.hpp"
+#include "config/configuration.hpp"
 #include "console/commands.hpp"
 #include "console/event_log.hpp"
 #include "console/source.hpp"
 #include "console/watcher.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger::console {
 
 class Console final : public Source {
  public:
   // Nodes need not run. Errors: io (no sockets).
-  static Result<std::unique_ptr<Console>> open(const node::Configuration& configuration);
+  static Result<std::unique_ptr<Console>> open(const config::Configuration& configuration);
   ~Console() override;
 
   // Where the configuration has no `fault_injection`, everybody can only watch.
@@ -27,12 +27,12 @@ class Console final : public Source {
   void close() override;
 
  private:
-  Console(const node::Configuration& configuration, std::unique_ptr<client::Client> db);
+  Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db);
   [[nodiscard]] bool is_read_only(bool for_audience) const {
     return for_audience || !configuration_.fault_injection;
   }
 
-  const node::Configuration configuration_;
+  const config::Configuration configuration_;
   std::unique_ptr<client::Client> db_;
   EventLog events_;
   Watcher watcher_;

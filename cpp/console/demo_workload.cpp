@@ -18,10 +18,7 @@ void DemoWorkload::write() {
   }
   const std::string key = fmt::format("phone/{}", kNames[prng_.below(kNames.size())]);
   const std::string value = fmt::format("555-{:04}", prng_.below(10'000));
-  kv::Command put;
-  put.kind = kv::CommandKind::put;
-  put.key = key;
-  put.value = value;
+  const kv::Put put{key, value};
   const auto begin = std::chrono::steady_clock::now();
   db_.execute(put, {}, [progress = progress_, begin](const client::Outcome& outcome) {
     const std::chrono::duration<double, std::milli> passed =

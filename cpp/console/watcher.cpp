@@ -36,7 +36,7 @@ Json latency_at(const std::vector<double>& sorted, double part) {
 
 }  // namespace
 
-Watcher::Watcher(const node::Configuration& configuration, client::Client& db, EventLog& events)
+Watcher::Watcher(const config::Configuration& configuration, client::Client& db, EventLog& events)
     : configuration_(configuration),
       cluster_(configuration, {}),
       db_(db),

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "client/client.hpp"
+#include "config/configuration.hpp"
 #include "console/demo_workload.hpp"
 #include "console/event_log.hpp"
 #include "control/local_cluster.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger::console {
 
@@ -27,7 +27,7 @@ class Watcher {
   static constexpr auto kInterval = std::chrono::milliseconds(100);
 
   // The endpoints of `db` are the nodes of the configuration, in its order.
-  Watcher(const node::Configuration& configuration, client::Client& db, EventLog& events);
+  Watcher(const config::Configuration& configuration, client::Client& db, EventLog& events);
   ~Watcher();  // ends the thread
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
@@ -67,7 +67,7 @@ class Watcher {
   void ask_for_blocks();
   void add_sample(Clock::time_point now);
 
-  const node::Configuration configuration_;
+  const config::Configuration configuration_;
   const control::LocalCluster cluster_;
   client::Client& db_;
   EventLog& events_;

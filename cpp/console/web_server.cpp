@@ -104,7 +104,7 @@ struct Stream {
 // Its callbacks run in the threads of connections.
 class WebServer::Impl {
  public:
-  Impl(Source& source, node::Address address, std::string token)
+  Impl(Source& source, config::Address address, std::string token)
       : source_(source), address_(std::move(address)), token_(std::move(token)) {}
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -220,7 +220,7 @@ class WebServer::Impl {
 
   Source& source_;
   mutable std::mutex address_mutex_;  // a request can come before open() has noted the port
-  node::Address address_;
+  config::Address address_;
   const std::string token_;  // of an audience
   // Last, so that its threads end before what they use.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
@@ -229,7 +229,7 @@ class WebServer::Impl {
 WebServer::WebServer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 WebServer::~WebServer() = default;
 
-Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const node::Address& address,
+Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const config::Address& address,
                                                    bool for_audience) {
   auto impl = std::make_unique<Impl>(source, address, for_audience ? make_token() : "");
   if (auto opened = impl->open(); !opened) return opened.error();

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/result.hpp"
+#include "config/configuration.hpp"
 #include "console/source.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger::console {
 
@@ -25,7 +25,7 @@ class WebServer {
   // At port 0 the system chooses one. For an audience, the page can only watch, every request needs
   // the token of url(), and the host in a request may be any name of this machine. Errors: io, if
   // it cannot listen there.
-  static Result<std::unique_ptr<WebServer>> open(Source& source, const node::Address& address,
+  static Result<std::unique_ptr<WebServer>> open(Source& source, const config::Address& address,
                                                  bool for_audience);
   // Closes the source, and waits for all connections.
   ~WebServer();

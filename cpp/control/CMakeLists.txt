@@ -1,3 +1,3 @@
-paxledger_module(control DEPS base client node_configuration storage
+paxledger_module(control DEPS base client config storage
                  PRIVATE_LIBS paxledger::json paxledger::log)
 paxledger_build_quickly(control)

@@ -2,15 +2,15 @@
 
 #include <utility>
 
-#include "node/node_list.hpp"
+#include "config/node_list.hpp"
 
 namespace paxledger::control {
 
-Result<client::Options> client_options(const node::Configuration& configuration) {
-  client::Options options = node::options_to_reach(configuration);
+Result<client::Options> client_options(const config::Configuration& configuration) {
+  client::Options options = config::options_to_reach(configuration);
   if (!configuration.has_keys()) return options;
   options.secret_key = configuration.secret_key;
-  for (const node::NodeEntry& entry : configuration.nodes) {
+  for (const config::NodeEntry& entry : configuration.nodes) {
     if (!options.secret_key.empty()) continue;
     if (auto key = configuration.read_secret_key(entry.id)) options.secret_key = std::move(*key);
   }

@@ -3,12 +3,12 @@
 
 #include "base/result.hpp"
 #include "client/client.hpp"
-#include "node/configuration.hpp"
+#include "config/configuration.hpp"
 
 namespace paxledger::control {
 
 // With keys, the client is the user whose credentials the file is, or else a node whose secret key
 // this process may read. Errors: configuration (there is no secret key).
-[[nodiscard]] Result<client::Options> client_options(const node::Configuration& configuration);
+[[nodiscard]] Result<client::Options> client_options(const config::Configuration& configuration);
 
 }  // namespace paxledger::control

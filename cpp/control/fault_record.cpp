@@ -6,7 +6,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
-#include "node/replace_file.hpp"
+#include "config/replace_file.hpp"
 
 namespace paxledger::control {
 namespace {
@@ -126,7 +126,7 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
 }
 
 Result<void> write_fault_record(const std::filesystem::path& file, const FaultRecord& record) {
-  if (!record.empty()) return node::replace_file(file, to_json(record));
+  if (!record.empty()) return config::replace_file(file, to_json(record));
   std::error_code error;
   // A read-only disk refuses to remove even a file that does not exist.
   if (std::filesystem::exists(file, error)) std::filesystem::remove(file, error);

@@ -77,6 +77,7 @@ class Assessment {
     for (const auto& [node, answer] : answers_) check_answer(node, answer);
     for (const std::uint32_t voter : health_.voters) check_voter(voter);
     check_data();
+    check_versions();
     judge();
     advise();
     return std::move(health_);
@@ -230,6 +231,41 @@ class Assessment {
     working_ += works ? 1 : 0;
   }
 
+  // A program that reports no versions has the first.
+  [[nodiscard]] static std::uint32_t version_in(const Json& node, const char* name) {
+    const Json versions = reported<Json>(node, "versions").value_or(Json::object());
+    return std::max(id_in(versions, name), std::uint32_t{1});
+  }
+
+  void check_versions() {
+    std::uint32_t& cluster = health_.cluster_version;
+    std::map<std::uint32_t, const Json*> nodes;
+    for (const auto& [pair, seen] : views_) {
+      if (says(seen, "heard") && seen.contains("versions")) nodes[id_in(seen, "node")] = &seen;
+    }
+    for (const auto& [node, answer] : answers_) nodes[node] = &answer;
+    std::uint32_t newest = 0;
+    for (const auto& [node, json] : nodes) {
+      cluster = std::max(cluster, version_in(*json, "cluster"));
+      newest = std::max(newest, version_in(*json, "program"));
+    }
+    std::vector<std::string> reasons;
+    for (const auto& [node, json] : nodes) {
+      const std::uint32_t program = version_in(*json, "program");
+      if (program < cluster) add("old_version", node, "a program that is too old for the cluster");
+      if (program < newest) {
+        reasons.push_back(fmt::format("node {} runs an older program", node));
+      } else if (version_in(*json, "allowed") < newest) {
+        reasons.push_back(fmt::format("node {} holds it back with cluster_version", node));
+      }
+    }
+    health_.version_text = fmt::format("Cluster version {}.", cluster);
+    if (cluster == newest) return;
+    if (reasons.empty()) reasons.emplace_back("it rises once all nodes are in touch");
+    health_.version_text =
+        fmt::format("Cluster version {} of {}: {}.", cluster, newest, fmt::join(reasons, "; "));
+  }
+
   void check_data() {
     const Json& answer = answer_of(witness_);
     const auto limit = static_cast<double>(number_in(answer, "data_bytes_max"));
@@ -335,6 +371,8 @@ std::string to_json(const Health& health) {
   json["takes_writes"] = health.takes_writes ? Json(*health.takes_writes) : Json(nullptr);
   json["survives"] = health.survives;
   json["voters"] = health.voters;
+  json["cluster_version"] =
+      health.cluster_version > 0 ? Json(health.cluster_version) : Json(nullptr);
   json["attention"] = Json::array();
   for (const auto& [kind, node, text] : health.attention) {
     json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});

@@ -30,9 +30,11 @@ struct Health {
   std::size_t survives = 0;          // further failures of voters
   std::vector<std::uint32_t> voters;
   std::vector<UnlistedVoter> unlisted;
-  std::vector<Problem> attention;  // the worst first
-  std::string verdict;             // one sentence on writes and failures
-  std::string advice;              // one sentence on `attention`
+  std::vector<Problem> attention;     // the worst first
+  std::uint32_t cluster_version = 0;  // 0: no node answered
+  std::string version_text;           // one sentence on it, or empty
+  std::string verdict;                // one sentence on writes and failures
+  std::string advice;                 // one sentence on `attention`
 
   [[nodiscard]] std::string summary() const { return verdict + " " + advice; }
 };
@@ -42,7 +44,7 @@ struct Health {
 // is "stopped" or "paused". Fields that are missing or have another type count as unknown.
 [[nodiscard]] Health assess(std::string_view reports);
 
-// An object with takes_writes, survives, voters, attention and summary.
+// An object with takes_writes, survives, voters, cluster_version, attention and summary.
 [[nodiscard]] std::string to_json(const Health& health);
 
 }  // namespace paxledger::control

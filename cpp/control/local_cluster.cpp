@@ -64,7 +64,7 @@ Result<std::filesystem::path> find_daemon() {
 
 }  // namespace
 
-Result<void> check_node(const node::Configuration& configuration, NodeId node) {
+Result<void> check_node(const config::Configuration& configuration, NodeId node) {
   const auto here = configuration.nodes_here();
   if (std::find(here.begin(), here.end(), node) != here.end()) return {};
   const bool is_elsewhere = configuration.find(node) != nullptr;
@@ -75,7 +75,7 @@ Result<void> check_node(const node::Configuration& configuration, NodeId node) {
                                  names(configuration.node_ids()))};
 }
 
-LocalCluster::LocalCluster(node::Configuration configuration, std::filesystem::path daemon,
+LocalCluster::LocalCluster(config::Configuration configuration, std::filesystem::path daemon,
                            Progress progress)
     : configuration_(std::move(configuration)),
       daemon_(std::move(daemon)),
@@ -286,7 +286,7 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
 bool LocalCluster::has_majority() const {
   const auto client = connect();
   if (!client) return false;
-  const auto outcome = await((*client)->get("paxledger/ready", client::ReadMode::linearizable,
+  const auto outcome = await((*client)->get("paxledger/ready", kv::Consistency::linearizable,
                                             {.deadline = kMajorityTimeout}));
   return outcome.ok() || outcome.code == ErrorCode::not_found;
 }
@@ -481,7 +481,7 @@ Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need,
       if (process(node).state != ProcessState::running) continue;
       answers.emplace_back(node, need == Need::ready
                                      ? (*client)->get("paxledger/ready",
-                                                      client::ReadMode::linearizable, call_to(node))
+                                                      kv::Consistency::linearizable, call_to(node))
                                      : (*client)->admin("status", {}, call_to(node)));
     }
     std::vector<std::string> missing;

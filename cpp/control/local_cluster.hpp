@@ -22,10 +22,10 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "client/client.hpp"
+#include "config/configuration.hpp"
 #include "control/fault_record.hpp"
 #include "control/process.hpp"
 #include "control/start_plan.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger::control {
 
@@ -37,7 +37,7 @@ struct ProcessStatus {
 };
 
 // Errors: configuration, if cluster.yaml has no such node, or it is on another machine.
-[[nodiscard]] Result<void> check_node(const node::Configuration& configuration, NodeId node);
+[[nodiscard]] Result<void> check_node(const config::Configuration& configuration, NodeId node);
 
 // Invariants:
 //  1. Only processes that a LocalCluster has started are signalled, and only if their data belongs
@@ -49,7 +49,7 @@ class LocalCluster {
   using Progress = std::function<void(const std::string&)>;
 
   // daemon: the paxledgerd to start; if empty, the one next to the running executable or on PATH.
-  LocalCluster(node::Configuration configuration, std::filesystem::path daemon,
+  LocalCluster(config::Configuration configuration, std::filesystem::path daemon,
                Progress progress = {});
   ~LocalCluster();
 
@@ -61,7 +61,7 @@ class LocalCluster {
   // Whether nodes that are started from now on are killed when this process ends.
   void die_with_this_process(bool wanted) { die_with_parent_ = wanted; }
 
-  [[nodiscard]] const node::Configuration& configuration() const { return configuration_; }
+  [[nodiscard]] const config::Configuration& configuration() const { return configuration_; }
 
   // Starts every node of this machine that does not run, and waits until they are ready. `is_new`:
   // no node of the cluster has ever run, which cannot be seen if some are on other machines. Errors
@@ -164,7 +164,7 @@ class LocalCluster {
   [[nodiscard]] Result<void> sleep() const;
   [[nodiscard]] client::Outcome await(std::future<client::Outcome> answer) const;
 
-  node::Configuration configuration_;
+  config::Configuration configuration_;
   std::filesystem::path daemon_;
   Progress progress_;
   std::function<bool()> interrupted_;

@@ -19,7 +19,7 @@
 #include <system_error>
 #include <thread>
 
-#include "node/replace_file.hpp"
+#include "config/replace_file.hpp"
 
 extern char** environ;  // NOLINT: of POSIX
 
@@ -215,8 +215,8 @@ std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
 }
 
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
-  return node::replace_file(file, fmt::format("{} {} {}{}\n", process.pid, process.start_time,
-                                              boot_id(), process.stopping ? " stopping" : ""));
+  return config::replace_file(file, fmt::format("{} {} {}{}\n", process.pid, process.start_time,
+                                                boot_id(), process.stopping ? " stopping" : ""));
 }
 
 std::uintmax_t rotate_log(const std::filesystem::path& log) {

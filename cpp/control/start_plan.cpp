@@ -15,15 +15,15 @@
 namespace paxledger::control {
 namespace {
 
-storage::DirectoryPaths paths_of(const node::Configuration& configuration, NodeId node) {
+storage::DirectoryPaths paths_of(const config::Configuration& configuration, NodeId node) {
   return {configuration.node_directory(node).string()};
 }
 
-std::string mark_of(const node::Configuration& configuration, NodeId node) {
+std::string mark_of(const config::Configuration& configuration, NodeId node) {
   return storage::never_started_text(node, configuration.cluster);
 }
 
-bool is_marked(const node::Configuration& configuration, NodeId node) {
+bool is_marked(const config::Configuration& configuration, NodeId node) {
   std::ifstream in(paths_of(configuration, node).never_started(), std::ios::binary);
   return std::string(std::istreambuf_iterator<char>(in), {}) == mark_of(configuration, node);
 }
@@ -53,7 +53,7 @@ std::string names(const std::vector<NodeId>& nodes) {
   return text;
 }
 
-std::vector<NodeData> inspect_data(const node::Configuration& configuration,
+std::vector<NodeData> inspect_data(const config::Configuration& configuration,
                                    const std::set<NodeId>& running) {
   std::vector<NodeData> nodes;
   for (const NodeId node : configuration.node_ids()) {
@@ -63,7 +63,7 @@ std::vector<NodeData> inspect_data(const node::Configuration& configuration,
   return nodes;
 }
 
-Result<void> mark_uninitialized(const node::Configuration& configuration) {
+Result<void> mark_uninitialized(const config::Configuration& configuration) {
   storage::PosixDisk disk;
   for (const NodeId node : configuration.nodes_here()) {
     const std::string path = paths_of(configuration, node).never_started();
@@ -81,7 +81,7 @@ Result<void> check_peer_protocol(NodeId node, std::string_view status) {
   const auto json = nlohmann::json::parse(status, nullptr, false);
   if (!json.is_object()) return {};  // it does not answer
   const std::uint64_t spoken = json.value("peer_protocol", std::uint64_t{0});
-  if (spoken == wire::kPeerProtocolVersion) return {};
+  if (wire::is_peer_protocol(spoken)) return {};
   return Error{
       ErrorCode::configuration,
       fmt::format(
@@ -112,7 +112,7 @@ StartPlan plan_start(const std::vector<NodeData>& nodes, const std::set<NodeId>&
   return plan;
 }
 
-std::string StartPlan::problem(const node::Configuration& configuration) const {
+std::string StartPlan::problem(const config::Configuration& configuration) const {
   if (lost.empty()) return {};
   return fmt::format(
       "{} lost all data in {}. If a disk is not mounted, mount it. Otherwise this cluster cannot "

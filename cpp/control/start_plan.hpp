@@ -18,7 +18,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "node/configuration.hpp"
+#include "config/configuration.hpp"
 
 namespace paxledger::control {
 
@@ -29,12 +29,12 @@ struct NodeData {
   bool has_data = false;
   bool uninitialized = false;  // known to have never voted
 };
-[[nodiscard]] std::vector<NodeData> inspect_data(const node::Configuration& configuration,
+[[nodiscard]] std::vector<NodeData> inspect_data(const config::Configuration& configuration,
                                                  const std::set<NodeId>& running);
 
 // Marks all nodes of this machine as uninitialized; durable when it returns. Precondition: the
 // cluster is new. Errors: io.
-[[nodiscard]] Result<void> mark_uninitialized(const node::Configuration& configuration);
+[[nodiscard]] Result<void> mark_uninitialized(const config::Configuration& configuration);
 
 // Invariants:
 //  1. A node gets --initialise only if it never voted: it is marked, or the whole cluster is new.
@@ -52,7 +52,7 @@ struct StartPlan {
   std::size_t kept = 0;      // nodes that remember their votes
 
   // Why lost nodes are not started, and what to do; empty if there are none.
-  [[nodiscard]] std::string problem(const node::Configuration& configuration) const;
+  [[nodiscard]] std::string problem(const config::Configuration& configuration) const;
 };
 // The plan for the nodes `wanted`. `serves`: the voters, whichever they are, have a majority now.
 [[nodiscard]] StartPlan plan_start(const std::vector<NodeData>& nodes,

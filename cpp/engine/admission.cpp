@@ -12,15 +12,23 @@ namespace {
 // ordinary writes more than it could save.
 constexpr std::size_t kUnmeasuredKeyBytesMax = 48;
 
-// What a put adds to the memory of the data if its key is new; 0 for other commands.
-std::uint64_t memory_needed(const kv::Command& command) {
+// What a put adds to the memory of the data if its key is new; 0 for other accesses.
+std::uint64_t memory_needed(const kv::KeyAccess& access) {
   constexpr std::uint64_t kReceiptBytes = kv::kReceiptPrefix.size() + 56;
-  if (command.kind != kv::CommandKind::put && command.kind != kv::CommandKind::compare_and_put) {
-    return 0;
-  }
-  if (kv::is_system_key(command.key)) return 0;
-  const std::uint64_t entry = kv::Tree::memory_of({command.key, command.value});
-  return entry + (command.receipt ? kv::Tree::memory_of({command.key, {}}) + kReceiptBytes : 0);
+  if (access.kind != kv::KeyAccess::Kind::put || kv::is_system_key(access.key)) return 0;
+  const std::uint64_t entry = kv::Tree::memory_of({access.key, access.value});
+  return entry + (access.receipt ? kv::Tree::memory_of({access.key, {}}) + kReceiptBytes : 0);
+}
+
+// The same of all accesses, less the entries that they replace in `tree`.
+std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
+  std::uint64_t growth = 0;
+  kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
+    const std::uint64_t needed = memory_needed(access);
+    const auto old = tree.find(access.key);
+    growth += needed - std::min(needed, old ? kv::Tree::memory_of(*old) : 0);
+  });
+  return growth;
 }
 
 }  // namespace
@@ -57,13 +65,18 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   using Verdict = Requests::Verdict;
   const auto& [tree, applied, slot, unknown_through, limit, now] = cutting.situation;
   Load& total = cutting.total;
-  const kv::Command command = kv::fields_of_command(request.command.view());
-  if (command.key.size() > kUnmeasuredKeyBytesMax) {
-    if (total.steps >= kStepsMax) return Verdict::wait;
-    total.steps += tree->deep_steps_to(command.key, cutting.shortcuts);
-  }
-  std::uint64_t growth = limit == 0 ? 0 : memory_needed(command);
-  if (growth == 0) return Verdict::propose;
+  const bool has_steps_left = total.steps < kStepsMax;
+  bool is_measured = false;
+  std::uint64_t growth = 0;
+  kv::for_each_access(request.operation, [&](const kv::KeyAccess& access) {
+    growth += memory_needed(access);
+    if (access.key.size() <= kUnmeasuredKeyBytesMax) return;
+    is_measured = true;
+    if (has_steps_left)
+      total.steps += cutting.situation.tree->deep_steps_to(access.key, cutting.shortcuts);
+  });
+  if (is_measured && !has_steps_left) return Verdict::wait;
+  if (limit == 0 || growth == 0) return Verdict::propose;
 
   const bool is_settled = applied >= unknown_through;
   const auto refusal = refused_until_.find(request.key);
@@ -73,9 +86,7 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   // Far from the limit, count every key as new, which saves a search.
   const std::uint64_t used = tree->memory_bytes() + total.bytes;
   if (used + growth + cutting.window_bytes > limit) {
-    if (const auto old = tree->find(command.key)) {
-      growth -= std::min(growth, kv::Tree::memory_of(*old));
-    }
+    growth = growth_in(*tree, request.operation);
     if (growth > 0 && !is_settled) return Verdict::wait;
     if (growth > 0 && used + growth > limit) return refuse(request);
   }

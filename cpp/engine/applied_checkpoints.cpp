@@ -64,10 +64,9 @@ Result<AppliedState> AppliedState::restore(StateCopy copy) {
   return state;
 }
 
-void AppliedState::log_checkpoint(std::string_view bytes) {
-  const auto command = kv::parse_command(bytes);
-  if (!command || !open_) return;
-  auto record = ledger::decode_checkpoint(command->value);
+void AppliedState::log_checkpoint(const kv::LogCheckpoint& command) {
+  if (!open_) return;
+  auto record = ledger::decode_checkpoint(command.record);
   // An older one is a second copy, which a new leader recovered.
   if (!record || record->checkpoint.height < open_->height()) return;
 

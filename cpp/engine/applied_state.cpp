@@ -12,25 +12,15 @@ AppliedState::AppliedState(ClusterId cluster) : cluster_(cluster), chain_(cluste
 }
 
 AppliedState::Applied AppliedState::apply_batch(const Batch& batch) {
-  Applied applied;
-  applied.block =
-      chain_.extend(batch.ops, batch.commands, batch.proposal, batch.work_bits, batch.nonce);
-  applied.commands = batch.commands;
-  run(applied);
-  remember_head();
-  return applied;
+  return run(chain_.extend(batch.ops, batch.commands, batch.proposal, batch.work_bits, batch.nonce),
+             batch.commands);
 }
 
 Result<AppliedState::Applied> AppliedState::apply_block(const ledger::Block& block) {
   auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
   if (!commands) return commands.error();
   if (auto linked = chain_.append(block); !linked) return linked.error();
-  Applied applied;
-  applied.block = block;
-  applied.commands = std::move(*commands);
-  run(applied);
-  remember_head();
-  return applied;
+  return run(block, *commands);
 }
 
 std::optional<Digest> AppliedState::hash_at(Height height) const {
@@ -38,31 +28,38 @@ std::optional<Digest> AppliedState::hash_at(Height height) const {
   return recent_[height.value() - recent_first_.value()];
 }
 
-void AppliedState::run(Applied& applied) {
-  const ledger::Block& block = applied.block;
-  history_.append(block.hash);
-  history_bytes_ += ledger::kHeaderBytes + block.ops.size();
-  const ledger::Proposal& proposal = block.header.proposal;
+AppliedState::Applied AppliedState::run(ledger::Block block,
+                                        const std::vector<std::string_view>& encoded) {
+  Applied applied{std::move(block)};
+  applied.commands.reserve(encoded.size());
+  for (const std::string_view bytes : encoded) {
+    if (const auto command = kv::parse_command(bytes)) applied.commands.push_back(*command);
+  }
+  history_.append(applied.block.hash);
+  history_bytes_ += ledger::kHeaderBytes + applied.block.ops.size();
+  const ledger::Proposal& proposal = applied.block.header.proposal;
   store_.advance_time(clock_.advance(proposal), height(), proposal.timestamp);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
   applied.results.reserve(applied.commands.size());
-  for (const std::string_view command : applied.commands) {
+  for (const kv::Command& command : applied.commands) {
     store_.prefetch(applied.commands, applied.results.size());
     kv::CommandResult& result = applied.results.emplace_back();
     if (auto next = apply_change(membership_.epoch(), command)) {
       begin_epoch(std::move(*next));
-    } else if (kv::has_kind(command, kv::CommandKind::begin_checkpoint)) {
+    } else if (command.as<kv::BeginCheckpoint>() != nullptr) {
       begins_checkpoint = true;
-    } else if (kv::has_kind(command, kv::CommandKind::checkpoint)) {
-      log_checkpoint(command);
+    } else if (const auto* const checkpoint = command.as<kv::LogCheckpoint>()) {
+      log_checkpoint(*checkpoint);
     } else {
-      result = store_.apply(command);
+      result = store_.apply(command).result;
       last_client_block_ = height();
     }
   }
   if (store_.revision() != before) changed_at_ = height();
   if (begins_checkpoint) begin_checkpoint();
+  remember_head();
+  return applied;
 }
 
 void AppliedState::begin_epoch(paxos::Membership membership) {

@@ -37,8 +37,8 @@ class AppliedState {
 
   struct Applied {
     ledger::Block block;
-    std::vector<kv::CommandResult> results;  // one for each command of the block
-    std::vector<std::string_view> commands;  // views into block.ops
+    std::vector<kv::Command> commands;       // those that are well-formed; views into block.ops
+    std::vector<kv::CommandResult> results;  // one for each of them
   };
 
   // Applies the value that was chosen at slot height() + 1.
@@ -94,11 +94,11 @@ class AppliedState {
   }
 
  private:
-  void run(Applied& applied);
+  Applied run(ledger::Block block, const std::vector<std::string_view>& encoded);
   void begin_epoch(paxos::Membership membership);
   void remember_head();
   void begin_checkpoint();
-  void log_checkpoint(std::string_view command);
+  void log_checkpoint(const kv::LogCheckpoint& command);
 
   ClusterId cluster_;
   ledger::Chain chain_;

@@ -1,4 +1,4 @@
-// What one node knows about checkpoints beyond the log (docs/decisions/0027).
+// What one node does for checkpoints, beyond applying the log (docs/decisions/0027).
 //
 //  1. The leader logs `begin_checkpoint`. After that block, each node copies its tree.
 //  2. Each node hashes the copy in the background, signs the digests, and votes to the leader.
@@ -11,66 +11,95 @@
 
 #include <map>
 #include <optional>
+#include <vector>
 
+#include "engine/applied_state.hpp"
 #include "engine/io.hpp"
+#include "engine/settings.hpp"
 #include "engine/state_copy.hpp"
+#include "paxos/election.hpp"
 
 namespace paxledger::engine {
 
-struct Checkpoints {
-  std::optional<StateCopy> hashing;
-  std::optional<StateHashed> hashed;  // the newest result
-  std::optional<StateCopy> verified;  // the newest
-  Height wanted;                      // a checkpoint at this height or above is needed
-  Instant keep_tree_until;            // for more proofs
-  Instant announce_key_after;
+class Checkpoints {
+ public:
+  Checkpoints(const Settings& settings, Instant now);
 
-  std::optional<Height> wrong_at;  // this node's state differs from the logged checkpoint
-  Instant rebuild_after;
-
-  // As leader.
-  std::map<NodeId, StateHashed> votes;  // the newest of each node
-  Slot proposed;                        // of the last command for a checkpoint
-  Instant pause_until;                  // for more votes, and before the next checkpoint
-
-  [[nodiscard]] Height hashed_height() const {
-    return hashed ? hashed->checkpoint.height : Height(0);
+  // The newest one.
+  [[nodiscard]] const std::optional<StateCopy>& verified() const { return verified_; }
+  [[nodiscard]] Height verified_height() const {
+    return verified_ ? verified_->height() : Height(0);
   }
-  [[nodiscard]] Height verified_height() const { return verified ? verified->height() : Height(0); }
   // The tree of a checkpoint is never empty: it has the entries of the engine.
-  [[nodiscard]] bool has_tree() const { return verified && verified->tree.size() > 0; }
+  [[nodiscard]] bool has_tree() const { return verified_ && verified_->tree.size() > 0; }
+  // Where this node's state differs from the logged checkpoint.
+  [[nodiscard]] const std::optional<Height>& wrong_at() const { return wrong_at_; }
 
-  // Nothing that an exploration does makes a state wrong.
-  void hash_into(StateHasher& hasher) const {
-    hasher.add(hashing, hashed_height(), verified, has_tree(), keep_tree_until, wanted,
-               announce_key_after, wrong_at, proposed, pause_until, votes.size());
-    for (const auto& [node, vote] : votes) hasher.add(node, vote.checkpoint.height);
+  // --- every node ---
+
+  // What a comparison with the log has just shown.
+  enum class Finding : std::uint8_t { nothing, verified, wrong };
+
+  // Hands out the next copy, unless one is being hashed. A node that is behind skips some.
+  void hash_next(const AppliedState& applied, Output& out);
+  [[nodiscard]] Finding on_hashed(StateHashed hashed, const AppliedState& applied, Output& out);
+  [[nodiscard]] Finding compare(const AppliedState& applied, Output& out);
+  [[nodiscard]] Finding set_wrong(Height at);
+  // Asks once, after the peers have had time to contradict the blocks. Precondition: wrong_at().
+  void ask_for_rebuild(Instant now, Output& out);
+
+  // A checkpoint at this height or above is needed. Returns whether the leader must be told now.
+  [[nodiscard]] bool want(Height at_least, const AppliedState& applied);
+  // Whether one is needed so that the log learns this node's signing key.
+  [[nodiscard]] bool must_announce_key(const AppliedState& applied, Instant now);
+  // This node's wish and vote, where it has any.
+  [[nodiscard]] std::vector<paxos::Message> for_leader(const AppliedState& applied,
+                                                       bool may_vote) const;
+
+  // More proofs may follow this one.
+  void on_proof(Instant now) { keep_tree_until_ = now + 25 * timing_.election_timeout; }
+  void drop_unused_tree(AppliedState& applied, Instant now, Output& out);
+
+  // --- the leader ---
+
+  // Returns whether the vote is new, and has other digests than this node.
+  [[nodiscard]] bool on_vote(NodeId from, const paxos::CheckpointVote& message,
+                             const AppliedState& applied);
+  // The command to propose at `slot`, if one is due.
+  [[nodiscard]] std::optional<SharedBytes> propose(Slot slot, const AppliedState& applied,
+                                                   const paxos::Membership& membership,
+                                                   const paxos::Election& election, Instant now);
+  // The slot of the last such command.
+  [[nodiscard]] Slot proposed() const { return proposed_; }
+  void on_leadership_lost() { proposed_ = Slot(0); }
+
+  void hash_into(StateHasher& hasher) const;
+
+ private:
+  [[nodiscard]] Height hashed_height() const {
+    return hashed_ ? hashed_->checkpoint.height : Height(0);
   }
-};
+  [[nodiscard]] Finding verify(const StateCopy& logged, Output& out);
+  [[nodiscard]] std::optional<ledger::SignedCheckpoint> count_votes(
+      Height height, const paxos::Membership& membership, const paxos::Election& election,
+      Instant now) const;
 
-// The snapshots of one node: on its disk, being written, being sent, and being fetched.
-struct Snapshots {
-  Height newest;                    // on disk
-  std::uint64_t history_bytes = 0;  // at the last attempt to write one
-  bool is_writing = false;
+  NodeId self_;
+  Timing timing_;
+  std::size_t interval_bytes_;
 
-  Height in_use;  // the oldest that a peer fetches
-  Instant in_use_until;
+  std::optional<StateCopy> hashing_;
+  std::optional<StateHashed> hashed_;  // the newest result
+  std::optional<StateCopy> verified_;
+  Height wanted_;
+  Instant keep_tree_until_;
+  Instant announce_key_after_;
+  std::optional<Height> wrong_at_;
+  Instant rebuild_after_;
 
-  struct Fetch {
-    NodeId peer;
-    paxos::FetchSnapshot next;
-    Instant progressed_at;
-    Instant resend_at;  // never, while a piece is being stored
-  };
-  std::optional<Fetch> fetch;
-
-  void hash_into(StateHasher& hasher) const {
-    hasher.add(newest, history_bytes, is_writing, in_use, in_use_until, fetch.has_value());
-    if (!fetch) return;
-    const auto& [peer, next, progressed_at, resend_at] = *fetch;
-    hasher.add(peer, next.height, next.offset, progressed_at, resend_at);
-  }
+  std::map<NodeId, StateHashed> votes_;  // the newest of each node
+  Slot proposed_;
+  Instant pause_until_;  // for more votes, and before the next checkpoint
 };
 
 }  // namespace paxledger::engine

@@ -6,13 +6,6 @@
 #include "kv/command.hpp"
 
 namespace paxledger::engine {
-namespace {
-
-// The ids of requests count up from below 2^63.
-constexpr std::uint64_t kAnnouncementId = UINT64_MAX;
-
-}  // namespace
-
 bool DataLimit::Limit::is_reached_by(std::uint64_t data_bytes) const {
   return bytes != 0 && data_bytes + std::min<std::uint64_t>(kv::kValueBytesMax, bytes / 8) > bytes;
 }
@@ -32,16 +25,8 @@ DataLimit::Limit DataLimit::lowest(const std::vector<NodeId>& voters) const {
   return limit;
 }
 
-std::optional<paxos::ForwardReply> DataLimit::announce(Instant now, Duration interval) {
-  if (own_.bytes == 0 || now < announce_at_) return std::nullopt;
-  announce_at_ = now + interval;
-  return paxos::ForwardReply{kAnnouncementId, ErrorCode::too_large, Revision(own_.bytes), {}};
-}
-
-bool DataLimit::hear(NodeId from, const paxos::ForwardReply& message) {
-  if (message.id != kAnnouncementId) return false;
-  if (message.revision != Revision(0)) peers_[from] = message.revision.value();
-  return true;
+void DataLimit::hear(NodeId from, std::uint64_t bytes) {
+  if (bytes != 0) peers_[from] = bytes;
 }
 
 bool DataLimit::set_reached(bool is_reached) {
@@ -49,9 +34,9 @@ bool DataLimit::set_reached(bool is_reached) {
 }
 
 void DataLimit::hash_into(StateHasher& hasher) const {
-  const auto& [own, peers, announce_at, is_reached] = *this;
+  const auto& [own, peers, is_reached] = *this;
   hasher.add(own.bytes, peers.size(), is_reached);
-  if (own.bytes != 0) hasher.add(announce_at);
+
   for (const auto& [node, bytes] : peers) hasher.add(node, bytes);
 }
 

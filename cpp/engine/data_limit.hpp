@@ -12,8 +12,8 @@
 
 namespace paxledger::engine {
 
-// Every node must apply what is chosen, so the lowest limit among the voters counts. Nodes tell
-// each other theirs. The limit of a voter that is down still counts: it must be able to return.
+// Every node must apply what is chosen, so the lowest limit among the voters counts. Heartbeats
+// carry them. The limit of a voter that is down still counts: it must be able to return.
 class DataLimit {
  public:
   // 0: this node has no limit.
@@ -31,11 +31,7 @@ class DataLimit {
   // Of this node and these others.
   [[nodiscard]] Limit lowest(const std::vector<NodeId>& voters) const;
 
-  // The message for all peers, if one is due: a refusal that answers no request. Nodes that do not
-  // know about limits ignore it.
-  [[nodiscard]] std::optional<paxos::ForwardReply> announce(Instant now, Duration interval);
-  // Returns whether the message is such an announcement.
-  bool hear(NodeId from, const paxos::ForwardReply& message);
+  void hear(NodeId from, std::uint64_t bytes);
 
   // Returns whether this differs from the last call.
   bool set_reached(bool is_reached);
@@ -45,7 +41,7 @@ class DataLimit {
  private:
   Limit own_;
   std::map<NodeId, std::uint64_t> peers_;
-  Instant announce_at_;
+
   bool is_reached_ = false;
 };
 

@@ -12,6 +12,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "engine/state_copy.hpp"
+#include "kv/consistency.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
@@ -19,8 +20,6 @@
 #include "paxos/records.hpp"
 
 namespace paxledger::engine {
-
-enum class ReadConsistency : std::uint8_t { linearizable, local };
 
 // A client's command. The reply carries `request`. The client gives up at `deadline`; the replica
 // replies no_quorum or timeout before.
@@ -51,7 +50,7 @@ struct Prove {
 };
 struct ClientRead {
   RequestKey request;
-  ReadConsistency consistency = ReadConsistency::linearizable;
+  kv::Consistency consistency = kv::Consistency::linearizable;
   std::variant<Lookup, Scan, Prove> what;
   Instant deadline;
 };
@@ -63,6 +62,7 @@ struct Received {
   NodeId from;
   paxos::Message message;
   Incarnation incarnation = kFirstIncarnation;  // of `from` when it sent the message
+  std::uint64_t log_position = 0;               // the same; see engine/sightings.hpp
 };
 // This node's clients sent commands. `wall` is the wall-clock time.
 struct CommandsReceived {
@@ -153,10 +153,15 @@ struct SnapshotStored {
   std::uint64_t offset = 0;
 };
 
-using Input =
-    std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
-                 BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver, StateHashed,
-                 SnapshotsChanged, SnapshotLoaded, SnapshotStored, ConnectionClosed, LinkBusy>;
+// The answer to Output::raise_directory: it is durable.
+struct DirectoryRaised {
+  Version version;
+};
+
+using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
+                           BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
+                           HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored,
+                           ConnectionClosed, LinkBusy, DirectoryRaised>;
 
 // --- outputs --------------------------------------------------------------------------------
 
@@ -205,6 +210,11 @@ struct Notice {
 };
 
 struct Output {
+  // The cluster has this version, which the program does not know. The caller ends the process,
+  // and carries out nothing else of this output.
+  std::optional<Version> unknown_version;
+  // Raise the directory to this version before new_blocks are stored, then pass DirectoryRaised.
+  std::optional<Version> raise_directory;
   std::vector<paxos::Envelope> send_now;
   Persist persist;
   // Blocks that were applied, whether this node derived or fetched them. Append them to the block
@@ -221,6 +231,9 @@ struct Output {
   // A majority has another state at this checkpoint. The caller quarantines the snapshots from
   // there on and starts a new replica.
   std::optional<Height> wrong_state_at;
+
+  // The directory was put back to an older state. The caller starts a new incarnation.
+  bool outdated = false;
 
   // Work for the background.
   std::optional<StateCopy> hash;      // compute the state digest, sign, and pass StateHashed

@@ -1,14 +1,11 @@
 // The command of the log that changes the voters (docs/decisions/0025).
-//
-//   kind     := change_members                    (kv/command.hpp)
-//   argument := the epoch that the command ends
-//   value    := { node:u32 incarnation:u64 }*     the voters of the next epoch, by rising nodes
 #pragma once
 
 #include <optional>
 #include <string_view>
 
 #include "base/bytes.hpp"
+#include "kv/command.hpp"
 #include "paxos/membership.hpp"
 
 namespace paxledger::engine {
@@ -20,6 +17,8 @@ namespace paxledger::engine {
 // The membership after `command`, or nothing if it changes none. A command that ends another epoch
 // does nothing, so late copies are harmless.
 [[nodiscard]] std::optional<paxos::Membership> apply_change(Epoch current,
-                                                            std::string_view command);
+                                                            const kv::Command& command);
+// The same of bytes that may be no command.
+[[nodiscard]] std::optional<paxos::Membership> apply_change(Epoch current, std::string_view bytes);
 
 }  // namespace paxledger::engine

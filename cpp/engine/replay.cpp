@@ -9,8 +9,9 @@ namespace {
 Height checkpoint_logged_by(const ledger::Block& block) {
   if (block.header.op_count != 1) return Height(0);
   const auto command = kv::parse_command(ledger::split_ops(block.ops.view(), 1)->front());
-  if (!command || command->kind != kv::CommandKind::checkpoint) return Height(0);
-  const auto record = ledger::decode_checkpoint(command->value);
+  const auto* const checkpoint = command ? command->as<kv::LogCheckpoint>() : nullptr;
+  if (checkpoint == nullptr) return Height(0);
+  const auto record = ledger::decode_checkpoint(checkpoint->record);
   return record ? record->checkpoint.height : Height(0);
 }
 

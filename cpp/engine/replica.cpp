@@ -83,6 +83,10 @@ Retention Replica::retention(Instant now) const {
   return impl_->retention(now);
 }
 
+const std::map<NodeId, paxos::Sighting>& Replica::sightings() const {
+  return impl_->sightings().all();
+}
+
 paxos::DurableState Replica::durable() const {
   return impl_->durable();
 }
@@ -109,6 +113,11 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       catch_up_(settings.timing.heartbeat_interval, 2 * settings.timing.resend_interval,
                 derive(seed, 2), now),
       history_votes_(first_.voters().size()),
+      checkpoints_(settings, now),
+      snapshots_(recovered.snapshot, applied_.restored_bytes(), settings.limits.checkpoint_bytes),
+      transfer_(settings.timing),
+      gate_(settings, recovered.directory_version, now),
+      sightings_(settings, recovered.log_position, std::move(recovered.sightings)),
       requests_(settings.limits, derive(seed, 3).value >> 1),
       batch_wait_(settings.timing.batch_wait_max),
       reads_(settings.limits, derive(seed, 4).value >> 1),
@@ -128,11 +137,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
     history_votes_.on_copied(Height(1));
     history_votes_.on_copied(applied_.height());
   }
-  snapshots_.newest = recovered.snapshot;
-  snapshots_.history_bytes = applied_.restored_bytes();
-  // If the blocks are wrong, rebuilding from them does not help. Let the peers contradict them
-  // first.
-  checkpoints_.rebuild_after = now + 3 * settings_.timing.election_timeout;
+
   // Do not vote where an earlier vote may be lost: a second vote for another value could replace a
   // chosen one. Trimmed acceptances are in blocks; if these blocks are missing, the node does not
   // vote there until it has fetched them. For blocks above, the log still has the acceptances, so
@@ -154,7 +159,7 @@ void Replica::Impl::step(Input input, Instant now, Output& out) {
   }
   now_ = now;
   out_ = &out;
-  if (applied_.wrong_at()) on_wrong_state(*applied_.wrong_at());
+  if (applied_.wrong_at()) act_on(checkpoints_.set_wrong(*applied_.wrong_at()));
   if (!diverged_) {
     std::visit([this](auto& alternative) { on(alternative); }, input);
     advance();
@@ -185,6 +190,10 @@ void Replica::Impl::on(Received& input) {
     return;
   }
   const bool is_voter = membership().contains(sender);
+  if (is_voter) sightings_.see(sender, input.log_position, membership().epoch());
+  if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&input.message)) {
+    hear_standing(sender, *heartbeat);
+  }
   const auto handle = [&]<class Message>(const Message& message) {
     if (is_voter || !kIsVote<Message>) on(input.from, message);
   };
@@ -243,6 +252,7 @@ void Replica::Impl::on(TimerFired& input) {
   }
   watch_disk();
   if (now_ >= heartbeat_at_) {
+    watch_versions();
     send_to_peers(own_heartbeat());
     heartbeat_at_ = now_ + settings_.timing.heartbeat_interval;
     catch_up(false);
@@ -357,11 +367,14 @@ Status Replica::Impl::status(Instant now) const {
     entry.head = peer.last.head;
     entry.conflicting = history_votes_.contradicts(node);
     entry.disk_full = peer.last.disk_full;
+    entry.versions = peer.last.versions;
     status.peers.push_back(entry);
   }
-  if (checkpoints_.verified) status.checkpoint = checkpoints_.verified->record;
-  status.snapshot = snapshots_.newest;
+  if (checkpoints_.verified()) status.checkpoint = checkpoints_.verified()->record;
+  status.snapshot = snapshots_.newest();
   status.disk_full = log_.disk().full;
+  status.versions = gate_.own(version());
+  status.awaits_peers = !sightings_.may_vote();
   status.epoch = membership().epoch();
   for (const auto& voter : membership().voters()) status.voters.push_back(voter.node);
   return status;
@@ -406,6 +419,8 @@ void Replica::Impl::check_invariants() const {
 }
 
 void Replica::Impl::send(NodeId to, paxos::Message message) {
+  if (auto* heartbeat = std::get_if<paxos::Heartbeat>(&message))
+    heartbeat->seen = sightings_.of(to);
   if (links_.admit(to, message, now_)) out_->send_now.push_back({to, std::move(message)});
 }
 
@@ -418,6 +433,7 @@ void Replica::Impl::send_to_voters(const paxos::Message& message) {
 }
 
 Ticket Replica::Impl::persist(paxos::DurableRecord record) {
+  sightings_.on_vote();
   if (out_->persist.records.empty()) {
     out_->persist.ticket = log_.begin(now_);
   }

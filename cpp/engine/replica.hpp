@@ -14,8 +14,11 @@
 //  3. `now` never decreases.
 //  4. Pass TimerFired when next_deadline() is due. If it is late, so are replies.
 //  5. Pass BlocksSynced only for blocks that survive a power loss.
+//  6. After the first Persisted, send the durable position of the log with every message. Keep
+//     programs of the first version from reading messages once the cluster has a higher one.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -46,6 +49,9 @@ struct Recovered {
   // The node had the blocks up to this height. It serves no reads until it has them again, on disk.
   Height repair_through;
   Height snapshot;  // the newest on disk
+  Version directory_version = kFirstVersion;
+  std::uint64_t log_position = 0;  // rises with each write of the log
+  std::map<NodeId, paxos::Sighting> sightings;
 };
 
 class Replica {
@@ -74,6 +80,8 @@ class Replica {
   [[nodiscard]] std::vector<QueuedItem> queue(std::size_t count_max) const;
   [[nodiscard]] const AppliedState& applied() const;
   [[nodiscard]] Retention retention(Instant now) const;
+  // To be stored now and then, for Recovered::sightings.
+  [[nodiscard]] const std::map<NodeId, paxos::Sighting>& sightings() const;
   // The content of the log once every record is durable. A replica that replaces this one in the
   // same process starts from it.
   [[nodiscard]] paxos::DurableState durable() const;

@@ -46,7 +46,7 @@ void Replica::Impl::answer_backlog() {
     if (is_disputed()) {
       refuse_read({read, {}}, ErrorCode::repairing, repair_reason());
     } else if (next->has_checkpoint && checkpoints_.has_tree()) {
-      answer_proof(read, *checkpoints_.verified);
+      answer_proof(read, *checkpoints_.verified());
     } else {
       std::visit([&](const auto& what) { answer_read(read, what); }, read.what);
     }
@@ -75,12 +75,12 @@ void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
   if (prove.at != Height(0)) {
     const bool is_newest = checkpoints_.has_tree() && prove.at == checkpoints_.verified_height();
     const StateCopy* const state =
-        is_newest ? &*checkpoints_.verified : paged_states_.find(prove.at);
+        is_newest ? &*checkpoints_.verified() : paged_states_.find(prove.at);
     if (state != nullptr && state->is_signed()) return answer_proof(read, *state);
     return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(prove.at));
   }
   const Height needed = checkpoint_needed(prove);
-  if (checkpoints_.verified_height() >= needed) return answer_proof(read, *checkpoints_.verified);
+  if (checkpoints_.verified_height() >= needed) return answer_proof(read, *checkpoints_.verified());
   if (full_disks() > 0) {
     return refuse_read({read, {}}, ErrorCode::overloaded,
                        "a proof needs a new checkpoint, but " + describe_full_disks());
@@ -99,9 +99,9 @@ Height Replica::Impl::checkpoint_needed(const Prove& prove) const {
   const Height lowest = std::max(
       {with_tree, applied_.epoch_began(), std::min(prove.known, applied_.checkpoint_height())});
   const std::string& key = prove.range.from;
-  if (checkpoints_.verified && prove.range == kv::KeyRange::of_key(key)) {
+  if (checkpoints_.verified() && prove.range == kv::KeyRange::of_key(key)) {
     const auto entry = applied_.store().find(key);
-    if (entry && entry == checkpoints_.verified->tree.find(key)) return lowest;
+    if (entry && entry == checkpoints_.verified()->tree.find(key)) return lowest;
   }
   return std::max(lowest, applied_.changed_at());
 }
@@ -112,7 +112,7 @@ void Replica::Impl::answer_waiting_proofs() {
     if (backlog_.is_busy(now_)) {
       postpone(waiting.second.read, true);
     } else {
-      answer_proof(waiting.second.read, *checkpoints_.verified);
+      answer_proof(waiting.second.read, *checkpoints_.verified());
     }
     return true;
   });
@@ -127,7 +127,7 @@ void Replica::Impl::refuse_waiting_proofs(Instant until, ErrorCode code, std::st
 
 void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state) {
   const auto& prove = std::get<Prove>(read.what);
-  checkpoints_.keep_tree_until = now_ + 25 * settings_.timing.election_timeout;
+  checkpoints_.on_proof(now_);
   // A proof shows the keys closest to its range. They have the prefix if any key has.
   kv::Tree::Cursor cursor = state.tree.seek(prove.prefix);
   const bool has_prefix = cursor.next().value_or(kv::Entry()).key.starts_with(prove.prefix);

@@ -19,11 +19,13 @@ paxos::Heartbeat Replica::Impl::own_heartbeat() const {
   heartbeat.leader = heartbeat.hears_leader ? election_.leader() : kNobody;
   heartbeat.non_voting = is_non_voting();
   heartbeat.disk_full = log_.disk().full;
-  heartbeat.snapshot = snapshots_.newest;
+  heartbeat.snapshot = snapshots_.newest();
   heartbeat.head = applied_.head();
   heartbeat.repairing = !is_member() || (repair_ && !repair_->has_blocks(applied_.height()));
   if (!heartbeat.repairing) heartbeat.confirmed = history_votes_.confirmed(applied_.height());
   heartbeat.disputed = is_disputed();
+  heartbeat.versions = gate_.own(version());
+  heartbeat.data_bytes_max = settings_.limits.data_bytes_max;
   return heartbeat;
 }
 
@@ -123,7 +125,8 @@ void Replica::Impl::end_leadership() {
     planned_change_.reset();
   }
   own_votes_.clear();
-  checkpoints_.proposed = Slot(0);
+  checkpoints_.on_leadership_lost();
+  version_proposed_ = Slot(0);
   election_.on_leader_gone(now_);
   requests_.on_leadership_lost();
   reads_.abandon_round();

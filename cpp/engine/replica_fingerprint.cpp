@@ -7,8 +7,10 @@ namespace paxledger::engine {
 namespace {
 
 void hash_into(StateHasher& hasher, const Settings& settings) {
-  const auto& [self, incarnation, cluster, timing, limits, work_bits] = settings;
-  hasher.add(self, incarnation, cluster, work_bits);
+  const auto& [self, incarnation, cluster, timing, limits, work_bits, program_version,
+               allowed_version, reconnect_time] = settings;
+  hasher.add(self, incarnation, cluster, work_bits, program_version, allowed_version,
+             reconnect_time.count());
   const auto& [heartbeat_interval, election_timeout, resend_interval, batch_wait_max] = timing;
   hasher.add(heartbeat_interval.count(), election_timeout.count(), resend_interval.count(),
              batch_wait_max.count());
@@ -26,18 +28,18 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
   const auto& [first, settings, peers, voters, links, acceptor, log, election, candidate, leader,
                own_promise, own_votes, planned_change, runs_next, postponed_prepare, applied,
                synced, sync_requested, learner, catch_up, repair, history_votes, compared,
-               refused_at, diverged, checkpoints, snapshots, requests, admission, data_limit,
-               batch_wait, batch_leaves_at, reads, read_wait, round_begins_at, ask_again_at,
-               waiting_proofs, backlog, paged_states, heartbeat_at, retry_at, invalid_senders, wall,
-               now, out] = *this;
+               refused_at, diverged, checkpoints, snapshots, transfer, gate, version_proposed,
+               sightings, requests, admission, data_limit, batch_wait, batch_leaves_at, reads,
+               read_wait, round_begins_at, ask_again_at, waiting_proofs, backlog, paged_states,
+               heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
   // Links are never busy in an exploration.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, candidate, leader, runs_next, applied, synced,
              sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,
              diverged, requests, reads, read_wait, round_begins_at, ask_again_at, heartbeat_at,
              retry_at, invalid_senders, wall);
-  hasher.add(admission, data_limit, backlog, checkpoints, snapshots, paged_states,
-             waiting_proofs.size());
+  hasher.add(admission, data_limit, backlog, checkpoints, snapshots, transfer, gate,
+             version_proposed, sightings, paged_states, waiting_proofs.size());
   for (const auto& [expires, proof] : waiting_proofs)
     hasher.add(expires, proof.read.request, proof.needed);
   hasher.add(planned_change.has_value());

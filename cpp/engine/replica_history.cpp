@@ -39,15 +39,18 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
   if (candidate_) candidate_->progressed_at = now_;
   if (!requests_.empty()) {
     for (std::size_t i = 0; i < applied.commands.size(); ++i) {
-      if (applied.commands[i].size() < kv::kCommandHeaderBytes) continue;
       resolve(command_key(applied.commands[i]), applied.results[i]);
     }
+  }
+  if (!applied.commands.empty() && applied.commands.back().as<kv::RaiseVersion>() != nullptr) {
+    notice(Notice::Level::info, "the cluster has version " + std::to_string(version().value()));
+    watch_versions();
   }
   out_->new_blocks.push_back(std::move(applied.block));
   if (membership().epoch() > election_.epoch()) begin_epoch();
   // Reads at the followers may wait for this block.
-  if (leader_ && applied_slot() == checkpoints_.proposed) send_to_peers(own_heartbeat());
-  compare_checkpoint();
+  if (leader_ && applied_slot() == checkpoints_.proposed()) send_to_peers(own_heartbeat());
+  act_on(checkpoints_.compare(applied_, *out_));
 }
 
 // --- divergence ------------------------------------------------------------------------------
@@ -110,10 +113,10 @@ void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {
 }
 
 void Replica::Impl::on(BlocksLoaded& input) {
-  if (input.pruned) return on(input.to, paxos::FetchSnapshot{snapshots_.newest, 0});
+  if (input.pruned) return on(input.to, paxos::FetchSnapshot{snapshots_.newest(), 0});
   if (input.blocks.empty() && input.first <= applied_.height()) return;  // not on disk yet
   // Forged blocks may be the cause of a wrong state.
-  const bool is_in_doubt = is_disputed() || checkpoints_.wrong_at.has_value();
+  const bool is_in_doubt = is_disputed() || checkpoints_.wrong_at().has_value();
   send(input.to, paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_in_doubt});
 }
 
@@ -153,11 +156,14 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
     auto applied = applied_.apply_block(block);
     if (!applied) {
       const Height at = applied_.height();
-      notice(Notice::Level::error, "block " + std::to_string(at.next().value()) + " from node " +
-                                       std::to_string(from.value()) +
-                                       " does not link: " + applied.error().message);
       const Height confirmed = election_.peers().at(from).last.confirmed;
-      on_compared(from, at, history_votes_.contradict(from, at, confirmed));
+      const bool is_new_conflict = history_votes_.contradict(from, at, confirmed);
+      if (is_new_conflict) {  // the node asks again and again while the dispute lasts
+        notice(Notice::Level::error, "block " + std::to_string(at.next().value()) + " from node " +
+                                         std::to_string(from.value()) +
+                                         " does not link: " + applied.error().message);
+      }
+      on_compared(from, at, is_new_conflict);
       return false;
     }
     history_votes_.on_copied(applied_.height());
@@ -201,9 +207,9 @@ bool Replica::Impl::may_apply(NodeId from, const std::vector<ledger::Block>& run
 
 std::string Replica::Impl::repair_reason() const {
   if (diverged_) return *diverged_;
-  if (checkpoints_.wrong_at) {
+  if (checkpoints_.wrong_at()) {
     return "this node's state differs from that of a majority at checkpoint " +
-           std::to_string(checkpoints_.wrong_at->value()) +
+           std::to_string(checkpoints_.wrong_at()->value()) +
            "; serves nothing until it has rebuilt it";
   }
   if (repair_) return repair_->describe(applied_.height());

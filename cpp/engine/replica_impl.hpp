@@ -8,8 +8,8 @@
 //   replica_members.cpp      membership changes
 //   replica_requests.cpp     commands and reads of clients and peers
 //   replica_answers.cpp      values, pages and proofs for reads
-//   replica_checkpoints.cpp  agreeing on digests of the state
-//   replica_snapshots.cpp    writing, sending and fetching snapshots
+//   replica_checkpoints.cpp  checkpoints and snapshots
+//   replica_versions.cpp     the cluster version, outdated directories
 //   replica_fingerprint.cpp  hash_into()
 #pragma once
 
@@ -35,6 +35,10 @@
 #include "engine/repair.hpp"
 #include "engine/replica.hpp"
 #include "engine/requests.hpp"
+#include "engine/sightings.hpp"
+#include "engine/snapshot_schedule.hpp"
+#include "engine/snapshot_transfer.hpp"
+#include "engine/version_gate.hpp"
 #include "paxos/acceptor.hpp"
 #include "paxos/candidate.hpp"
 #include "paxos/election.hpp"
@@ -62,6 +66,7 @@ class Replica::Impl {
   [[nodiscard]] const AppliedState& applied() const { return applied_; }
   [[nodiscard]] paxos::DurableState durable() const;
   [[nodiscard]] Retention retention(Instant now) const;
+  [[nodiscard]] const Sightings& sightings() const { return sightings_; }
   void check_invariants() const;
   void hash_into(StateHasher& hasher) const;
 
@@ -145,7 +150,7 @@ class Replica::Impl {
   [[nodiscard]] bool is_disputed() const { return history_votes_.is_disputed(applied_.height()); }
   // Whether this node may lack parts of the history, or has a wrong one.
   [[nodiscard]] bool is_incomplete() const {
-    return !is_member() || repair_ || is_disputed() || checkpoints_.wrong_at ||
+    return !is_member() || repair_ || is_disputed() || checkpoints_.wrong_at() ||
            applied_.is_unconfirmed();
   }
   [[nodiscard]] std::string repair_reason() const;
@@ -161,9 +166,9 @@ class Replica::Impl {
   // A voter votes only once the block that made it one is on its disk. The nodes of the epoch
   // before may be gone by then.
   [[nodiscard]] bool is_non_voting() const {
-    return !is_member() || synced_ < applied_.epoch_began() || checkpoints_.wrong_at ||
+    return !is_member() || synced_ < applied_.epoch_began() || checkpoints_.wrong_at() ||
            acceptor_.promised().epoch > membership().epoch() ||  // it lost blocks
-           (repair_ && !repair_->may_vote(applied_.height()));
+           !sightings_.may_vote() || (repair_ && !repair_->may_vote(applied_.height()));
   }
   // Votes count between nodes of one epoch only.
   [[nodiscard]] bool votes_on(const paxos::Ballot& ballot) const {
@@ -236,31 +241,35 @@ class Replica::Impl {
   // Those that expire by `until`.
   void refuse_waiting_proofs(Instant until, ErrorCode code, std::string_view message);
 
-  // --- checkpoints (replica_checkpoints.cpp) ---
+  // --- checkpoints and snapshots (replica_checkpoints.cpp) ---
   void on(StateHashed& input);
   void on(NodeId from, const paxos::CheckpointWanted& message);
   void on(NodeId from, const paxos::CheckpointVote& message);
   void watch_checkpoints();
-  void drop_unused_tree();
-  void announce_signing_key();
-  void compare_checkpoint();
-  void verify_checkpoint(const StateCopy& logged);
-  void on_wrong_state(Height at);
+  void act_on(Checkpoints::Finding finding);
   void want_checkpoint(Height at_least);
   void tell_leader_of_checkpoint();
-  [[nodiscard]] std::optional<ledger::SignedCheckpoint> count_checkpoint_votes() const;
+
   void propose_checkpoint();
 
-  // --- snapshots (replica_snapshots.cpp) ---
   void on(SnapshotsChanged& input);
   void on(SnapshotLoaded& input);
   void on(SnapshotStored& input);
   void on(NodeId from, const paxos::FetchSnapshot& message);
   void on(NodeId from, const paxos::SnapshotPiece& piece);
   [[nodiscard]] bool is_snapshot_due() const;
-  void write_snapshot_if_due();
+  void write_snapshot();
   // Asks for the next piece if that is due. Returns whether a snapshot is being fetched.
   bool fetch_snapshot();
+
+  // --- versions and sightings (replica_versions.cpp) ---
+  void on(DirectoryRaised& input);
+  void hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat);
+  void watch_versions();
+  void propose_version();
+  // Answers the command, and returns true, if it needs a higher version.
+  [[nodiscard]] bool refuse_for_version(const Origin& origin, const kv::Command& command);
+  [[nodiscard]] Version version() const { return applied_.store().version(); }
 
   // --- output (replica.cpp) ---
   void send(NodeId to, paxos::Message message);
@@ -327,7 +336,12 @@ class Replica::Impl {
   // Set once a majority has another history: the reason, with which all requests are refused.
   std::optional<std::string> diverged_;
   Checkpoints checkpoints_;
-  Snapshots snapshots_;
+  SnapshotSchedule snapshots_;
+  SnapshotTransfer transfer_;
+
+  VersionGate gate_;
+  Slot version_proposed_;  // in this leadership
+  Sightings sightings_;
 
   // Clients.
   Requests requests_;

@@ -76,7 +76,8 @@ void Replica::Impl::replace_lost_members() {
   std::vector<paxos::Member> voters = membership().voters();
   for (auto& [node, incarnation] : voters) {
     const auto heard = election_.incarnation_of(node, now_);
-    if (heard && is_following(node) && is_nearly_complete(node)) incarnation = *heard;
+    if (!heard || !is_following(node) || !is_nearly_complete(node)) continue;
+    if (gate_.directory_of({node, *heard}) >= version()) incarnation = *heard;
   }
   if (voters == membership().voters()) return;
   planned_change_ = PlannedChange{{membership().epoch().next(), std::move(voters)}, {}};
@@ -171,6 +172,14 @@ void Replica::Impl::end_change() {
 // Precondition: this node leads, and a change is planned.
 void Replica::Impl::propose_change() {
   if (!leader_->window().empty() || !leader_->is_past_barrier() || !window_has_room()) return;
+  // V4. The version may have risen since the change was planned.
+  const NodeId unfit = gate_.unfit_voter(membership(), planned_change_->next, version());
+  if (unfit != kNobody) {
+    answer_change(ErrorCode::no_quorum, "node " + std::to_string(unfit.value()) +
+                                            " is not ready for cluster version " +
+                                            std::to_string(version().value()) + " yet");
+    return planned_change_.reset();
+  }
   reads_.abandon_round();
   leader_->end_with_next();
   propose_batch({encode_change(planned_change_->next)});

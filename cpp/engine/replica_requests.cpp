@@ -57,11 +57,11 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
     answer(origin, {command.error().code, {}, {}}, command.error().message);
     return;
   }
-  if (kv::is_leader_command(command->kind)) {
+  if (kv::sender_of(command->operation) == kv::Sender::leader) {
     answer(origin, {ErrorCode::bad_request, {}, {}}, "only the leader writes this command");
     return;
   }
-  if (checkpoints_.wrong_at || applied_.is_unconfirmed()) {
+  if (checkpoints_.wrong_at() || applied_.is_unconfirmed()) {
     answer(origin, {ErrorCode::repairing, {}, {}}, repair_reason());
     return;
   }
@@ -69,6 +69,7 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
     answer(origin, *result, {});
     return;
   }
+  if (refuse_for_version(origin, *command)) return;
   if (leader_ && is_disputed()) {
     answer(origin, {ErrorCode::repairing, {}, {}}, repair_reason());
     return;
@@ -81,8 +82,7 @@ void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expi
     answer(origin, {ErrorCode::overloaded, {}, {}}, "too many requests wait at this node");
     return;
   }
-  queue_or_forward(
-      requests_.add(origin, std::move(bytes), {command->session, command->sequence}, expires));
+  queue_or_forward(requests_.add(origin, std::move(bytes), *command, expires));
 }
 
 void Replica::Impl::queue_or_forward(std::uint64_t id) {
@@ -117,7 +117,6 @@ void Replica::Impl::on(NodeId from, const paxos::Forward& message) {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
-  if (data_limit_.hear(from, message)) return;
   const auto* request = requests_.find(message.id);
   if (request == nullptr) return;
   // Whether this reply is about the only copy that left this node.
@@ -146,6 +145,7 @@ void Replica::Impl::propose_queued() {
   if (full_disks() > 0) return;  // the remaining space is for elections
   if (leader_ && planned_change_) return propose_change();
   if (leader_) propose_checkpoint();
+  if (leader_) propose_version();
   if (leader_ && requests_.queued() == 0) batch_wait_.on_empty(!leader_->window().empty());
   while (leader_ && leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;
@@ -193,9 +193,6 @@ void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
 }
 
 void Replica::Impl::watch_data_limit() {
-  const auto announcement = data_limit_.announce(now_, settings_.timing.election_timeout);
-  if (!announcement) return;
-  send_to_peers(*announcement);
   const DataLimit::Limit limit = data_limit_.lowest(voters_);
   const bool is_reached = limit.is_reached_by(applied_.store().tree().memory_bytes());
   if (!data_limit_.set_reached(is_reached)) return;
@@ -248,7 +245,7 @@ void Replica::Impl::on(ReadsRequested& input) {
     const auto& wanted = std::get<ClientRead>(reader.who);
     if (is_incomplete()) {
       refuse_read(reader, ErrorCode::repairing, repair_reason());
-    } else if (wanted.consistency == ReadConsistency::local) {
+    } else if (wanted.consistency == kv::Consistency::local) {
       answer_read(wanted);
     } else if (reads_.is_full()) {
       refuse_read(reader, ErrorCode::overloaded, "too many reads wait at this node");

@@ -7,20 +7,17 @@
 
 namespace paxledger::engine {
 
-CommandKey command_key(std::string_view command) {
-  // kv/command.hpp: session at byte 8, sequence at byte 16.
-  return {SessionId(read_le<std::uint64_t>(command, 8)),
-          Sequence(read_le<std::uint64_t>(command, 16))};
-}
-
-std::uint64_t Requests::add(Origin origin, SharedBytes command, CommandKey key, Instant expires) {
+std::uint64_t Requests::add(Origin origin, SharedBytes bytes, const kv::Command& command,
+                            Instant expires) {
   const std::uint64_t id = next_id_++;
-  bytes_ += command.size();
+  const CommandKey key = command_key(command);
+  bytes_ += bytes.size();
   by_key_.emplace(key, id);
   by_expiry_.emplace(expires, id);
   Request request;
   request.origin = origin;
-  request.command = std::move(command);
+  request.command = std::move(bytes);
+  request.operation = command.operation;
   request.key = key;
   request.expires = expires;
   requests_.emplace_hint(requests_.end(), id, std::move(request));
@@ -191,10 +188,11 @@ void Requests::describe(std::vector<QueuedItem>& items, std::size_t count_max) c
     }
     item.session = request.key.session;
     item.sequence = request.key.sequence;
-    if (const auto command = kv::parse_command(request.command.view())) {
-      item.what = std::string(kv::to_string(command->kind)) + " " + printable(command->key) + " (" +
-                  std::to_string(command->value.size()) + " bytes)";
-    }
+    item.what = kv::name_of(request.operation);
+    kv::for_each_access(request.operation, [&item](const kv::KeyAccess& access) {
+      item.what +=
+          " " + printable(access.key) + " (" + std::to_string(access.value.size()) + " bytes)";
+    });
     items.push_back(std::move(item));
   }
 }
@@ -206,7 +204,8 @@ void Requests::hash_into(StateHasher& hasher) const {
                expired_through] = *this;
   hasher.add(next_id, requests.size(), queue, queued_bytes, bytes);
   for (const auto& [id, request] : requests) {
-    const auto& [origin, command, key, expires, stage, slot, was_proposed, sends] = request;
+    const auto& [origin, command, operation, key, expires, stage, slot, was_proposed, sends] =
+        request;
     hasher.add(id, command, key.session, key.sequence, expires, stage, was_proposed, sends);
     if (const auto* peer = std::get_if<RemoteOrigin>(&origin)) {
       hasher.add(true, peer->node, peer->id);

@@ -40,8 +40,9 @@ struct CommandKey {
   Sequence sequence;
   auto operator<=>(const CommandKey&) const = default;
 };
-// Precondition: `command` is well-formed.
-[[nodiscard]] CommandKey command_key(std::string_view command);
+[[nodiscard]] inline CommandKey command_key(const kv::Command& command) {
+  return {command.session, command.sequence};
+}
 
 // A request is in one of four stages:
 //   waiting    until a leader is known
@@ -63,6 +64,7 @@ class Requests {
   struct Request {
     Origin origin;
     SharedBytes command;
+    kv::Operation operation;  // views into `command`
     CommandKey key;
     Instant expires;
     Stage stage = Stage::waiting;
@@ -87,8 +89,8 @@ class Requests {
   [[nodiscard]] std::size_t queued() const { return queue_.size(); }
   [[nodiscard]] std::size_t queued_bytes() const { return queued_bytes_; }
 
-  // Adds a request as `waiting`; returns its id.
-  std::uint64_t add(Origin origin, SharedBytes command, CommandKey key, Instant expires);
+  // Adds a request as `waiting`, and returns its id. `command` was parsed from `bytes`.
+  std::uint64_t add(Origin origin, SharedBytes bytes, const kv::Command& command, Instant expires);
 
   // Queues a request, unless a copy of its command is proposed already.
   void enqueue(std::uint64_t id);

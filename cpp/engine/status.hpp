@@ -27,6 +27,7 @@ struct PeerStatus {
   paxos::Head head;          // from its last heartbeat
   bool conflicting = false;  // its chain differs from this node's
   bool disk_full = false;    // from its last heartbeat
+  paxos::Versions versions;  // the same
 };
 
 struct Status {
@@ -61,6 +62,8 @@ struct Status {
   std::optional<ledger::SignedCheckpoint> checkpoint;  // the newest that this node has verified
   Height snapshot;                                     // the newest on disk
   bool disk_full = false;
+  paxos::Versions versions;
+  bool awaits_peers = false;  // to tell what they have seen of it; it does not vote until then
 };
 
 // One entry of `paxledger queue`.

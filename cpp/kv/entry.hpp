@@ -26,6 +26,13 @@ struct Entry {
   [[nodiscard]] std::size_t encoded_size() const { return 32 + key.size() + value.size(); }
 };
 
+// An entry as scans return it.
+struct ScanItem {
+  SharedBytes key;
+  SharedBytes value;
+  Revision revision;
+};
+
 inline void append_entry_head(std::string& out, const Entry& entry) {
   append_sized(out, entry.key);
   append_le(out, entry.created.value());

@@ -16,6 +16,8 @@ namespace paxledger::kv {
 inline constexpr std::string_view kStatePrefix = "\xffpaxledger/state/";
 inline constexpr std::string_view kCountersKey = "\xffpaxledger/state/counters";
 inline constexpr std::string_view kEngineKey = "\xffpaxledger/state/engine";
+// The cluster version as a u32. Absent in the first one.
+inline constexpr std::string_view kVersionKey = "\xffpaxledger/state/version";
 // A number follows these: a height, a revision, a session and a node.
 inline constexpr std::string_view kChainPrefix = "\xffpaxledger/state/chain/";
 inline constexpr std::string_view kReceiptPrefix = "\xffpaxledger/state/receipt/";

@@ -18,12 +18,6 @@
 
 namespace paxledger::kv {
 
-struct ScanItem {
-  std::string key;
-  SharedBytes value;
-  Revision revision;
-};
-
 struct ScanPage {
   std::vector<ScanItem> items;  // in key order
   bool more = false;            // there are further keys after the last item
@@ -36,8 +30,14 @@ struct ScanPage {
 [[nodiscard]] ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
                             std::size_t count_max, std::size_t bytes_max);
 
+// What a command came to. The changes are valid until the next command.
+struct Effect {
+  CommandResult result;
+  std::span<const Change> changes;
+};
+
 // Invariants:
-//  1. Each change of a key raises revision() by one.
+//  1. Each command that changes keys raises revision() by one.
 //  2. A repeated command whose result is kept changes nothing and returns that result.
 //  3. After save(), the tree holds the whole state: load() of it behaves as this one does.
 class StateMachine {
@@ -49,16 +49,16 @@ class StateMachine {
   // Called for each block, before its commands. Ends the sessions that were silent for too long.
   // The height and timestamp of the block are for receipts.
   void advance_time(ClusterTime now, Height height = {}, Timestamp timestamp = {});
-  // Applies one encoded command. Bytes that are not a command return `bad_request`.
-  CommandResult apply(std::string_view command);
+  // One that needs a higher version() is refused, as a program of this version would refuse it.
+  Effect apply(const Command& command);
   // Prepares the cache before each command of a block. In a large tree it halves the searches.
-  void prefetch(std::span<const std::string_view> commands, std::size_t next) const;
+  void prefetch(std::span<const Command> commands, std::size_t next) const;
 
   // For the engine's own keys (kv/state_keys.hpp).
-  void put_state(std::string_view key, std::string_view value) { tree_.put({key, value}); }
-  void remove_state(std::string_view key) { tree_.remove(key); }
+  void put_state(std::string_view key, std::string_view value) { space_.tree.put({key, value}); }
+  void remove_state(std::string_view key) { space_.tree.remove(key); }
   // Removes the first key with this prefix.
-  void remove_oldest(std::string_view prefix);
+  void remove_oldest(std::string_view prefix) { space_.remove_oldest(prefix); }
 
   // The kept result of a command, so that a repeated one need not be proposed again. Results of
   // `read` are not kept: a repeated read reads again (docs/decisions/0012).
@@ -71,33 +71,33 @@ class StateMachine {
   // That of the newest block.
   [[nodiscard]] ClusterTime time() const { return sessions_.time(); }
 
-  [[nodiscard]] const Tree& tree() const { return tree_; }
+  [[nodiscard]] const Tree& tree() const { return space_.tree; }
   // Valid until the next change.
-  [[nodiscard]] std::optional<Entry> find(std::string_view key) const { return tree_.find(key); }
+  [[nodiscard]] std::optional<Entry> find(std::string_view key) const {
+    return space_.tree.find(key);
+  }
   // The value and its revision, or not_found.
-  [[nodiscard]] CommandResult read(std::string_view key) const;
+  [[nodiscard]] CommandResult read(std::string_view key) const { return space_.read(key); }
 
-  [[nodiscard]] Revision revision() const { return revision_; }
-  [[nodiscard]] std::size_t key_count() const { return keys_; }  // that commands wrote
+  [[nodiscard]] Revision revision() const { return space_.revision; }
+  [[nodiscard]] Version version() const { return version_; }
+  [[nodiscard]] std::size_t key_count() const { return space_.keys; }  // that commands wrote
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
   [[nodiscard]] std::size_t result_count() const { return sessions_.result_count(); }
 
   void hash_into(StateHasher& hasher) const;
 
  private:
-  CommandResult run_in_session(const Command& command);
-  CommandResult execute(const Command& command);
-  CommandResult put(const Command& command);
-  CommandResult remove(const Command& command);
+  template <class Kind>
+  CommandResult run(const Command& command, const Kind& operation);
+  template <class Kind>
+  CommandResult run_in_session(const Command& command, const Kind& operation);
+  void raise_version(Version version);
 
-  Tree tree_;
+  Keyspace space_;
   Sessions sessions_;
-  Revision revision_;
-  std::uint64_t keys_ = 0;
-  std::uint64_t receipts_ = 0;  // ever written
-  // Of the current block.
-  Height height_;
-  Timestamp timestamp_;
+  Version version_ = kFirstVersion;
+  std::vector<Change> changes_;  // of the last command
 };
 
 }  // namespace paxledger::kv

@@ -15,7 +15,7 @@ namespace paxledger::kv {
 // Keys that begin so are for administrators, and are listed only by a scan that asks for them.
 inline constexpr std::string_view kSystemPrefix = "\xffpaxledger/";
 inline constexpr std::string_view kUserPrefix = "\xffpaxledger/user/";
-// The nodes of the cluster, once a command has changed them (node::Configuration::nodes_text()).
+// The nodes of the cluster, once a command has changed them (config::Configuration::nodes_text()).
 inline constexpr std::string_view kNodesKey = "\xffpaxledger/nodes";
 
 enum class Role : std::uint8_t { read, write, admin };

@@ -14,6 +14,7 @@
 #include "base/bytes.hpp"
 #include "base/result.hpp"
 #include "base/strong_id.hpp"
+#include "net/connection_id.hpp"
 #include "net/context.hpp"
 #include "net/curve.hpp"
 #include "net/drop_counter.hpp"
@@ -22,9 +23,6 @@
 #include "net/polled_socket.hpp"
 
 namespace paxledger::net {
-
-// Identifies a client's connection; never reused by a process.
-using ConnectionId = StrongId<struct ConnectionIdTag, std::uint64_t>;
 
 struct ClientFrame {
   ConnectionId connection;

@@ -15,6 +15,16 @@ constexpr Duration kLinkCheckInterval = std::chrono::milliseconds(10);
 // Less leaves within a resend interval, also at 5 Mbit/s for eight peers.
 constexpr std::uint64_t kFewSegmentsBytes = 8192;
 
+// The results of forwarded writes then share its packet, which wakes the peer once and not twice.
+bool has_little_data(std::span<const paxos::Message> messages) {
+  constexpr std::size_t kLittleBytes = std::size_t{64} << 10;
+  std::size_t bytes = 0;
+  for (const paxos::Message& message : messages) {
+    if (wire::lane_of(message) == wire::Lane::data) bytes += wire::payload_bytes(message);
+  }
+  return bytes > 0 && bytes <= kLittleBytes;
+}
+
 DropReason reason_of(Sent outcome) {
   return outcome == Sent::queue_full ? DropReason::queue_full : DropReason::not_connected;
 }
@@ -110,14 +120,18 @@ void PeerTransport::send(NodeId to, std::span<const paxos::Message> messages, In
   MessageCounts& sent = sent_[to];
   for (const auto& message : messages) ++sent[message.index()];
   // Data first: on a fast link, a heartbeat then seldom overtakes the Accept that it speaks of.
-  pack(to, messages, wire::Lane::data, now);
-  pack(to, messages, wire::Lane::control, now);
+  const bool results_ride = has_little_data(messages);
+  pack(to, messages, wire::Lane::data, results_ride, now);
+  pack(to, messages, wire::Lane::control, results_ride, now);
   transmit();
 }
 
 void PeerTransport::pack(NodeId to, std::span<const paxos::Message> messages, wire::Lane lane,
-                         Instant now) {
-  const auto takes_lane = [lane](const auto& message) { return wire::lane_of(message) == lane; };
+                         bool results_ride, Instant now) {
+  const auto takes_lane = [&](const paxos::Message& message) {
+    const bool rides = results_ride && std::holds_alternative<paxos::ForwardReply>(message);
+    return (rides ? wire::Lane::data : wire::lane_of(message)) == lane;
+  };
   if (std::none_of(messages.begin(), messages.end(), takes_lane)) return;
   using Added = wire::PeerPacketWriter::Added;
   wire::PeerPacketWriter writer(header_to(to));
@@ -215,7 +229,7 @@ Result<std::optional<wire::PeerPacket>> PeerTransport::take(const zmq::message_t
   const SharedBytes data = to_shared_bytes(frame);
   const auto preamble = wire::decode_preamble(data);
   if (!preamble) return drop(DropReason::malformed, preamble.error().message);
-  if (preamble->version != wire::kPeerProtocolVersion) {
+  if (!wire::is_peer_protocol(preamble->version)) {
     return drop(DropReason::other_version, "protocol version " + std::to_string(preamble->version));
   }
   const wire::PeerHeader& header = preamble->header;

@@ -92,6 +92,12 @@ class PeerTransport {
   // Packets say from now on that they are from this incarnation.
   void set_incarnation(Incarnation incarnation) { settings_.incarnation = incarnation; }
 
+  // The same of the protocol, and of the position of the log.
+  void set_standing(Version cluster, std::uint64_t log_position) {
+    protocol_ = wire::peer_protocol_of(cluster);
+    log_position_ = log_position;
+  }
+
   // Sends the messages of each lane in order, in as few packets as possible. Drops them if the
   // peer is unknown.
   void send(NodeId to, std::span<const paxos::Message> messages, Instant now);
@@ -145,15 +151,19 @@ class PeerTransport {
   Result<void> connect_peer(const PeerAddress& peer);
   Result<Dialer> dial(const PeerAddress& peer);
   [[nodiscard]] wire::PeerHeader header_to(NodeId peer) const {
-    return {settings_.cluster, settings_.self, peer, settings_.incarnation};
+    return {settings_.cluster,     settings_.self, peer,
+            settings_.incarnation, protocol_,      log_position_};
   }
-  void pack(NodeId to, std::span<const paxos::Message> messages, wire::Lane lane, Instant now);
+  void pack(NodeId to, std::span<const paxos::Message> messages, wire::Lane lane, bool results_ride,
+            Instant now);
   void transmit();  // everything in ready_
   Result<std::optional<wire::PeerPacket>> take(const zmq::message_t& frame, Instant now);
   Error drop(DropReason reason, std::string message);
 
   Context* context_;
   PeerTransportSettings settings_;
+  std::uint64_t protocol_ = wire::kFirstPeerProtocolVersion;
+  std::uint64_t log_position_ = 0;
   Listener listener_;
   FrameReader reader_;
   Alarm connections_;  // watches the dialers of peers_

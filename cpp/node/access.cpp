@@ -26,11 +26,13 @@ class Access {
     const auto command = kv::parse_command(request.command.view());
     if (!command) return {};  // it is refused as malformed
     if (user_.role < kv::Role::write) return refused("write keys");
-    if (command->kind == kv::CommandKind::raise_revision && user_.role != kv::Role::admin) {
-      return refused("raise the revision, which is for administrators");
+    if (kv::sender_of(command->operation) == kv::Sender::administrator &&
+        user_.role != kv::Role::admin) {
+      return refused("use " + std::string(kv::name_of(command->operation)) +
+                     ", which is for administrators");
     }
-    if (command->kind == kv::CommandKind::open_session) {
-      if (command->value == key_) return {};
+    if (const auto* const opening = command->as<kv::OpenSession>()) {
+      if (opening->owner == key_) return {};
       return refused("open a session for another key than its own");
     }
     const std::string* const owner = state_.owner_of(command->session);
@@ -38,7 +40,11 @@ class Access {
       return Error{ErrorCode::no_quorum, "this node does not know the session yet"};
     }
     if (owner != nullptr && *owner != key_) return refused("use the session of another user");
-    return command->key.empty() ? Result<void>() : to_keys(kv::Role::write, command->key);
+    Result<void> allowed;
+    kv::for_each_access(command->operation, [&](const kv::KeyAccess& access) {
+      if (allowed) allowed = to_keys(kv::Role::write, access.key);
+    });
+    return allowed;
   }
   Result<void> operator()(const wire::GetRequest& request) const {
     return to_keys(kv::Role::read, request.key.view());
@@ -98,9 +104,9 @@ class Access {
 
 }  // namespace
 
-std::optional<kv::User> find_user(std::string_view key, const Configuration& configuration,
+std::optional<kv::User> find_user(std::string_view key, const config::Configuration& configuration,
                                   const kv::StateMachine& state, ClusterTime now) {
-  if (const NodeEntry* const node = configuration.find_key(key)) {
+  if (const config::NodeEntry* const node = configuration.find_key(key)) {
     return kv::User{"node " + std::to_string(node->id.value()), kv::Role::admin, {}, {}};
   }
   const auto entry = state.find(std::string(kv::kUserPrefix) + std::string(key));
@@ -109,7 +115,7 @@ std::optional<kv::User> find_user(std::string_view key, const Configuration& con
   return user;
 }
 
-Result<void> check_access(std::string_view key, const Configuration& configuration,
+Result<void> check_access(std::string_view key, const config::Configuration& configuration,
                           const kv::StateMachine& state, ClusterTime now,
                           const wire::ClientRequest& request) {
   const auto user = find_user(key, configuration, state, now);

@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "base/result.hpp"
+#include "config/configuration.hpp"
 #include "kv/state_machine.hpp"
 #include "kv/user.hpp"
-#include "node/configuration.hpp"
 #include "wire/client_messages.hpp"
 
 namespace paxledger::node {
@@ -15,12 +15,13 @@ namespace paxledger::node {
 // The owner of a public key: a node, which may do everything, or a user of the replicated state who
 // has not expired by `now`.
 [[nodiscard]] std::optional<kv::User> find_user(std::string_view key,
-                                                const Configuration& configuration,
+                                                const config::Configuration& configuration,
                                                 const kv::StateMachine& state, ClusterTime now);
 
 // Whether the owner of this key may do this. Errors: unauthorized; no_quorum, if the state lacks
 // the session, or the revision of a receipt.
-[[nodiscard]] Result<void> check_access(std::string_view key, const Configuration& configuration,
+[[nodiscard]] Result<void> check_access(std::string_view key,
+                                        const config::Configuration& configuration,
                                         const kv::StateMachine& state, ClusterTime now,
                                         const wire::ClientRequest& request);
 

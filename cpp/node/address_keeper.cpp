@@ -9,8 +9,8 @@
 #include <mutex>
 #include <utility>
 
+#include "config/node_list.hpp"
 #include "kv/user.hpp"
-#include "node/node_list.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -19,19 +19,20 @@ constexpr Duration kPublishPauseMin = std::chrono::milliseconds(100);
 constexpr Duration kPublishPauseMax = std::chrono::seconds(5);
 
 // Until somebody uses `paxledger member`, cluster.yaml alone counts. An edit must not end that.
-bool needs_no_list(client::Client& client, const Configuration& known) {
+bool needs_no_list(client::Client& client, const config::Configuration& known) {
   return known.nodes_version == 0 && known.nodes == known.book.seen &&
          client.get(kv::kNodesKey).get().code == ErrorCode::not_found;
 }
 
-Result<void> forget_moves(const Configuration& replicated, const std::vector<Move>& settled) {
+Result<void> forget_moves(const config::Configuration& replicated,
+                          const std::vector<config::Move>& settled) {
   // The list first, or a power loss would bring the old addresses back.
   if (replicated.nodes_version > 0) {
-    if (auto stored = store_nodes(replicated); !stored) return stored;
+    if (auto stored = config::store_nodes(replicated); !stored) return stored;
   }
-  auto book = AddressBook::read(replicated.book_file());  // a command may have added moves
+  auto book = config::AddressBook::read(replicated.book_file());  // a command may have added moves
   if (!book) return book.error();
-  std::erase_if(book->moves, [&](const Move& move) {
+  std::erase_if(book->moves, [&](const config::Move& move) {
     return std::find(settled.begin(), settled.end(), move) != settled.end();
   });
   return book->write(replicated.book_file());
@@ -43,7 +44,8 @@ void log_failure(const Result<void>& done) {
 
 }  // namespace
 
-AddressKeeper::AddressKeeper(const Configuration& configuration, NodeId self) : self_(self) {
+AddressKeeper::AddressKeeper(const config::Configuration& configuration, NodeId self)
+    : self_(self) {
   if (configuration.is_book_changed) {
     files_.run([book = configuration.book, file = configuration.book_file()] {
       log_failure(book.write(file));
@@ -59,19 +61,21 @@ AddressKeeper::~AddressKeeper() {
   idle->get_future().wait();
 }
 
-void AddressKeeper::store(Configuration replicated) {
-  files_.run([replicated = std::move(replicated)] { log_failure(store_nodes(replicated)); });
+void AddressKeeper::store(config::Configuration replicated) {
+  files_.run(
+      [replicated = std::move(replicated)] { log_failure(config::store_nodes(replicated)); });
 }
 
-void AddressKeeper::publish(Configuration configuration) {
+void AddressKeeper::publish(config::Configuration configuration) {
   publisher_ = std::jthread([this, known = std::move(configuration)](const std::stop_token& stop) {
     publish_until_settled(stop, known);
   });
 }
 
-void AddressKeeper::publish_until_settled(const std::stop_token& stop, Configuration known) {
+void AddressKeeper::publish_until_settled(const std::stop_token& stop,
+                                          config::Configuration known) {
   const auto secret_key = known.read_secret_key(self_);
-  const auto client = secret_key ? connect_with(known, *secret_key) : secret_key.error();
+  const auto client = secret_key ? config::connect_with(known, *secret_key) : secret_key.error();
   if (!client) return log_failure(client.error());
   const std::stop_callback interrupt(stop, [&] { (*client)->begin_close(true); });
   std::mutex mutex;
@@ -80,7 +84,7 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop, Configura
   bool has_warned = false;
   for (Duration pause = kPublishPauseMin;; pause = std::min(2 * pause, kPublishPauseMax)) {
     const auto replicated =
-        needs_no_list(**client, known) ? known : publish_moves(**client, known, self_);
+        needs_no_list(**client, known) ? known : config::publish_moves(**client, known, self_);
     if (replicated) settle(known, *replicated);
     if (known.book.moves.empty() || stop.stop_requested()) return;
     if (!replicated && !std::exchange(has_warned, true)) {
@@ -91,13 +95,13 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop, Configura
   }
 }
 
-void AddressKeeper::settle(Configuration& known, const Configuration& replicated) {
+void AddressKeeper::settle(config::Configuration& known, const config::Configuration& replicated) {
   auto settled = known.book.settle(replicated.nodes);
   if (settled.empty()) return;
-  std::map<NodeId, NodeEntry> wanted;
-  for (const Move& move : settled) wanted.insert_or_assign(move.to.id, move.to);
+  std::map<NodeId, config::NodeEntry> wanted;
+  for (const config::Move& move : settled) wanted.insert_or_assign(move.to.id, move.to);
   for (const auto& [id, node] : wanted) {
-    const NodeEntry* const listed = replicated.find(id);
+    const config::NodeEntry* const listed = replicated.find(id);
     if (listed == nullptr) continue;
     if (listed->peer == node.peer && listed->client == node.client && listed->http == node.http) {
       spdlog::info("node {} has moved to {}", id.value(), node.peer.text());

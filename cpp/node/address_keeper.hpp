@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "base/ids.hpp"
-#include "node/configuration.hpp"
+#include "config/configuration.hpp"
 #include "storage/background_thread.hpp"
 
 namespace paxledger::node {
@@ -14,22 +14,22 @@ namespace paxledger::node {
 class AddressKeeper {
  public:
   // Notes the edits of cluster.yaml on disk, and begins to publish the moves.
-  AddressKeeper(const Configuration& configuration, NodeId self);
+  AddressKeeper(const config::Configuration& configuration, NodeId self);
   // Waits for the files.
   ~AddressKeeper();
   AddressKeeper(const AddressKeeper&) = delete;
   AddressKeeper& operator=(const AddressKeeper&) = delete;
 
   // Writes data/nodes.yaml.
-  void store(Configuration replicated);
+  void store(config::Configuration replicated);
   // Tries until the replicated list has the moves of `configuration`. It does so as a client, since
   // a node that has moved hears no peer before the list has its address.
-  void publish(Configuration configuration);
+  void publish(config::Configuration configuration);
 
  private:
-  void publish_until_settled(const std::stop_token& stop, Configuration known);
+  void publish_until_settled(const std::stop_token& stop, config::Configuration known);
   // Removes from `known`, and from the disk, the moves that `replicated` has or overrides.
-  void settle(Configuration& known, const Configuration& replicated);
+  void settle(config::Configuration& known, const config::Configuration& replicated);
 
   const NodeId self_;
   storage::BackgroundThread files_{"addresses"};

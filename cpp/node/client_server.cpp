@@ -33,8 +33,9 @@ net::DropReason reason_of(wire::Defect defect) {
 
 }  // namespace
 
-Result<ClientServer> ClientServer::open(net::Context& context, const Configuration& configuration,
-                                        NodeId self, const std::optional<net::KeyPair>& keys,
+Result<ClientServer> ClientServer::open(net::Context& context,
+                                        const config::Configuration& configuration, NodeId self,
+                                        const std::optional<net::KeyPair>& keys,
                                         Counters& counters) {
   auto listener =
       net::ClientListener::open(context, configuration.listening(self).client.tcp(), keys);
@@ -111,42 +112,6 @@ void ClientServer::flush(const std::function<NodeId()>& leader) {
     }
   }
   outbox_.clear();
-}
-
-Instant deadline_of(std::uint32_t budget_ms, Instant now) {
-  constexpr std::uint32_t kDefault = 5'000;
-  constexpr std::uint32_t kMax = 3'600'000;
-  const std::uint32_t milliseconds = budget_ms == 0 ? kDefault : std::min(budget_ms, kMax);
-  return now + std::chrono::milliseconds(milliseconds);
-}
-
-wire::ClientReply to_client_reply(std::uint64_t id, engine::Reply reply) {
-  if (auto* page = std::get_if<kv::ScanPage>(&reply.what)) {
-    wire::ScanReply scan;
-    scan.id = id;
-    scan.height = reply.height;
-    scan.more = page->more;
-    scan.items.reserve(page->items.size());
-    for (kv::ScanItem& item : page->items) {
-      scan.items.push_back({SharedBytes(std::move(item.key)), item.value, item.revision});
-    }
-    return scan;
-  }
-  auto& result = std::get<kv::CommandResult>(reply.what);
-  wire::ValueReply value;
-  value.id = id;
-  value.code = result.code;
-  value.revision = result.revision;
-  value.height = reply.height;
-  value.value = std::move(result.value);
-  value.message = std::move(reply.message);
-  if (value.code != ErrorCode::ok && value.message.empty()) value.message = to_string(value.code);
-  return value;
-}
-
-wire::ClientReply failure_reply(std::uint64_t id, ErrorCode code, std::string message,
-                                Height height) {
-  return to_client_reply(id, {{}, kv::CommandResult{code, {}, {}}, height, std::move(message)});
 }
 
 }  // namespace paxledger::node

@@ -12,10 +12,11 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "config/configuration.hpp"
 #include "engine/io.hpp"
 #include "net/client_listener.hpp"
 #include "net/drop_counter.hpp"
-#include "node/configuration.hpp"
+#include "node/client_service.hpp"
 #include "node/counters.hpp"
 #include "wire/client_codec.hpp"
 #include "wire/client_messages.hpp"
@@ -24,12 +25,12 @@ namespace paxledger::node {
 
 // Replies wait until flush(), so that those to one connection share packets. Malformed input is
 // counted, logged at most once a second, and answered with an error where it has an id.
-class ClientServer {
+class ClientServer final : public ReplySink {
  public:
   // `counters` must outlive the server. Errors: io, configuration; the message names the address.
-  static Result<ClientServer> open(net::Context& context, const Configuration& configuration,
-                                   NodeId self, const std::optional<net::KeyPair>& keys,
-                                   Counters& counters);
+  static Result<ClientServer> open(net::Context& context,
+                                   const config::Configuration& configuration, NodeId self,
+                                   const std::optional<net::KeyPair>& keys, Counters& counters);
 
   // `key` is the public key of the client; empty without keys.
   using Handler = std::function<void(net::ConnectionId connection, std::string_view key,
@@ -39,13 +40,12 @@ class ClientServer {
   void drain(std::size_t packets_max, std::size_t requests_max, std::size_t bytes_max, Instant now,
              const Handler& handler);
 
-  void reply(net::ConnectionId connection, wire::ClientReply reply);
+  void reply(net::ConnectionId connection, wire::ClientReply reply) override;
   // Sends all replies. Each failure names the leader, which `leader` looks up when needed. Replies
   // that exceed the listener's limits are dropped before they are encoded.
   void flush(const std::function<NodeId()>& leader);
 
-  // False if the client is gone or does not read its replies.
-  [[nodiscard]] bool wants_more(net::ConnectionId connection) const {
+  [[nodiscard]] bool wants_more(net::ConnectionId connection) const override {
     return listener_.wants_more(connection);
   }
 
@@ -53,8 +53,8 @@ class ClientServer {
   [[nodiscard]] const net::ClientListener& listener() const { return listener_; }
 
  private:
-  ClientServer(net::ClientListener listener, const Configuration& configuration, NodeId self,
-               Counters& counters)
+  ClientServer(net::ClientListener listener, const config::Configuration& configuration,
+               NodeId self, Counters& counters)
       : listener_(std::move(listener)),
         cluster_(configuration.cluster_id),
         cluster_name_(configuration.cluster),
@@ -70,13 +70,5 @@ class ClientServer {
   std::map<net::ConnectionId, std::vector<wire::ClientReply>> outbox_;
   net::LogPacer pacer_;
 };
-
-// When the client stops waiting: after 5 s if it does not say, else after 1 ms to 1 h.
-[[nodiscard]] Instant deadline_of(std::uint32_t budget_ms, Instant now);
-
-// Both answer the request that the client called `id`.
-[[nodiscard]] wire::ClientReply to_client_reply(std::uint64_t id, engine::Reply reply);
-[[nodiscard]] wire::ClientReply failure_reply(std::uint64_t id, ErrorCode code, std::string message,
-                                              Height height);
 
 }  // namespace paxledger::node

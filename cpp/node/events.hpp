@@ -81,8 +81,8 @@ struct ReportWanted {
   std::promise<Report> answer;
 };
 
-using Event = std::variant<BlocksRead, BlocksDurable, ChainVerified, SnapshotEvent, StateSigned,
-                           LostWritesChanged, ReportWanted>;
+using Event = std::variant<BlocksRead, BlocksDurable, engine::DirectoryRaised, ChainVerified,
+                           SnapshotEvent, StateSigned, LostWritesChanged, ReportWanted>;
 using EventMailbox = net::Mailbox<Event>;
 
 }  // namespace paxledger::node

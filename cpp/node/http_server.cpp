@@ -78,7 +78,7 @@ class HttpServer::Impl {
  public:
   explicit Impl(Ask ask) : ask_(std::move(ask)) { open_.reserve(connections_max_ + 1); }
 
-  Result<void> open(const Address& address, const std::string& token) {
+  Result<void> open(const net::Address& address, const std::string& token) {
     if (!token.empty()) authorization_ = "Bearer " + token;
     if (const auto name = net::SocketAddress::of(address)) {
       unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD;
@@ -202,7 +202,7 @@ class HttpServer::Impl {
 
 HttpServer::HttpServer(Ask ask) : impl_(std::make_unique<Impl>(std::move(ask))) {}
 HttpServer::~HttpServer() = default;
-Result<void> HttpServer::open(const Address& address, const std::string& token) {
+Result<void> HttpServer::open(const net::Address& address, const std::string& token) {
   return impl_->open(address, token);
 }
 void HttpServer::close() {

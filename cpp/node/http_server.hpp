@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "node/configuration.hpp"
+#include "config/configuration.hpp"
 #include "node/report.hpp"
 
 namespace paxledger::node {
@@ -36,7 +36,7 @@ class HttpServer {
 
   // If `token` is not empty, /status and /metrics need the header `Authorization: Bearer TOKEN`.
   // Errors: io; the message names the address.
-  Result<void> open(const Address& address, const std::string& token = {});
+  Result<void> open(const net::Address& address, const std::string& token = {});
   // Waits for a running Ask, but not for connections.
   void close();
 

@@ -15,10 +15,10 @@
 #include <variant>
 #include <vector>
 
+#include "config/argument_checks.hpp"
+#include "config/configuration.hpp"
 #include "net/descriptors.hpp"
 #include "node/admin.hpp"
-#include "node/argument_checks.hpp"
-#include "node/configuration.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
 
@@ -101,7 +101,7 @@ storage::OpenMode mode_of(const Options& options) {
 
 // The faults that the links have from the start. Errors: unauthorized, bad_request.
 Result<std::vector<node::FaultRequest>> faults_of(const Options& options,
-                                                  const node::Configuration& configuration) {
+                                                  const config::Configuration& configuration) {
   std::vector<node::FaultRequest> faults;
   if (options.faults.empty()) return faults;
   if (!configuration.fault_injection) {
@@ -133,7 +133,7 @@ int run(Options options) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != options.parent) return node::kExitStopped;  // it has ended already
   }
-  auto configuration = node::read_configuration(options.config);
+  auto configuration = config::read_configuration(options.config);
   if (configuration && options.node == 0 && configuration->nodes_here().size() == 1) {
     options.node = configuration->nodes_here().front().value();
   }
@@ -189,9 +189,9 @@ int main(int argc, char** argv) {
   Options options;
   CLI::App app("Runs one node of a Paxledger cluster.", "paxledgerd");
   declare(app, options);
-  node::check_arguments(app, {});
+  config::check_arguments(app, {});
   try {
-    app.parse(node::parser_input({argv + 1, argv + argc}, {}));
+    app.parse(config::parser_input({argv + 1, argv + argc}, {}));
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? node::kExitStopped : node::kExitUsage;
   }

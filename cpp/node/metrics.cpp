@@ -121,6 +121,10 @@ void write_state(MetricsText& text, const Report& report) {
   text.gauge("revision", "Changes of the key-value map so far.", status.revision.value());
   text.gauge("keys", "Keys in the map.", status.keys);
   text.gauge("sessions", "Open client sessions.", status.sessions);
+  text.gauge("cluster_version", "Version of the cluster, as far as this node has applied the log.",
+             std::uint64_t{status.versions.cluster.value()});
+  text.gauge("program_version", "Highest cluster version that this program knows.",
+             std::uint64_t{status.versions.program.value()});
   text.gauge("data_bytes", "Memory that keys and values take.", status.data_bytes);
   text.gauge("data_limit_bytes", "Limit for the data: the lowest of this node and the voters.",
              status.data_bytes_max);

@@ -20,6 +20,10 @@ using std::chrono::milliseconds;
 constexpr std::size_t kEventsMax = 4096;
 constexpr Duration kReopeningPoll = milliseconds(20);
 constexpr Duration kStopTimeout = milliseconds(500);
+// More than the longest pause of a peer between two attempts to connect (net/dialer.cpp).
+constexpr Duration kReconnectTime = milliseconds(1000);
+constexpr Duration kSightingsInterval = milliseconds(100);
+static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
 
 spdlog::level::level_enum level_of(engine::Notice::Level level) {
   switch (level) {
@@ -46,7 +50,7 @@ spdlog::level::level_enum level_of(storage::Notice::Level level) {
 }
 
 // Precondition: the process has one thread.
-void fit_into_memory(Configuration& configuration) {
+void fit_into_memory(config::Configuration& configuration) {
   const MemoryLimits found = read_memory_limits();
   if (found.process) save_address_space();
   const MemoryShare share = memory_share(found, configuration.nodes_here().size());
@@ -65,7 +69,7 @@ void fit_into_memory(Configuration& configuration) {
 // --- start -----------------------------------------------------------------------------------
 
 std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
-    Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
+    config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
     const std::vector<FaultRequest>& faults) {
   fit_into_memory(configuration);
   auto context = net::Context::create();
@@ -87,17 +91,16 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
   return node;
 }
 
-Node::Node(Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
-           net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events)
+Node::Node(config::Configuration configuration, NodeId self, int stop_descriptor,
+           net::Context context, net::Wakeup log_durable_event,
+           std::unique_ptr<EventMailbox> events)
     : configuration_(std::move(configuration)),
       self_(self),
       stop_descriptor_(stop_descriptor),
       started_(monotonic_now()),
       context_(std::move(context)),
       log_durable_event_(std::move(log_durable_event)),
-      events_(std::move(events)),
-      pending_requests_(configuration_.limits.pending_requests_max,
-                        configuration_.service.client_outstanding) {}
+      events_(std::move(events)) {}
 
 Node::~Node() {
   if (http_) http_->close();
@@ -121,9 +124,10 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   if (!signer) return StartFailure{kExitConfiguration, signer.error().message};
   signer_ = std::move(*signer);
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
+  service_.emplace(configuration_, *replica_, counters_, *clients_);
   now_ = applied_at_ = monotonic_now();
   update_nodes();
-  const NodeEntry own = configuration_.listening(self_);
+  const config::NodeEntry own = configuration_.listening(self_);
   spdlog::info("node {} of cluster \"{}\" listens: peers {}, clients {}, http {}", self_.value(),
                configuration_.cluster, own.peer.tcp(), own.client.tcp(), own.http.http());
   return std::nullopt;
@@ -141,12 +145,16 @@ void Node::start_replica(NodeStorage::Opened opened) {
   storage_ = std::move(opened.node_storage);
   pending_sends_ = PendingSends();
   reported_ = Ticket();
+  log_position_ = 0;
+  stored_sightings_ = opened.recovered.sightings;
   disk_state_ = {};
   repair_from_ = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
   peers_->set_incarnation(identity.incarnation);
   engine::Settings settings = configuration_.engine_settings(self_);
   settings.incarnation = identity.incarnation;
+  settings.program_version = kv::kVersionMax;
+  settings.reconnect_time = kReconnectTime;
   const bool founds = !identity.founders.empty() && opened.recovered.applied.height() == Height(0);
   ++replicas_started_;
   replica_.emplace(founds ? paxos::Membership(identity.founders)
@@ -167,9 +175,7 @@ Node::Ready Node::wait() {
       is_reopening() ? now_ + kReopeningPoll
                      : std::min({replica_->next_deadline(), peers_->next_deadline(), prune_at_});
   if (stop_by_) deadline = std::min(deadline, *stop_by_);
-  for (const ReadQueue* queue : {&local_reads_, &linearizable_reads_}) {
-    deadline = std::min(deadline, queue->can_begin() ? now_ : queue->next_expiry());
-  }
+  deadline = std::min(deadline, service_->next_deadline(now_));
   std::optional<Duration> timeout;
   if (deadline != Instant::never()) timeout = deadline - monotonic_now();
   poller_.wait(timeout);
@@ -225,6 +231,7 @@ void Node::release_durable(engine::Output& out) {
   const Ticket durable = storage_->durable();
   if (durable <= reported_) return;
   reported_ = durable;
+  log_position_ = storage_->log_position();
   auto released = pending_sends_.release(durable);
   counters_.peer_messages_out += released.size();
   peers_->post(std::move(released));
@@ -244,16 +251,30 @@ void Node::report_disk_state(engine::Output& out) {
   replica_->step(state, now_, out);
 }
 
+void Node::stop_for_version(Version unknown) {
+  spdlog::critical("the cluster has version {}, and Paxledger " PAXLEDGER_VERSION
+                   " knows versions up to {}; install the release that the other nodes run",
+                   unknown.value(), kv::kVersionMax.value());
+  storage_->stop();
+  spdlog::shutdown();
+  ::_exit(kExitDirectory);
+}
+
+void Node::store_sightings() {
+  store_sightings_at_ = now_ + kSightingsInterval;
+  // Only directories of later versions have the file.
+  if (replica_->applied().store().version() == kFirstVersion) return;
+  if (replica_->sightings() == stored_sightings_) return;
+  stored_sightings_ = replica_->sightings();
+  storage_->store_sightings(stored_sightings_);
+}
+
 void Node::carry_out(engine::Output& out) {
+  if (out.unknown_version) stop_for_version(*out.unknown_version);
+  peers_->set_standing(replica_->applied().store().version(), log_position_);
   counters_.peer_messages_out += out.send_now.size();
   peers_->post(std::move(out.send_now));
-  for (engine::Reply& reply : out.replies) {
-    local_reads_.end(reply.request);
-    linearizable_reads_.end(reply.request);
-    if (const auto request = pending_requests_.take(reply.request)) {
-      clients_->reply(request->connection, to_client_reply(request->id, std::move(reply)));
-    }
-  }
+  for (engine::Reply& reply : out.replies) service_->answer(std::move(reply));
   // Flush network output before waking the disk threads, which may take this thread's processor.
   // So the peers' disks work at the same time as this node's.
   flush_replies();
@@ -262,6 +283,8 @@ void Node::carry_out(engine::Output& out) {
     pending_sends_.add(out.persist.ticket, std::move(out.persist.send_after));
     storage_->submit(out.persist.ticket, std::move(out.persist.records));
   }
+  if (out.raise_directory) storage_->raise_directory(*out.raise_directory);
+  if (now_ >= store_sightings_at_) store_sightings();
   if (!out.new_blocks.empty()) {
     counters_.blocks_applied += out.new_blocks.size();
     for (const ledger::Block& block : out.new_blocks) {
@@ -283,6 +306,14 @@ void Node::carry_out(engine::Output& out) {
     spdlog::log(level_of(notice.level), "{}", notice.text);
   }
   carry_out_snapshots(out);
+  if (out.outdated) {
+    repair_wanted_ = {
+        .reason =
+            "comes back as a new incarnation, which votes once the leader has made it a voter",
+        .kind = RepairRequest::Kind::outdated,
+        .starts_over = true};
+    return;
+  }
   if (out.diverged_at) {
     const Height first = repair_from(*out.diverged_at);
     repair_wanted_ = {first,
@@ -296,7 +327,7 @@ void Node::carry_out(engine::Output& out) {
 // --- stop ------------------------------------------------------------------------------------
 
 void Node::begin_to_stop(engine::Output& out) {
-  spdlog::info("stopping; {} requests are unanswered", pending_requests_.size());
+  spdlog::info("stopping; {} requests are unanswered", service_->pending().size());
   stop_by_ = now_ + kStopTimeout;
   if (is_reopening()) return;
   hands_over_ = replica_->role() == engine::Role::leader && configuration_.nodes.size() > 1;
@@ -305,7 +336,7 @@ void Node::begin_to_stop(engine::Output& out) {
 
 // Whether requests wait for answers, or no other node leads yet: it may need blocks of this one.
 bool Node::has_work() const {
-  if (pending_requests_.size() > 0) return true;
+  if (service_->pending().size() > 0) return true;
   if (!hands_over_ || is_reopening()) return false;
   const NodeId leader = replica_->status(now_).leader;
   return leader == self_ || leader == kNobody;
@@ -315,16 +346,9 @@ void Node::flush_replies() {
   clients_->flush([this] { return replica_ ? replica_->status(now_).leader : kNobody; });
 }
 
-void Node::fail_pending(ErrorCode writes, ErrorCode reads, const std::string& message) {
-  for (const auto& request : pending_requests_.take_all()) {
-    const ErrorCode code = request.is_write ? writes : reads;
-    clients_->reply(request.connection, failure_reply(request.id, code, message, height()));
-  }
-}
-
 void Node::stop() {
-  fail_pending(ErrorCode::timeout, ErrorCode::shutting_down,
-               "the node stopped before the result was known");
+  service_->fail_all(ErrorCode::timeout, ErrorCode::shutting_down,
+                     "the node stopped before the result was known");
   flush_replies();
   if (is_reopening()) {
     spdlog::info("stopped during a repair");
@@ -345,6 +369,7 @@ void Node::stop() {
   reports_wanted_ = kReportsWantedMax;
   static_cast<void>(events_->take_all());
   http_->close();
+  store_sightings();
   storage_->stop();
   spdlog::info("stopped at height {}", height().value());
 }

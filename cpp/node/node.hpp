@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <future>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "config/configuration.hpp"
 #include "engine/replica.hpp"
 #include "net/context.hpp"
 #include "net/curve.hpp"
@@ -24,14 +26,12 @@
 #include "node/admin.hpp"
 #include "node/block_reads.hpp"
 #include "node/client_server.hpp"
-#include "node/configuration.hpp"
+#include "node/client_service.hpp"
 #include "node/counters.hpp"
 #include "node/events.hpp"
 #include "node/http_server.hpp"
 #include "node/node_storage.hpp"
-#include "node/pending_requests.hpp"
 #include "node/pending_sends.hpp"
-#include "node/read_queue.hpp"
 #include "node/report.hpp"
 #include "node/signer.hpp"
 #include "storage/posix_disk.hpp"
@@ -50,7 +50,7 @@ class Node {
   // Opens the data directory and the ports, and starts the threads. `stop_descriptor`, owned by the
   // caller, becomes readable when the node is to stop. `faults` apply from the first packet on.
   static std::variant<std::unique_ptr<Node>, StartFailure> start(
-      Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
+      config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
       const std::vector<FaultRequest>& faults = {});
   ~Node();
   Node(const Node&) = delete;
@@ -60,7 +60,7 @@ class Node {
   void run();
 
  private:
-  Node(Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
+  Node(config::Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
        net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events);
 
   // Input that one poll takes from peers, and from clients. Small enough that heartbeats leave well
@@ -68,10 +68,7 @@ class Node {
   static constexpr std::size_t kPacketsPerPoll = 256;
   static constexpr std::size_t kRequestsPerPoll = 2048;  // of clients
   static constexpr std::size_t kBytesPerPoll = std::size_t{2} << 20;
-  // Reply bytes of the reads that run at the same time. Linearizable reads share a round of
-  // messages between nodes, so more may run together.
-  static constexpr std::size_t kLocalReadBytes = std::size_t{4} << 20;
-  static constexpr std::size_t kLinearizableReadBytes = std::size_t{16} << 20;
+
   static constexpr std::size_t kAdminBytesPerPoll = std::size_t{1} << 20;
   static constexpr int kReportsWantedMax = 16;
 
@@ -80,9 +77,10 @@ class Node {
     std::string reason;
     std::string place;  // of the damage; added to the reason unless reading finds it again
     enum class Kind : std::uint8_t {
-      blocks,   // they are damaged or diverged, and come from peers
-      state,    // it is built again from the blocks; `first` applies to snapshots only
-      install,  // a peer's snapshot is complete
+      blocks,    // they are damaged or diverged, and come from peers
+      state,     // it is built again from the blocks; `first` applies to snapshots only
+      install,   // a peer's snapshot is complete
+      outdated,  // the directory was put back to an older state
     } kind = Kind::blocks;
     bool starts_over = false;  // as a new incarnation, with an empty log
   };
@@ -110,11 +108,13 @@ class Node {
   void release_durable(engine::Output& out);
   void sign(engine::StateCopy copy);
   void report_disk_state(engine::Output& out);
+  void stop_for_version(Version unknown);
+  void store_sightings();
   void begin_to_stop(engine::Output& out);
   [[nodiscard]] bool has_work() const;
   void stop();
   void flush_replies();
-  void fail_pending(ErrorCode writes, ErrorCode reads, const std::string& message);
+
   [[nodiscard]] Height height() const { return replica_->applied().height(); }
 
   // node_addresses.cpp
@@ -167,31 +167,14 @@ class Node {
   void drain_clients(engine::Output& out);
   void begin_client_reads();
   void begin_reads(engine::Output& out);
-  void begin_reads(ReadQueue& queue);
-  void add_read(net::ConnectionId connection, std::size_t cost, engine::ClientRead read);
-  // If the client does not read its replies, answers `overloaded` and returns true.
-  [[nodiscard]] bool refuse_unread(net::ConnectionId connection, std::uint64_t id);
-  void refuse_as_unread(net::ConnectionId connection, std::uint64_t id);
-  // Errors: unauthorized; repairing and no_quorum: another node may allow it.
-  [[nodiscard]] Result<void> check_key(std::string_view key,
-                                       const wire::ClientRequest& request) const;
-  void take_request(net::ConnectionId connection, std::string_view key,
-                    wire::ClientRequest request);
-  void take_one(net::ConnectionId connection, wire::ExecuteRequest& request);
-  void take_one(net::ConnectionId connection, wire::GetRequest& request);
-  void take_one(net::ConnectionId connection, wire::ScanRequest& request);
-  void take_one(net::ConnectionId connection, wire::ProveRequest& request, std::string_view key);
-  void take_one(net::ConnectionId connection, wire::ChainRequest& request);
-  void take_one(net::ConnectionId connection, wire::AdminRequest& request);
+  void serve(net::ConnectionId connection, const wire::ChainRequest& request);
+  void serve(net::ConnectionId connection, const wire::AdminRequest& request);
   void change_voters(net::ConnectionId connection, const wire::AdminRequest& request);
   void set_fault(net::ConnectionId connection, const wire::AdminRequest& request);
   void start_verify(net::ConnectionId connection, const wire::AdminRequest& request);
   void answer_json(net::ConnectionId connection, std::uint64_t id, std::string json);
-  void refuse(net::ConnectionId connection, std::uint64_t id, const Error& error);
-  // Adds the request to pending_requests_. If that has no room, refuses it and returns nothing.
-  std::optional<RequestKey> register_request(const PendingRequests::Request& request);
 
-  Configuration configuration_;  // only its nodes change
+  config::Configuration configuration_;  // only its nodes change
   const NodeId self_;
   const int stop_descriptor_;
   const Instant started_;
@@ -211,6 +194,9 @@ class Node {
   std::string damage_;              // found on disk and not repaired yet
   Height repair_from_;              // the first block that was missing when replica_ started
   Ticket reported_;                 // as durable, to the replica
+  std::uint64_t log_position_ = 0;  // the same; 0 before the first write of this replica
+  std::map<NodeId, paxos::Sighting> stored_sightings_;
+  Instant store_sightings_at_;
   engine::DiskChanged disk_state_;  // as reported to the replica
   PendingSends pending_sends_;
 
@@ -219,7 +205,7 @@ class Node {
   // With keys. Closed first: sockets wait for its answers before they close.
   std::optional<net::Authenticator> authenticator_;
   net::Poller poller_;
-  PendingRequests pending_requests_;
+  std::optional<ClientService> service_;
   std::unique_ptr<HttpServer> http_;
   std::unique_ptr<AddressKeeper> address_keeper_;  // with keys
 
@@ -228,12 +214,9 @@ class Node {
   Instant applied_at_;          // when there were new blocks last
   Revision nodes_revision_;     // of the nodes that update_nodes() has seen
   bool nodes_changed_ = false;  // the replica hears of it in the next poll
-  std::vector<engine::ClientCommand> commands_;
-  std::vector<engine::ClientRead> reads_;
+
   std::size_t admin_bytes_ = 0;
 
-  ReadQueue local_reads_{kLocalReadBytes};
-  ReadQueue linearizable_reads_{kLinearizableReadBytes};
   BlockReads block_reads_;
   net::LogPacer peer_errors_;
   net::LogPacer dial_errors_{std::chrono::minutes(1)};

@@ -17,8 +17,8 @@ StartFailure port_failure(const Error& error) {
 }
 
 // The same, with advice if the address is not one of this machine.
-StartFailure port_failure(const Error& error, const Address& address,
-                          const Configuration& configuration, NodeId self) {
+StartFailure port_failure(const Error& error, const net::Address& address,
+                          const config::Configuration& configuration, NodeId self) {
   StartFailure failure = port_failure(error);
   if (!configuration.has_keys() || net::is_local(address)) return failure;
   failure.message += ". " + address.host + " is not an address of this machine";
@@ -37,10 +37,11 @@ StartFailure port_failure(const Error& error, const Address& address,
 
 // Notes as moves the addresses that somebody edited in a list of this version. Without that, the
 // next version would bring the old ones back. Returns whether there are any.
-bool note_edited_list(Configuration& configuration, const std::vector<NodeEntry>& replicated) {
+bool note_edited_list(config::Configuration& configuration,
+                      const std::vector<config::NodeEntry>& replicated) {
   const std::size_t before = configuration.book.moves.size();
-  for (const NodeEntry& node : configuration.book.moved(replicated)) {
-    if (const NodeEntry* const used = configuration.find_key(node.key);
+  for (const config::NodeEntry& node : configuration.book.moved(replicated)) {
+    if (const config::NodeEntry* const used = configuration.find_key(node.key);
         used && used->id == node.id) {
       configuration.book.add(node, *used);
     }
@@ -49,7 +50,8 @@ bool note_edited_list(Configuration& configuration, const std::vector<NodeEntry>
 }
 
 // Nothing in a cluster without keys. Errors: configuration.
-Result<std::optional<net::KeyPair>> read_keys(const Configuration& configuration, NodeId self) {
+Result<std::optional<net::KeyPair>> read_keys(const config::Configuration& configuration,
+                                              NodeId self) {
   if (!configuration.has_keys()) return std::optional<net::KeyPair>();
   const auto secret_key = configuration.read_secret_key(self);
   if (!secret_key) return secret_key.error();
@@ -64,15 +66,15 @@ Result<std::optional<net::KeyPair>> read_keys(const Configuration& configuration
   return std::optional(std::move(*keys));
 }
 
-std::vector<net::PeerAddress> peers_of(const Configuration& configuration, NodeId self) {
+std::vector<net::PeerAddress> peers_of(const config::Configuration& configuration, NodeId self) {
   std::vector<net::PeerAddress> peers;
-  for (const NodeEntry& entry : configuration.nodes) {
+  for (const config::NodeEntry& entry : configuration.nodes) {
     if (entry.id != self) peers.push_back({entry.id, entry.peer.tcp(), entry.key});
   }
   return peers;
 }
 
-net::PeerTransportSettings peer_settings(const Configuration& configuration, NodeId self,
+net::PeerTransportSettings peer_settings(const config::Configuration& configuration, NodeId self,
                                          const std::optional<net::KeyPair>& keys) {
   net::PeerTransportSettings settings;
   settings.keys = keys;
@@ -94,7 +96,7 @@ std::optional<StartFailure> Node::open_ports() {
     if (!authenticator) return port_failure(authenticator.error());
     authenticator_.emplace(std::move(*authenticator));
   }
-  const NodeEntry own = configuration_.listening(self_);
+  const config::NodeEntry own = configuration_.listening(self_);
   auto peers = net::PeerTransport::open(context_, peer_settings(configuration_, self_, *keys));
   if (!peers.ok()) return port_failure(peers.error(), own.peer, configuration_, self_);
   peers_.emplace(std::move(*peers));
@@ -142,7 +144,7 @@ void Node::update_nodes() {
   const auto entry = replica_->applied().store().find(kv::kNodesKey);
   if (!entry || entry->revision == nodes_revision_) return;
   nodes_revision_ = entry->revision;
-  auto newest = parse_configuration(entry->value, configuration_.nodes_file());
+  auto newest = config::parse_configuration(entry->value, configuration_.nodes_file());
   if (!newest) return spdlog::error("ignored the new nodes: {}", newest.error().message);
   if (newest->nodes_version == configuration_.nodes_version &&
       note_edited_list(configuration_, newest->nodes)) {
@@ -153,7 +155,7 @@ void Node::update_nodes() {
   if (newest->find(self_) == nullptr) {
     return spdlog::warn("this node was removed from the cluster; stop it");
   }
-  const NodeEntry listened = configuration_.listening(self_);
+  const config::NodeEntry listened = configuration_.listening(self_);
   configuration_.book.settle(newest->nodes);
   configuration_.nodes = configuration_.book.moved(newest->nodes);
   configuration_.nodes_version = newest->nodes_version;
@@ -163,7 +165,7 @@ void Node::update_nodes() {
   nodes_changed_ = true;
   newest->data_dir = configuration_.data_dir;
   address_keeper_->store(std::move(*newest));
-  const NodeEntry own = configuration_.listening(self_);
+  const config::NodeEntry own = configuration_.listening(self_);
   if (own.peer != listened.peer || own.client != listened.client || own.http != listened.http) {
     spdlog::warn("this node was moved to {}; restart it, so that it listens there",
                  own.peer.text());

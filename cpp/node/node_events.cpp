@@ -34,6 +34,8 @@ void Node::take_events(engine::Output& out) {
       take(*read, out);
     } else if (const auto* synced = std::get_if<BlocksDurable>(&event)) {
       replica_->step(engine::BlocksSynced{synced->through}, now_, out);
+    } else if (const auto* raised = std::get_if<engine::DirectoryRaised>(&event)) {
+      replica_->step(*raised, now_, out);
     } else if (auto* verified = std::get_if<ChainVerified>(&event)) {
       take(*verified);
     } else if (auto* snapshot = std::get_if<SnapshotEvent>(&event)) {
@@ -58,13 +60,13 @@ void Node::take(BlocksRead& event, engine::Output& out) {
   const bool for_client = event.to == kNobody;
   for_client ? block_reads_.end_for_client() : block_reads_.end_for_peer();
   begin_client_reads();
-  const auto request = for_client ? pending_requests_.take(event.request) : std::nullopt;
+  const auto request = for_client ? service_->take_pending(event.request) : std::nullopt;
   if (!event.blocks.ok()) {
     const Error& error = event.blocks.error();
     const bool is_pruned = error.code == ErrorCode::pruned;
     if (request) {
-      refuse(request->connection, request->id,
-             is_pruned ? error : Error{ErrorCode::repairing, error.message});
+      service_->refuse(request->connection, request->id,
+                       is_pruned ? error : Error{ErrorCode::repairing, error.message});
     }
     if (error.code == ErrorCode::damaged) {
       repair_wanted_ = {std::nullopt, error.message, {}};
@@ -80,7 +82,7 @@ void Node::take(BlocksRead& event, engine::Output& out) {
     counters_.catch_up_blocks_sent += event.blocks->size();
     replica_->step(engine::BlocksLoaded{event.to, event.first, std::move(*event.blocks)}, now_,
                    out);
-  } else if (request && !refuse_unread(request->connection, request->id)) {
+  } else if (request && !service_->refuse_unread(request->connection, request->id)) {
     clients_->reply(request->connection,
                     wire::ChainReply{request->id, event.first, height(), std::move(*event.blocks)});
   }
@@ -104,12 +106,12 @@ void Node::take(ChainVerified& event) {
     return;
   }
   --verifications_under_way_;
-  const auto request = pending_requests_.take(event.request);
+  const auto request = service_->take_pending(event.request);
   if (!event.report.ok()) {
     if (request) {
       const Error& error = event.report.error();
-      refuse(request->connection, request->id,
-             Error{ErrorCode::bad_request, "cannot verify: " + error.message});
+      service_->refuse(request->connection, request->id,
+                       Error{ErrorCode::bad_request, "cannot verify: " + error.message});
     }
     spdlog::error("cannot verify: {}", event.report.error().message);
     return;
@@ -213,8 +215,8 @@ Report Node::report() const {
     report.history_bytes = storage_->snapshots().history_bytes();
   }
   report.pending_sends = pending_sends_.tickets();
-  report.client_requests = pending_requests_.size();
-  report.client_connections = pending_requests_.connections();
+  report.client_requests = service_->pending().size();
+  report.client_connections = service_->pending().connections();
   report.client_reply_bytes = clients.queued_bytes();
   add_drops(report.dropped, "peer_", peers.drops_out());
   add_drops(report.dropped, "peer_", peers.faults().drops());

@@ -49,8 +49,9 @@ void Node::drain_peers(engine::Output& out) {
       const wire::PeerHeader& header = (*packet)->header;
       const auto* const piece = std::get_if<paxos::SnapshotPiece>(&message);
       if (piece != nullptr && !may_install(header.from, *piece)) continue;
-      replica_->step(engine::Received{header.from, std::move(message), header.incarnation}, now_,
-                     out);
+      replica_->step(engine::Received{header.from, std::move(message), header.incarnation,
+                                      header.log_position},
+                     now_, out);
     }
   }
 }

@@ -48,6 +48,8 @@ Height Node::repair_from(Height at) {
 void Node::repair(RepairRequest request) {
   if (request.kind == RepairRequest::Kind::install) {
     spdlog::info("{}", request.reason);
+  } else if (request.kind == RepairRequest::Kind::outdated) {
+    spdlog::warn("{}", request.reason);
   } else if (request.kind == RepairRequest::Kind::state) {
     spdlog::error("rebuilding the state from the disk: {}", request.reason);
   } else if (configuration_.nodes.size() == 1) {
@@ -62,10 +64,8 @@ void Node::repair(RepairRequest request) {
     }
   }
   block_reads_ = BlockReads();
-  local_reads_ = ReadQueue(kLocalReadBytes);
-  linearizable_reads_ = ReadQueue(kLinearizableReadBytes);
   verifications_under_way_ = 0;
-  fail_pending(ErrorCode::timeout, ErrorCode::repairing, "the node is repairing its history");
+  service_->fail_all(ErrorCode::timeout, ErrorCode::repairing, "the node is repairing its history");
   flush_replies();
 
   Height known = height();
@@ -85,7 +85,10 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
   if (request.first) old->snapshots().quarantine_from(*request.first);
   if (of_blocks && request.first && *request.first <= known) old->quarantine_from(*request.first);
   if (request.starts_over) {
-    spdlog::warn("the majority has fewer blocks; votes once the leader has made it a voter again");
+    if (of_blocks) {
+      spdlog::warn(
+          "the majority has fewer blocks; votes once the leader has made it a voter again");
+    }
     old->start_over();
     known = Height(0);
   }
@@ -97,7 +100,7 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
   engine::Recovered& recovered = found->recovered;
   recovered.repair_through = std::max(recovered.repair_through, known);
   if (request.kind == RepairRequest::Kind::state) recovered.applied.check_state();
-  if (request.kind != RepairRequest::Kind::install) {
+  if (of_blocks || request.kind == RepairRequest::Kind::state) {
     std::string& damage = recovered.damage;
     damage = request.reason + (damage.empty() ? request.place : "; " + damage);
   }
@@ -131,9 +134,10 @@ void Node::finish_reopening() {
 
 void Node::dismiss_lost_writes(net::ConnectionId connection, const wire::AdminRequest& request) {
   if (lost_writes_.is_dismissing) {
-    return refuse(connection, request.id, {ErrorCode::overloaded, "a dismissal is under way"});
+    return service_->refuse(connection, request.id,
+                            {ErrorCode::overloaded, "a dismissal is under way"});
   }
-  if (const auto key = register_request({connection, request.id, true})) {
+  if (const auto key = service_->add_pending({connection, request.id, true})) {
     lost_writes_.is_dismissing = true;
     storage_->dismiss_lost(*key);
   }
@@ -152,11 +156,12 @@ void Node::take(LostWritesChanged& event) {
   lost_writes_.is_dismissing = false;
   const bool had_any = before > Height(0);
   if (event.dismissed && had_any) spdlog::warn("dismissed the blocks that the majority lacks");
-  const auto request = pending_requests_.take(*event.dismissal);
+  const auto request = service_->take_pending(*event.dismissal);
   if (!request) return;
   if (!event.dismissed) {
-    return refuse(request->connection, request->id,
-                  {ErrorCode::bad_request, "cannot dismiss: " + event.dismissed.error().message});
+    return service_->refuse(
+        request->connection, request->id,
+        {ErrorCode::bad_request, "cannot dismiss: " + event.dismissed.error().message});
   }
   answer_json(request->connection, request->id,
               had_any ? R"({"dismissed":true})" : R"({"dismissed":false})");

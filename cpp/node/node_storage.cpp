@@ -17,6 +17,7 @@
 #include "storage/lost_blocks.hpp"
 #include "storage/quarantine.hpp"
 #include "storage/recovery.hpp"
+#include "storage/sightings_file.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -47,7 +48,7 @@ class ProgressLine {
   Instant next_;
 };
 
-storage::StorageOptions storage_options(const Configuration& configuration, NodeId self,
+storage::StorageOptions storage_options(const config::Configuration& configuration, NodeId self,
                                         storage::OpenMode mode) {
   storage::StorageOptions options;
   options.directory = configuration.node_directory(self).string();
@@ -125,9 +126,8 @@ void end_the_node(const Error& error) {
 
 }  // namespace
 
-std::optional<StartFailure> NodeStorage::find_other_process(storage::Disk& disk,
-                                                            const Configuration& configuration,
-                                                            NodeId self) {
+std::optional<StartFailure> NodeStorage::find_other_process(
+    storage::Disk& disk, const config::Configuration& configuration, NodeId self) {
   const storage::DirectoryPaths paths{configuration.node_directory(self).string()};
   const auto exists = disk.exists(paths.lock());
   if (!exists.ok() || !*exists) return std::nullopt;
@@ -136,15 +136,17 @@ std::optional<StartFailure> NodeStorage::find_other_process(storage::Disk& disk,
   return StartFailure{kExitDirectory, locked.error().message};
 }
 
-bool NodeStorage::is_empty(storage::Disk& disk, const Configuration& configuration, NodeId self) {
+bool NodeStorage::is_empty(storage::Disk& disk, const config::Configuration& configuration,
+                           NodeId self) {
   const storage::DirectoryPaths paths{configuration.node_directory(self).string()};
   const auto there = disk.exists(paths.identity());
   return there.ok() && !*there;
 }
 
 std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
-    storage::Disk& disk, const Configuration& configuration, NodeId self, storage::OpenMode mode,
-    const net::Wakeup& log_durable_event, EventMailbox& events, bool checks_all_blocks) {
+    storage::Disk& disk, const config::Configuration& configuration, NodeId self,
+    storage::OpenMode mode, const net::Wakeup& log_durable_event, EventMailbox& events,
+    bool checks_all_blocks) {
   auto options = storage_options(configuration, self, mode);
   options.checks_all_blocks = checks_all_blocks;
   engine::Recovered recovered(configuration.cluster_id);
@@ -162,6 +164,9 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   recovered.log_complete_above = found->log_complete_above;
   recovered.damage = std::move(found->damage);
   recovered.repair_through = found->repair_through;
+  recovered.directory_version = found->directory.identity().version;
+  recovered.log_position = found->log->next_sequence();
+  recovered.sightings = storage::read_sightings(disk, found->directory.paths());
   std::unique_ptr<NodeStorage> opened(new NodeStorage(disk, std::move(found->directory),
                                                       log_durable_event,
                                                       events));  // NOLINT: private constructor
@@ -204,6 +209,30 @@ void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
 
 void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> records) {
   log_->submit(ticket, std::move(records));
+}
+
+void NodeStorage::raise_directory(Version version) {
+  blocks_->write([this, version](storage::BlockStore& /*store*/) {
+    auto raised = directory_.raise_version(disk_, version);
+    const bool taken = !raised || events_.push(engine::DirectoryRaised{version});
+    invariant(taken, "a replica asks for each version once");
+    return raised;
+  });
+}
+
+// At most one task waits, however slow the disk is.
+void NodeStorage::store_sightings(std::map<NodeId, paxos::Sighting> sightings) {
+  {
+    const std::lock_guard lock(sightings_mutex_);
+    if (std::exchange(sightings_, std::move(sightings))) return;
+  }
+  blocks_->call([this](storage::BlockStore& /*store*/) -> Result<void> {
+    std::unique_lock lock(sightings_mutex_);
+    const auto newest = *std::exchange(sightings_, std::nullopt);
+    lock.unlock();
+    (void)storage::write_sightings(disk_, directory_.paths(), newest);
+    return {};
+  });
 }
 
 void NodeStorage::append(std::vector<ledger::Block> blocks) {

@@ -4,7 +4,9 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <variant>
@@ -12,11 +14,11 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "config/configuration.hpp"
 #include "engine/io.hpp"
 #include "engine/replica.hpp"
 #include "engine/settings.hpp"
 #include "net/wakeup.hpp"
-#include "node/configuration.hpp"
 #include "node/events.hpp"
 #include "node/logged_blocks.hpp"
 #include "node/snapshot_tasks.hpp"
@@ -50,16 +52,20 @@ class NodeStorage {
   };
   // Fails if another process uses the directory. open() takes the lock afterwards.
   static std::optional<StartFailure> find_other_process(storage::Disk& disk,
-                                                        const Configuration& configuration,
+                                                        const config::Configuration& configuration,
                                                         NodeId self);
   // Whether the directory is new or was lost.
-  static bool is_empty(storage::Disk& disk, const Configuration& configuration, NodeId self);
+  static bool is_empty(storage::Disk& disk, const config::Configuration& configuration,
+                       NodeId self);
 
   // Opens and reads the directory of node `self`, and logs its progress every second. Wakes
   // `log_durable_event` when tickets become durable. All references must outlive the result.
-  static std::variant<Opened, StartFailure> open(
-      storage::Disk& disk, const Configuration& configuration, NodeId self, storage::OpenMode mode,
-      const net::Wakeup& log_durable_event, EventMailbox& events, bool checks_all_blocks = false);
+  static std::variant<Opened, StartFailure> open(storage::Disk& disk,
+                                                 const config::Configuration& configuration,
+                                                 NodeId self, storage::OpenMode mode,
+                                                 const net::Wakeup& log_durable_event,
+                                                 EventMailbox& events,
+                                                 bool checks_all_blocks = false);
 
   ~NodeStorage();
   NodeStorage(const NodeStorage&) = delete;
@@ -68,6 +74,14 @@ class NodeStorage {
   void submit(Ticket ticket, std::vector<paxos::DurableRecord> records);
   // Every ticket up to this one is on disk. 0 before the first.
   [[nodiscard]] Ticket durable() const { return Ticket(durable_.load()); }
+
+  // That of the log, at least as of durable().
+  [[nodiscard]] std::uint64_t log_position() const { return log_->position(); }
+
+  // Before blocks that are appended later. Answers by an engine::DirectoryRaised event.
+  void raise_directory(Version version);
+  // A failure is ignored (storage/sightings_file.hpp).
+  void store_sightings(std::map<NodeId, paxos::Sighting> sightings);
 
   void append(std::vector<ledger::Block> blocks);
   [[nodiscard]] engine::DiskChanged disk_state() const;
@@ -114,6 +128,8 @@ class NodeStorage {
   const net::Wakeup& log_durable_event_;
   EventMailbox& events_;
   std::atomic<std::uint64_t> durable_ = 0;
+  std::mutex sightings_mutex_;
+  std::optional<std::map<NodeId, paxos::Sighting>> sightings_;  // that wait for the disk
   LoggedBlocks logged_;
   std::size_t queued_block_bytes_max_ = 0;
   std::unique_ptr<storage::LogThread> log_;  // outlives blocks_, whose thread trims it

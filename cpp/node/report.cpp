@@ -33,6 +33,13 @@ Json sent_json(const Report& report, NodeId peer) {
   return json;
 }
 
+Json versions_json(const paxos::Versions& versions) {
+  return {{"program", versions.program.value()},
+          {"allowed", versions.allowed.value()},
+          {"directory", versions.directory.value()},
+          {"cluster", versions.cluster.value()}};
+}
+
 Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   const std::uint64_t ours = report.status.head.height.value();
   const std::uint64_t theirs = peer.head.height.value();
@@ -46,6 +53,7 @@ Json peer_json(const engine::PeerStatus& peer, const Report& report) {
   json["conflicting"] = peer.conflicting;
   json["non_voting"] = peer.non_voting;
   json["disk_full"] = peer.disk_full;
+  json["versions"] = peer.ever_heard ? versions_json(peer.versions) : Json(nullptr);
   json["sent"] = sent_json(report, peer.node);
   return json;
 }
@@ -118,6 +126,7 @@ std::optional<std::string> not_ready_because(const Report& report) {
     if (lag > kReadyLagMax)
       return "catching up: " + std::to_string(lag) + " blocks behind the leader";
   }
+  if (status.awaits_peers && status.hears_quorum) return "starting: waits to hear all other nodes";
   if (status.leader != kNobody) return std::nullopt;
   if (status.hears_quorum) return "no leader is known";
   const auto heard = std::count_if(status.peers.begin(), status.peers.end(),
@@ -173,7 +182,8 @@ std::string status_json(const Report& report) {
   json["cluster_time_us"] = report.cluster_time.value();
   json["pid"] = report.process;
   json["version"] = report.version;
-  json["peer_protocol"] = wire::kPeerProtocolVersion;
+  json["versions"] = versions_json(status.versions);
+  json["peer_protocol"] = wire::peer_protocol_of(status.versions.cluster);
   json["peers"] = Json::array();
   for (const engine::PeerStatus& peer : status.peers) {
     json["peers"].push_back(peer_json(peer, report));

@@ -6,7 +6,8 @@
 
 namespace paxledger::node {
 
-Result<std::unique_ptr<Signer>> Signer::start(const Configuration& configuration, NodeId self) {
+Result<std::unique_ptr<Signer>> Signer::start(const config::Configuration& configuration,
+                                              NodeId self) {
   const auto keys = net::read_or_make_key(
       configuration.has_keys() ? configuration.secret_key_file(self).string()
                                : configuration.node_directory(self).string() + ".signing-key");

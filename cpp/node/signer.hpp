@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
+#include "config/configuration.hpp"
 #include "engine/io.hpp"
-#include "node/configuration.hpp"
 #include "storage/background_thread.hpp"
 
 namespace paxledger::node {
@@ -17,7 +17,8 @@ class Signer {
  public:
   // The Ed25519 key is derived from the node's secret key. In a cluster without keys it is derived
   // from a file beside the node's directory, which is created if necessary. Errors: configuration.
-  static Result<std::unique_ptr<Signer>> start(const Configuration& configuration, NodeId self);
+  static Result<std::unique_ptr<Signer>> start(const config::Configuration& configuration,
+                                               NodeId self);
   Signer(NodeId self, const Digest& secret);
 
   // A line of cluster.pub.

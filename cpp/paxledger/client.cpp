@@ -91,10 +91,10 @@ client::CallOptions call_of(const std::optional<std::chrono::duration<double>>& 
   return {.deadline = deadline_of(*timeout)};
 }
 
-client::ReadMode mode_of(Consistency consistency, bool verify) {
-  if (consistency == Consistency::linearizable) return client::ReadMode::linearizable;
+kv::Consistency mode_of(Consistency consistency, bool verify) {
+  if (consistency == Consistency::linearizable) return kv::Consistency::linearizable;
   if (verify) throw BadRequest("a verified read is linearizable; leave out consistency or verify");
-  return consistency == Consistency::local ? client::ReadMode::local : client::ReadMode::ledger;
+  return consistency == Consistency::local ? kv::Consistency::local : kv::Consistency::ledger;
 }
 
 }  // namespace
@@ -113,7 +113,7 @@ struct Scan::Iterator::Pages {
     }
     entry = nullptr;
     if (next == page.items.size()) return;
-    const wire::ScanItem& item = page.items[next++];
+    const kv::ScanItem& item = page.items[next++];
     entry =
         std::make_shared<Entry>(Entry{std::string(item.key.view()), std::string(item.value.view()),
                                       item.revision.value(), height.value()});
@@ -152,7 +152,7 @@ struct Client::State {
   [[nodiscard]] bool is_forked() const { return owner != ::getpid(); }
 
   [[nodiscard]] client::Outcome read(std::string_view key, const ReadOptions& options) const {
-    const client::ReadMode mode = mode_of(options.consistency, options.verify);
+    const kv::Consistency mode = mode_of(options.consistency, options.verify);
     const client::CallOptions call = call_of(options.timeout);
     if (options.verify) return client::outcome_of(verifier->get(key, call));
     return client->get(key, mode, call).get();
@@ -208,11 +208,8 @@ Client::State& Client::usable() const {
 
 std::uint64_t Client::put(std::string_view key, std::string_view value,
                           const WriteOptions& options) {
-  const kv::Command command{
-      .kind = options.if_revision ? kv::CommandKind::compare_and_put : kv::CommandKind::put,
-      .argument = options.if_revision.value_or(0),
-      .key = key,
-      .value = value};
+  kv::Put command{key, value};
+  if (options.if_revision) command.if_revision = Revision(*options.if_revision);
   const auto outcome = usable().client->execute(command, call_of(options.timeout)).get();
   if (!outcome.ok()) throw_outcome(outcome, "put", key);
   return outcome.revision.value();
@@ -223,8 +220,7 @@ bool Client::remove(std::string_view key, const WriteOptions& options) {
   if (options.if_revision == 0U) {
     throw BadRequest(context_of("remove", key) + "if_revision must be at least 1");
   }
-  const kv::Command command{
-      .kind = kv::CommandKind::remove, .argument = options.if_revision.value_or(0), .key = key};
+  const kv::Remove command{key, Revision(options.if_revision.value_or(0))};
   const auto outcome = usable().client->execute(command, call_of(options.timeout)).get();
   if (!outcome.ok() && outcome.code != ErrorCode::not_found) throw_outcome(outcome, "remove", key);
   return outcome.ok();

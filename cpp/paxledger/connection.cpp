@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "base/text.hpp"
+#include "config/configuration.hpp"
 #include "control/client_options.hpp"
 #include "ledger/block.hpp"
-#include "node/configuration.hpp"
 
 namespace paxledger {
 namespace {
@@ -21,7 +21,7 @@ bool names_a_file(const std::string& address) {
 }
 
 Result<client::Options> connection_of_file(const std::string& file) {
-  const auto configuration = node::read_configuration(file);
+  const auto configuration = config::read_configuration(file);
   if (!configuration) return configuration.error();
   return control::client_options(*configuration);
 }
@@ -47,7 +47,7 @@ client::Options connection_of_nodes(const std::vector<std::string>& addresses) {
 
 Result<client::Options> connection_to(const std::vector<std::string>& addresses,
                                       const std::string& cluster) {
-  if (!cluster.empty() && !node::is_plain_name(cluster)) {
+  if (!cluster.empty() && !config::is_plain_name(cluster)) {
     return Error{ErrorCode::bad_request, "invalid cluster name: '" + printable(cluster) +
                                              "'; use up to 64 letters, digits, '-._'"};
   }

@@ -49,7 +49,7 @@ struct NotFound : Exception { using Exception::Exception; };
 struct NoQuorum : Exception { using Exception::Exception; };
 // A queue is full. Ask again later.
 struct Overloaded : Exception { using Exception::Exception; };
-// A key has over 4 KiB, a value over 1 MiB, or the data is at its limit.
+// A key has over 4 KiB, a value over 2 MiB, or the data is at its limit.
 struct TooLarge : Exception { using Exception::Exception; };
 // The cluster no longer knows the client's session.
 struct SessionExpired : Exception { using Exception::Exception; };

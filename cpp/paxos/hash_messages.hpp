@@ -18,7 +18,8 @@ inline void hash_into(StateHasher& hasher, const Head& head) {
 }
 inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-               disputed, disk_full, snapshot] = heartbeat;
+               disputed, disk_full, snapshot, versions, data_bytes_max, seen] = heartbeat;
+  // The engine keeps the last three, and hashes them there.
   hasher.add(promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
              disputed, disk_full, snapshot);
 }

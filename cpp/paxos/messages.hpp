@@ -30,6 +30,25 @@ struct Head {
   bool operator==(const Head&) const = default;
 };
 
+// The cluster versions of a node (engine/version_gate.hpp).
+struct Versions {
+  Version program = kFirstVersion;    // the highest that its program knows
+  Version allowed = kFirstVersion;    // the highest that it lets the cluster rise to
+  Version directory = kFirstVersion;  // programs below this one refuse its directory
+  Version cluster = kFirstVersion;    // as far as it has applied the log
+
+  bool operator==(const Versions&) const = default;
+};
+
+// The last that a node has seen of a voter (engine/sightings.hpp). All zero: nothing.
+struct Sighting {
+  Incarnation incarnation;
+  Epoch epoch;                     // in which that incarnation was a voter
+  std::uint64_t log_position = 0;  // its log was durable up to here
+
+  bool operator==(const Sighting&) const = default;
+};
+
 // Every node sends one to every other node, each heartbeat interval.
 struct Heartbeat {
   Ballot promised;            // the sender's promised ballot
@@ -43,6 +62,9 @@ struct Heartbeat {
   bool disputed = false;      // a peer has another history, and no majority confirms the sender's
   bool disk_full = false;     // the disk of the sender is full
   Height snapshot;            // the newest on the sender's disk
+  Versions versions;
+  std::uint64_t data_bytes_max = 0;  // the sender's limit; 0: none, or not said
+  Sighting seen;                     // of the receiver
 };
 
 // Asks whether the sender may run for leader, before it spends a ballot (Raft thesis §9.6). The

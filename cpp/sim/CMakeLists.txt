@@ -1,1 +1,2 @@
-paxledger_module(sim DEPS base ledger paxos kv engine wire storage LIBS paxledger::json)
+paxledger_module(sim FOLDERS disk checks world faults plan run explore
+                 DEPS base ledger paxos kv engine wire storage LIBS paxledger::json)

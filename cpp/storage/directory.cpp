@@ -136,7 +136,7 @@ Result<void> write_identity(Disk& disk, const DirectoryPaths& paths, const Ident
 
 std::string encode_identity(const Identity& identity) {
   std::string text(kTitle);
-  text += std::to_string(kDirectoryFormatVersion) + "\n";
+  text += std::to_string(directory_format_of(identity.version)) + "\n";
   text += "cluster-id " + hex_of(identity.cluster.value(), 16) + "\n";
   text += "cluster-name " + escaped(identity.cluster_name) + "\n";
   text += "node " + std::to_string(identity.node.value()) + "\n";
@@ -163,10 +163,13 @@ Result<Identity> decode_identity(std::string_view data) {
   std::string_view state;
   unsigned version_number = 0;
   if (!take_line(text, kTitle, version) || !parse(version, version_number, 10)) return damaged;
-  if (version_number != kDirectoryFormatVersion) {
-    return other_format("the directory", version_number, kDirectoryFormatVersion);
+  const unsigned first = directory_format_of(kFirstVersion);
+  const unsigned last = directory_format_of(kDirectoryVersionMax);
+  if (version_number < first || version_number > last) {
+    return other_format("the directory", version_number, version_number < first ? first : last);
   }
   Identity identity;
+  identity.version = kFirstVersion.plus(version_number - first);
   std::uint64_t cluster_id = 0;
   std::uint32_t node_id = 0;
   std::uint64_t drawn = 0;
@@ -264,6 +267,8 @@ Result<void> DataDirectory::adopt(Disk& disk, const Identity& wanted, OpenMode m
                    " is not empty: a new cluster needs an empty one");
   }
   identity_ = *found;
+  // The process before may have ended between renaming the identity and syncing that.
+  if (auto synced = disk.sync_directory(paths_.root); !synced) return synced;
   return remove_never_started(disk);  // only a copy of another directory can have brought it
 }
 
@@ -339,6 +344,14 @@ Result<void> DataDirectory::remove_never_started(Disk& disk) {
   const auto removed = disk.remove(paths_.never_started());
   if (!removed) return removed.error();
   return disk.sync_directory(parent_of(paths_.root));
+}
+
+Result<void> DataDirectory::raise_version(Disk& disk, Version version) {
+  Identity raised = identity_;
+  raised.version = std::max(raised.version, version);
+  if (auto written = write_identity(disk, paths_, raised); !written) return written;
+  identity_.version = raised.version;
+  return {};
 }
 
 Result<void> DataDirectory::mark_ready(Disk& disk) {

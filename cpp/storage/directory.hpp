@@ -7,8 +7,9 @@
 //   <dir>/snapshots/   the state at recent checkpoints (storage/snapshot_file.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
 //   <dir>/lost/        blocks that the majority lacks, if there are any (storage/lost_blocks.hpp)
+//   <dir>/sightings    from format 4 on: what it has seen of peers (storage/sightings_file.hpp)
 //
-//   identity := "paxledger-data-directory 3" LF      format version
+//   identity := "paxledger-data-directory " decimal LF     format: 2 + the cluster version
 //               "cluster-id " hex[16] LF
 //               "cluster-name " bytes LF            control characters and '\' as \xNN
 //               "node " decimal LF
@@ -42,7 +43,12 @@
 
 namespace paxledger::storage {
 
-inline constexpr int kDirectoryFormatVersion = 3;
+// The highest cluster version whose directories this program opens.
+inline constexpr Version kDirectoryVersionMax{2};
+
+[[nodiscard]] constexpr unsigned directory_format_of(Version version) {
+  return version.value() + 2;
+}
 
 enum class OpenMode : std::uint8_t {
   open,        // without never_started(), an empty directory becomes that of a new incarnation
@@ -59,6 +65,7 @@ struct DirectoryPaths {
   [[nodiscard]] std::string snapshots() const { return root + "/snapshots"; }
   [[nodiscard]] std::string quarantine() const { return root + "/quarantine"; }
   [[nodiscard]] std::string lost() const { return root + "/lost"; }
+  [[nodiscard]] std::string sightings() const { return root + "/sightings"; }
   [[nodiscard]] std::string never_started() const { return root + ".never-started"; }
 };
 
@@ -74,6 +81,7 @@ struct Identity {
   Incarnation incarnation;
   std::vector<NodeId> founders;  // rising; empty if this node does not found the cluster
   State state = State::ready;
+  Version version = kFirstVersion;  // programs below it refuse the directory
   bool operator==(const Identity&) const = default;
 };
 
@@ -103,6 +111,8 @@ class DataDirectory {
 
   // The log is lost: this node becomes the incarnation `fresh`. Durable before the new log begins.
   Result<void> renew(Disk& disk, Incarnation fresh);
+  // Durable. May be repeated after disk_full.
+  Result<void> raise_version(Disk& disk, Version version);
   // Call it once the first log segment is durable.
   Result<void> mark_ready(Disk& disk);
 

@@ -94,6 +94,7 @@ bool LogThread::write_group(std::vector<paxos::DurableRecord> records, Ticket hi
   if (!records.empty()) {
     const auto start = std::chrono::steady_clock::now();
     if (!write([&] { return log_->append(records); })) return false;
+    position_ = log_->next_sequence();
     counters_.observe_sync(start);
     counters_.batches.fetch_add(1, std::memory_order_relaxed);
     counters_.records.fetch_add(records.size(), std::memory_order_relaxed);

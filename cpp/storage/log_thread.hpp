@@ -58,6 +58,8 @@ class LogThread {
   void stop();
 
   [[nodiscard]] const SyncCounters& counters() const { return counters_; }
+  // Log::next_sequence() as of the last write, which is durable. 0 before the first.
+  [[nodiscard]] std::uint64_t position() const { return position_; }
   // Whether there is no space for the next segment, or for submitted records.
   [[nodiscard]] bool is_disk_full() const { return writer_full_ || preparer_full_; }
 
@@ -76,6 +78,7 @@ class LogThread {
   std::function<void(Ticket)> durable_;
   FatalHandler fatal_;
   SyncCounters counters_;
+  std::atomic<std::uint64_t> position_ = 0;
   std::atomic<bool> writer_full_ = false;
   std::atomic<bool> preparer_full_ = false;
 

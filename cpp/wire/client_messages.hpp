@@ -9,16 +9,12 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "kv/consistency.hpp"
+#include "kv/entry.hpp"
 
 namespace paxledger::wire {
 
-// How fresh a read must be.
-enum class Consistency : std::uint8_t {
-  linearizable = 0,  // sees every write that was acknowledged before the read began
-  local = 1,         // may be stale; the reply has the height that was read
-};
-
-// Runs a command (kv/command.hpp) through the log. A `ledger` read is the command kind `read`.
+// Runs a command (kv/command.hpp) through the log. A `ledger` read is a kv::Read.
 struct ExecuteRequest {
   std::uint64_t id = 0;         // chosen by the client, returned in the reply
   std::uint32_t budget_ms = 0;  // the client gives up after this many milliseconds
@@ -27,14 +23,14 @@ struct ExecuteRequest {
 struct GetRequest {
   std::uint64_t id = 0;
   std::uint32_t budget_ms = 0;
-  Consistency consistency = Consistency::linearizable;
+  kv::Consistency consistency = kv::Consistency::linearizable;
   SharedBytes key;
 };
 // Keys that start with `prefix` and are greater than `after`.
 struct ScanRequest {
   std::uint64_t id = 0;
   std::uint32_t budget_ms = 0;
-  Consistency consistency = Consistency::linearizable;
+  kv::Consistency consistency = kv::Consistency::linearizable;
   SharedBytes prefix;
   SharedBytes after;
   std::uint32_t count_max = 1000;  // at most 4096
@@ -78,16 +74,12 @@ struct ValueReply {
   std::string message;  // what went wrong, for people
   NodeId leader;        // if the request failed: the leader, or kNobody
 };
-struct ScanItem {
-  SharedBytes key;
-  SharedBytes value;
-  Revision revision;
-};
+
 struct ScanReply {
   std::uint64_t id = 0;
   Height height;
   bool more = false;  // continue with `after` set to the last key
-  std::vector<ScanItem> items;
+  std::vector<kv::ScanItem> items;
 };
 struct ChainReply {
   std::uint64_t id = 0;

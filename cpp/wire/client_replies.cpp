@@ -23,7 +23,7 @@ std::string_view shortened(std::string_view text) {
   return text.substr(0, size);
 }
 
-std::size_t item_bytes(const ScanItem& item) {
+std::size_t item_bytes(const kv::ScanItem& item) {
   return kReplyItemBytes + item.key.size() + item.value.size();
 }
 std::size_t item_bytes(const SharedBytes& block) {
@@ -114,7 +114,7 @@ ClientReply get_scan(Unpacker& in, std::uint64_t id) {
   m.items.reserve(count);
   for (std::size_t i = 0; i < count && !in.failed(); ++i) {
     in.array_of(3);
-    ScanItem item;
+    kv::ScanItem item;
     item.key = in.bytes();
     item.value = in.bytes();
     item.revision = in.position<Revision>();

@@ -81,8 +81,9 @@ std::size_t size_bound(const AdminRequest& m) {
   return kRequestFixedBytes + m.action.size() + m.argument.size();
 }
 
-Consistency get_consistency(Unpacker& in) {
-  return static_cast<Consistency>(in.number(static_cast<std::uint64_t>(Consistency::local)));
+kv::Consistency get_consistency(Unpacker& in) {
+  return static_cast<kv::Consistency>(
+      in.number(static_cast<std::uint64_t>(kv::Consistency::local)));
 }
 
 // What is wrong with a request that is well-formed.
@@ -141,7 +142,7 @@ ClientRequest get_request(Unpacker& in) {
       return ExecuteRequest{id, budget_ms, in.bytes()};
     case RequestKind::get: {
       arity(2);
-      const Consistency consistency = get_consistency(in);
+      const kv::Consistency consistency = get_consistency(in);
       return GetRequest{id, budget_ms, consistency, in.bytes()};
     }
     case RequestKind::scan: {

@@ -1,6 +1,7 @@
 // Decoding: decode_preamble and decode_packet.
 #include <utility>
 
+#include "base/byte_reader.hpp"
 #include "wire/peer_kinds.hpp"
 #include "wire/peer_messages.hpp"
 
@@ -39,6 +40,15 @@ Heartbeat get_heartbeat(Unpacker& in) {
   m.snapshot = in.position<Height>();
   return m;
 }
+// Later programs may append fields.
+bool add_tail(Heartbeat& m, std::string_view bytes) {
+  ByteReader in(bytes);
+  m.versions = {in.id<Version>(), in.id<Version>(), in.id<Version>(), in.id<Version>()};
+  m.data_bytes_max = in.number<std::uint64_t>();
+  m.seen = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
+  return !in.failed();
+}
+
 PreVoteReply get_pre_vote_reply(Unpacker& in) {
   PreVoteReply m;
   m.ballot = get_ballot(in);
@@ -209,12 +219,15 @@ PeerPreamble get_preamble(Unpacker& in) {
   PeerPreamble preamble;
   const std::size_t items = in.array(16);
   preamble.version = in.number();
-  if (in.failed() || preamble.version != kPeerProtocolVersion) return preamble;
-  if (items != 6) in.fail("a packet of 6 items");
+  if (in.failed() || !is_peer_protocol(preamble.version)) return preamble;
+  const bool has_position = preamble.version > kFirstPeerProtocolVersion;
+  if (items != (has_position ? 7 : 6)) in.fail("as many items as a packet of this version has");
+  preamble.header.protocol = preamble.version;
   preamble.header.cluster = in.id<ClusterId>();
   preamble.header.from = in.id<NodeId>();
   preamble.header.to = in.id<NodeId>();
   preamble.header.incarnation = in.id<Incarnation>();
+  if (has_position) preamble.header.log_position = in.number();
   return preamble;
 }
 
@@ -230,12 +243,20 @@ Result<PeerPreamble> decode_preamble(const SharedBytes& frame) {
 Result<PeerPacket> decode_packet(const SharedBytes& frame) {
   Unpacker in(frame);
   const PeerPreamble preamble = get_preamble(in);
-  if (!in.failed() && preamble.version != kPeerProtocolVersion) in.fail("our protocol version");
+  if (!in.failed() && !is_peer_protocol(preamble.version)) in.fail("our protocol version");
   const std::size_t count = in.array(kPeerPacketMessagesMax);
   PeerPacket packet{preamble.header, {}};
   packet.messages.reserve(count);
   for (std::size_t i = 0; i < count && !in.failed(); ++i) {
-    packet.messages.push_back(get_message(in));
+    Message message = get_message(in);
+    const auto* const tail = std::get_if<ForwardReply>(&message);
+    auto* const heartbeat =
+        packet.messages.empty() ? nullptr : std::get_if<Heartbeat>(&packet.messages.back());
+    if (heartbeat == nullptr || tail == nullptr || tail->id != kHeartbeatTailId) {
+      packet.messages.push_back(std::move(message));
+    } else if (!add_tail(*heartbeat, tail->value.view())) {
+      in.fail("all fields of a heartbeat");
+    }
   }
   in.end();
   if (in.failed()) return in.error();

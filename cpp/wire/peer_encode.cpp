@@ -83,6 +83,21 @@ void put(Packer& out, const Heartbeat& m) {
   out.boolean(m.disk_full);
   out.id(m.snapshot);
 }
+bool has_tail(const Heartbeat& m) {
+  return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != Sighting();
+}
+
+ForwardReply tail_of(const Heartbeat& m) {
+  std::string bytes;
+  const auto& [program, allowed, directory, cluster] = m.versions;
+  for (const Version each : {program, allowed, directory, cluster}) append_le(bytes, each.value());
+  append_le(bytes, m.data_bytes_max);
+  append_le(bytes, m.seen.incarnation.value());
+  append_le(bytes, m.seen.epoch.value());
+  append_le(bytes, m.seen.log_position);
+  return {.id = kHeartbeatTailId, .value = SharedBytes(std::move(bytes))};
+}
+
 void put(Packer& out, const PreVote& m) {
   begin(out, PeerKind::pre_vote, 3);
   put(out, m.ballot);
@@ -214,14 +229,16 @@ PeerPacketWriter::PeerPacketWriter(const PeerHeader& header) : header_(header) {
 
 void PeerPacketWriter::begin() {
   packet_.clear();
-  count_ = 0;
+  count_ = items_ = 0;
   Packer out(packet_);
-  out.array(6);
-  out.number(kPeerProtocolVersion);
+  const bool has_position = header_.protocol > kFirstPeerProtocolVersion;
+  out.array(has_position ? 7 : 6);
+  out.number(header_.protocol);
   out.id(header_.cluster);
   out.id(header_.from);
   out.id(header_.to);
   out.id(header_.incarnation);
+  if (has_position) out.number(header_.log_position);
   count_at_ = begin_counted_array(packet_);
 }
 
@@ -229,16 +246,20 @@ PeerPacketWriter::Added PeerPacketWriter::add(const paxos::Message& message) {
   const std::size_t bound = size_bound(message);
   if (bound > kMessageBytesLimit) return Added::too_large;
   const bool past_goal = packet_.size() + bound > kPeerPacketBytesGoal;
-  if (!empty() && (past_goal || count_ == kPeerPacketMessagesMax)) return Added::full;
+  const auto* const heartbeat = std::get_if<Heartbeat>(&message);
+  const std::size_t items = heartbeat != nullptr && has_tail(*heartbeat) ? 2 : 1;
+  if (!empty() && (past_goal || items_ + items > kPeerPacketMessagesMax)) return Added::full;
   packet_.reserve(packet_.size() + bound);
   Packer out(packet_);
   std::visit([&out](const auto& m) { put(out, m); }, message);
+  if (items == 2) put(out, tail_of(*heartbeat));
+  items_ += items;
   ++count_;
   return Added::yes;
 }
 
 std::string PeerPacketWriter::finish() {
-  end_counted_array(packet_, count_at_, count_);
+  end_counted_array(packet_, count_at_, items_);
   std::string packet = std::move(packet_);
   begin();
   return packet;

@@ -30,4 +30,9 @@ enum class PeerKind : std::uint8_t {
   snapshot_piece = 21,
 };
 
+// The newer fields of a heartbeat follow it as a forward_reply with this id, which answers no
+// request. Older programs ignore that, whereas an unknown kind or field would cost the whole
+// packet.
+inline constexpr std::uint64_t kHeartbeatTailId = UINT64_MAX;
+
 }  // namespace paxledger::wire

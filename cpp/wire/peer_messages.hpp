@@ -1,6 +1,7 @@
 // The encoding of messages between nodes (docs/reference/peer-protocol.md).
 //
-//   packet  := [version, cluster, from, to, incarnation, [message…]]
+//   packet  := [5, cluster, from, to, incarnation, [message…]]
+//            | [6, cluster, from, to, incarnation, log_position, [message…]]
 //   message := [kind, field…]
 //
 // A packet is one ZeroMQ frame of msgpack.
@@ -20,7 +21,18 @@
 
 namespace paxledger::wire {
 
-inline constexpr std::uint64_t kPeerProtocolVersion = 5;
+// Nodes read both. They write the newer one once the cluster version has risen, so that programs
+// which know nothing of versions hear nothing more.
+inline constexpr std::uint64_t kFirstPeerProtocolVersion = 5;
+inline constexpr std::uint64_t kPeerProtocolVersion = 6;
+
+[[nodiscard]] constexpr std::uint64_t peer_protocol_of(Version cluster) {
+  return cluster > kFirstVersion ? kPeerProtocolVersion : kFirstPeerProtocolVersion;
+}
+[[nodiscard]] constexpr bool is_peer_protocol(std::uint64_t version) {
+  return version >= kFirstPeerProtocolVersion && version <= kPeerProtocolVersion;
+}
+
 inline constexpr std::size_t kPeerPacketMessagesMax = 1024;
 // The writer closes a packet at this size; a single message may be larger, up to kFrameBytesMax.
 inline constexpr std::size_t kPeerPacketBytesGoal = std::size_t{1} << 20;
@@ -30,6 +42,8 @@ struct PeerHeader {
   NodeId from;
   NodeId to;
   Incarnation incarnation;  // of `from`
+  std::uint64_t protocol = kFirstPeerProtocolVersion;
+  std::uint64_t log_position = 0;  // of `from` (engine/sightings.hpp); not in the first protocol
   bool operator==(const PeerHeader&) const = default;
 };
 
@@ -67,6 +81,7 @@ class PeerPacketWriter {
   std::string packet_;
   std::size_t count_at_ = 0;  // offset of the number of messages
   std::size_t count_ = 0;
+  std::size_t items_ = 0;  // on the wire, where a heartbeat may take two
 };
 
 // Skips messages that are too large for any packet.
@@ -76,7 +91,7 @@ class PeerPacketWriter {
 [[nodiscard]] std::string encode_packet(const PeerHeader& header,
                                         std::span<const paxos::Message> messages);
 
-// `header` is empty if `version` is not kPeerProtocolVersion.
+// `header` is empty unless is_peer_protocol(version).
 struct PeerPreamble {
   std::uint64_t version = 0;
   PeerHeader header;

@@ -12,7 +12,6 @@ import typing
 
 __all__: list[str] = [
     "Client",
-    "CommandKind",
     "CompletionQueue",
     "ErrorCode",
     "LocalCluster",
@@ -60,15 +59,6 @@ class ReadMode(enum.IntEnum):
     linearizable = 0
     local = 1
     ledger = 2
-
-class CommandKind(enum.IntEnum):
-    """
-    The writes.
-    """
-
-    put = 3
-    remove = 4
-    compare_and_put = 6
 
 class Operation:
     """
@@ -155,19 +145,6 @@ class Client:
         """
         Ends calls under way; idempotent.
         """
-    def execute(
-        self,
-        kind: int,
-        key: bytes,
-        value: bytes,
-        revision: int,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int:
-        """
-        Runs a CommandKind.
-        """
     def get(
         self,
         key: bytes,
@@ -186,14 +163,30 @@ class Client:
     def member_keys(
         self, timeout: float = -1.0, queue: CompletionQueue | None = None
     ) -> Operation | int: ...
-    def put_with_receipt(
+    def put(
         self,
-        kind: int,
         key: bytes,
         value: bytes,
-        revision: int,
+        revision: int | None,
+        timeout: float = -1.0,
+        endpoint: int = -1,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def put_with_receipt(
+        self,
+        key: bytes,
+        value: bytes,
+        revision: int | None,
         file: os.PathLike[str] | str | bytes,
         timeout: float = -1.0,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def remove(
+        self,
+        key: bytes,
+        revision: int,
+        timeout: float = -1.0,
+        endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
     def scan(

@@ -22,14 +22,14 @@ class Operation:
 
     Attributes:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
-            "change_members", "begin_checkpoint", "checkpoint" or "raise_revision"; "refused" for
-            an invalid command, which changed nothing.
+            "change_members", "begin_checkpoint", "checkpoint", "raise_revision" or "raise_version";
+            "refused" for an invalid command, which changed nothing.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, or the encoded checkpoint.
         session: The session of the client.
         sequence: The number of the request within the session.
         argument: The expected revision (compare_and_put, remove), the life of a session in ms,
-            the epoch that a change of the members ends, or the revision to raise to.
+            the epoch that a change of the members ends, or the revision or version to raise to.
         receipt: Whether the client of a put asked for a receipt.
 
     Example:
@@ -71,7 +71,7 @@ class Operation:
             return f"{self.kind}({', '.join(str(node) for node, _ in voters)})"
         if self.kind == "checkpoint":
             return f"{self.kind}({int.from_bytes(self.value[8:16], 'little')})"  # its height
-        if self.kind == "raise_revision":
+        if self.kind.startswith("raise_"):
             return f"{self.kind}({self.argument})"
         parts = [_short(each) for each in (self.key, self.value) if each]
         return f"{self.kind}({', '.join(parts)}{', receipt=True' if self.receipt else ''})"

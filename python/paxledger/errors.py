@@ -77,7 +77,7 @@ class Overloaded(Error):
 
 
 class TooLarge(Error, ValueError):
-    """A key has over 4,096 bytes, a value over 1 MiB, or the data is at its limit; no effect."""
+    """A key has over 4,096 bytes, a value over 2 MiB, or the data is at its limit; no effect."""
 
     code = "too_large"
 

@@ -42,9 +42,6 @@ Key = str | bytes
 
 _NOT_FOUND = _core.ErrorCode.not_found.value
 _COMPARE_FAILED = _core.ErrorCode.compare_failed.value
-_PUT = _core.CommandKind.put.value
-_REMOVE = _core.CommandKind.remove.value
-_COMPARE_AND_PUT = _core.CommandKind.compare_and_put.value
 _MODES = {mode.name: int(mode) for mode in _core.ReadMode}
 _U64_MAX = (1 << 64) - 1
 _SHOWN_MAX = 64  # characters of a key in a message
@@ -191,7 +188,7 @@ class Operations:
 
         Args:
             key: 1 to 4,096 bytes.
-            value: What the codec takes; at most 1,048,576 bytes when encoded.
+            value: What the codec takes; at most 2 MiB when encoded.
             if_revision: Only if the key has this revision; 0: only if it does not exist.
             receipt: Save a proof of the write in this file, which can be checked without a node.
             codec: Instead of the client's.
@@ -213,9 +210,7 @@ class Operations:
         """
         stored = key_bytes(key)
         data = _encode(self._choose(codec), key, value)
-        kind, expected = _PUT, 0
-        if if_revision is not None:
-            kind, expected = _COMPARE_AND_PUT, whole(if_revision, "if_revision", 0, _U64_MAX)
+        expected = None if if_revision is None else whole(if_revision, "if_revision", 0, _U64_MAX)
 
         def finish(outcome: Outcome) -> int:
             if outcome.code == _COMPARE_FAILED:
@@ -231,10 +226,9 @@ class Operations:
         if receipt is not None:
             start = self._connection.core.put_with_receipt
             file = typed_path(receipt, "receipt").absolute()
-            return Call(
-                partial(start, kind, stored, data, expected, file, _timeout(timeout)), finish
-            )
-        return Call(self._write(kind, stored, data, expected, timeout), finish)
+            return Call(partial(start, stored, data, expected, file, _timeout(timeout)), finish)
+        put = self._connection.core.put
+        return Call(partial(put, stored, data, expected, _timeout(timeout), -1), finish)
 
     @_operation
     def delete(
@@ -269,7 +263,8 @@ class Operations:
                 raise _error(outcome, "delete", key)
             return outcome.code == 0
 
-        return Call(self._write(_REMOVE, key_bytes(key), b"", expected, timeout), finish)
+        remove = self._connection.core.remove
+        return Call(partial(remove, key_bytes(key), expected, _timeout(timeout), -1), finish)
 
     @_operation
     def get(
@@ -483,12 +478,6 @@ class Operations:
     def _choose(self, codec: str | Codec | None) -> Codec:
         return self._codec if codec is None else find_codec(codec)
 
-    def _write(
-        self, kind: int, key: bytes, data: bytes, revision: int, timeout: float | None
-    ) -> Callable[..., Any]:
-        core = self._connection.core
-        return partial(core.execute, kind, key, data, revision, _timeout(timeout), -1)
-
     def _read(
         self, key: Key, verify: bool, consistency: str, node: int | None, timeout: float | None
     ) -> Callable[..., Any]:
@@ -653,7 +642,7 @@ def _error(outcome: Outcome, what: str, key: Key) -> Error:
     return error
 
 
-def _compare_failed(outcome: Outcome, key: Key, expected: int) -> CompareFailed:
+def _compare_failed(outcome: Outcome, key: Key, expected: int | None) -> CompareFailed:
     found = outcome.revision
     there = f"has revision {found}" if found else "does not exist"
     wanted = f"revision {expected}" if expected else "that it does not exist"

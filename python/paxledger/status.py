@@ -47,6 +47,7 @@ class NodeStatus:
         endpoint: Its address for clients.
         http: Its address for `/status` and `/metrics`.
         directory: The path of its data.
+        version: The release of its program, such as "0.2.0".
 
     Example:
         >>> node = cluster.node(1)
@@ -69,6 +70,7 @@ class NodeStatus:
     endpoint: str = ""
     http: str = ""
     directory: str = ""
+    version: str = ""
 
 
 class ClusterStatus(tuple[NodeStatus, ...]):
@@ -140,6 +142,12 @@ class ClusterStatus(tuple[NodeStatus, ...]):
     def summary(self) -> str:
         """The verdict in one line."""
         return str(self._verdict["summary"])
+
+    @property
+    def cluster_version(self) -> int | None:
+        """The version of the cluster, which decides on its features; None if no node answered."""
+        version: int | None = self._verdict["cluster_version"]
+        return version
 
     @property
     def voters(self) -> tuple[int, ...]:

@@ -45,6 +45,7 @@ class Node:
         self.endpoint = f"tcp://127.0.0.1:{self.client_port}"
         self.directory = cluster.data_dir / f"node-{identity}"
         self.log_file = cluster.root / f"node-{identity}.log"
+        self.daemon = DAEMON
         self.process: subprocess.Popen[bytes] | None = None
 
     # --- the process
@@ -56,7 +57,7 @@ class Node:
             # Whatever becomes of the tests, no daemon outlives them.
             *("setpriv", "--pdeathsig", "KILL"),
             *wrapper,
-            *(str(DAEMON), "--config", str(self._cluster.config), "--node", str(self.id)),
+            *(str(self.daemon), "--config", str(self._cluster.config), "--node", str(self.id)),
             *flags,
         ]
         # A node whose disk fails ends at once and joins no thread, which is not a bug.

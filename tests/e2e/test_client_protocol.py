@@ -129,11 +129,14 @@ def test_keys_and_values_have_limits(cluster: Cluster) -> None:
         (PUT, b"k" * 4096, b"v", OK),
         (PUT, b"k" * 4097, b"v", TOO_LARGE),
         (PUT, b"k" * 70_000, b"v", BAD_REQUEST),  # its length does not fit into the field
-        (PUT, b"k", b"v" * MIB, OK),
-        (PUT, b"k", b"v" * (MIB + 1), TOO_LARGE),
+        (PUT, b"k", b"v" * (2 * MIB), OK),
+        (PUT, b"k", b"v" * (2 * MIB + 1), TOO_LARGE),
         (PUT, b"k", b"v" * (3 * MIB), TOO_LARGE),
         (99, b"k", b"v", BAD_REQUEST),
     ]
+    wait_until(
+        "version 2", lambda: all(n.status()["versions"]["cluster"] == 2 for n in cluster.nodes)
+    )
     leader = cluster.leader()
     for node in (leader, cluster.others(leader)[0]):
         client = node.client()

@@ -181,8 +181,11 @@ def test_another_version_or_cluster_is_told_so(cluster: Cluster, packet: bytes, 
 
 
 def resident_bytes(node: Node) -> int:
-    pages = int(Path(f"/proc/{node.pid}/statm").read_text(encoding="ascii").split()[1])
-    return pages * os.sysconf("SC_PAGE_SIZE")
+    """Without ThreadSanitizer's shadow, which takes four bytes for each one of the node."""
+    shadow = range(0x0100_0000_0000, 0x4000_0000_0000)
+    smaps = Path(f"/proc/{node.pid}/smaps").read_text(encoding="utf-8")
+    mappings = re.findall(r"^(\w+)-\w+ .*?^Rss: +(\d+) kB", smaps, re.MULTILINE | re.DOTALL)
+    return sum(int(size) << 10 for start, size in mappings if int(start, 16) not in shadow)
 
 
 @pytest.mark.parametrize("door", ["client", "peer"])

@@ -87,7 +87,8 @@ def confirm_history(cluster: Cluster, nodes: list[Node]) -> bool:
 def test_a_rollback_is_reported_while_no_majority_confirms_it(cluster: Cluster) -> None:
     roll_back(cluster, lagging=True)
     witness = cluster.node(1).start()
-    wait_verdict(cluster, "node 1: blocks that the leader lacks, so writes may have been lost")
+    # If the witness has promised a higher ballot, either side may win the election that follows.
+    wait_verdict(cluster, ": blocks that the leader lacks, so writes may have been lost")
     assert witness.status()["keys"] == len(LOST) + 1
 
 

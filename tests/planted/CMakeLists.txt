@@ -5,7 +5,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/planted)
 set(originals)
 foreach(module base ledger paxos kv engine wire storage sim)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/${module}/*.[ch]pp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/${module}/*.[ch]pp)
   list(APPEND originals ${sources})
 endforeach()
 set(copies ${originals})
@@ -16,7 +16,7 @@ add_custom_command(OUTPUT ${copies}
                    DEPENDS ${originals} ${plant} ${CMAKE_CURRENT_SOURCE_DIR}/bugs.json
                    COMMENT "Planting bugs into copies of the sources" VERBATIM)
 # `paxledger explore` has no planted bugs.
-list(FILTER copies EXCLUDE REGEX "/sim/(explorer|small_[a-z_]+)\\.cpp$")
+list(FILTER copies EXCLUDE REGEX "/sim/explore/[a-z_]+\\.cpp$")
 if(PAXLEDGER_PREBUILT_PLANTED)
   set(generated ${PAXLEDGER_PREBUILT_PLANTED}/planted)
   add_library(planted STATIC ${stand_in})

@@ -21,9 +21,9 @@
 #include <string>
 
 #include "planted.hpp"
-#include "sim/minimize.hpp"
-#include "sim/plan_json.hpp"
-#include "sim/run.hpp"
+#include "sim/plan/minimize.hpp"
+#include "sim/plan/plan_json.hpp"
+#include "sim/plan/run.hpp"
 
 namespace {
 

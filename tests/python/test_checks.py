@@ -50,9 +50,9 @@ def test_a_forbidden_include_is_found_with_its_line(tmp_path: Path) -> None:
 
 
 def test_control_may_see_the_configuration_of_a_node_and_no_more(tmp_path: Path) -> None:
-    write(tmp_path / "cpp/node/configuration.hpp")
+    write(tmp_path / "cpp/config/configuration.hpp")
     write(tmp_path / "cpp/node/event_loop.hpp")
-    source = '#include "node/configuration.hpp"\n#include "node/event_loop.hpp"\n'
+    source = '#include "config/configuration.hpp"\n#include "node/event_loop.hpp"\n'
     write(tmp_path / "cpp/control/cluster.cpp", source)
     (fault,) = check_includes.check(tmp_path)
     assert "node/event_loop.hpp" in fault
@@ -60,10 +60,10 @@ def test_control_may_see_the_configuration_of_a_node_and_no_more(tmp_path: Path)
 
 def test_only_the_listed_hooks_may_include_compat(tmp_path: Path) -> None:
     write(tmp_path / "cpp/compat/upgrade.hpp")
-    for file in ("cli/upgrade_command.cpp", "cli/key_commands.cpp", "node/node.cpp"):
+    for file in ("cli/cluster/upgrade_command.cpp", "cli/keys/key_commands.cpp", "node/node.cpp"):
         write(tmp_path / "cpp" / file, '#include "compat/upgrade.hpp"\n')
     faults = [fault.partition(":")[0] for fault in check_includes.check(tmp_path)]
-    assert faults == ["cpp/cli/key_commands.cpp", "cpp/node/node.cpp"]
+    assert faults == ["cpp/cli/keys/key_commands.cpp", "cpp/node/node.cpp"]
 
 
 def test_a_module_that_the_table_does_not_know_is_found(tmp_path: Path) -> None:

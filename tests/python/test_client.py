@@ -308,7 +308,7 @@ def test_every_form_of_address_reaches_the_nodes(serving: Cluster) -> None:
         (lambda db: db.put("k" * 4097, "v"), paxledger.TooLarge, "4097 bytes"),
         (lambda db: db.get("k" * 10**7), paxledger.TooLarge, "kkk'… \\(10000000 long"),
         (lambda db: db.get("\ud800"), paxledger.BadRequest, "not valid UTF-8"),
-        (lambda db: db.put("k", b"v" * (1048576 + 1)), paxledger.TooLarge, "1048577"),
+        (lambda db: db.put("k", b"v" * (2097152 + 1)), paxledger.TooLarge, "2097153"),
         (lambda db: db.get("k", consistency="strong"), paxledger.BadRequest, "'linearizable'"),
         (lambda db: db.get("k", node="1"), TypeError, "not str"),
         (lambda db: db.get("k", timeout=-1), paxledger.BadRequest, "not -1"),

@@ -84,7 +84,7 @@ void expect_no_stale_read(const std::function<void(World&)>& meanwhile) {
   play.resume(kOne);
   ASSERT_EQ(play.world().status(kOne).role, engine::Role::leader);
   const RequestKey read =
-      play.world().read(kOne, "key", engine::ReadConsistency::linearizable, milliseconds(3000));
+      play.world().read(kOne, "key", kv::Consistency::linearizable, milliseconds(3000));
   // The question and the answer are faster than the clock, by which node 1 would step down.
   for (const bool answer : {false, true}) {
     std::vector<std::uint64_t> ids;
@@ -121,7 +121,7 @@ TEST(Reads, AreNotConfirmedByAnswersToAnEarlierLife) {
     if (is<paxos::ReadIndexReply>(flight) && flight.to == kTwo) late = flight;
   };
   const auto read_at_two = [&] {
-    return play.world().read(kTwo, "key", engine::ReadConsistency::linearizable, seconds(3));
+    return play.world().read(kTwo, "key", kv::Consistency::linearizable, seconds(3));
   };
   (void)read_at_two();
   ASSERT_TRUE(play.reach([&] { return late.has_value(); }, seconds(1)));
@@ -187,26 +187,16 @@ TEST(ExactlyOnce, ARefusalByANodeThatLeadsNoMoreIsNotTheEnd) {
 // for longer than the session lived comes back and sends on what it still holds.
 TEST(ExactlyOnce, LateCopiesOfAnOpeningAndAWriteDoNotUndoANewerWrite) {
   Serving play(nodes(3));
-  kv::Command open;
-  open.kind = kv::CommandKind::open_session;
-  open.session = SessionId(50);
-  open.argument = kv::kSessionMillisecondsMin;
+  const kv::Command open{kv::OpenSession{kv::kSessionMillisecondsMin}, SessionId(50)};
   const auto say = [&](NodeId node, const kv::Command& command) {
     const RequestKey key = play.world().propose(node, command, seconds(2));
     EXPECT_TRUE(play.reach([&] { return play.code_of(key).has_value(); }, seconds(3)));
     return play.code_of(key);
   };
   EXPECT_EQ(say(kTwo, open), ErrorCode::ok);
-  kv::Command put;
-  put.kind = kv::CommandKind::put;
-  put.session = kSession.next();
-  put.sequence = Sequence(1);
-  put.key = "x";
-  put.value = "old";
+  const kv::Command put{kv::Put{"x", "old"}, kSession.next(), Sequence(1)};
   EXPECT_EQ(say(kTwo, put), ErrorCode::ok);
-  kv::Command newer = put;
-  newer.sequence = Sequence(2);
-  newer.value = "new";
+  const kv::Command newer{kv::Put{"x", "new"}, put.session, Sequence(2)};
   EXPECT_EQ(say(kTwo, newer), ErrorCode::ok);
   play.run(seconds(5));
 
@@ -246,10 +236,7 @@ TEST(ClusterTime, OneWrongClockEndsNoSessionAndKeepsNoneOpen) {
   EXPECT_TRUE(play.done(play.put(kOne, 1, "v")));
   play.world().shift_wall(kOne, -jump_us);
 
-  kv::Command open;
-  open.kind = kv::CommandKind::open_session;
-  open.session = SessionId(50);
-  open.argument = kv::kSessionMillisecondsMin;
+  const kv::Command open{kv::OpenSession{kv::kSessionMillisecondsMin}, SessionId(50)};
   ASSERT_TRUE(play.done(play.world().propose(kOne, open, seconds(5))));
   EXPECT_EQ(sessions(), 2u);
   play.run(seconds(5));

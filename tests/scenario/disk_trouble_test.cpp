@@ -6,7 +6,7 @@
 #include <string>
 
 #include "scenario/play.hpp"
-#include "sim/describe.hpp"
+#include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "scenario/play.hpp"
-#include "sim/describe.hpp"
+#include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
 namespace {
@@ -66,8 +66,7 @@ TEST_P(OneForgedNode, DoesNotOutvoteTheTruthWithTheHelpOfANodeThatCatchesUp) {
 
   // Nobody can tell which of the two is right: nothing is built on either until an operator does.
   const RequestKey refused = play.put(kOne, 7, "on which history?", seconds(1));
-  const RequestKey read =
-      play.world().read(kOne, "key", engine::ReadConsistency::local, milliseconds(100));
+  const RequestKey read = play.world().read(kOne, "key", kv::Consistency::local, milliseconds(100));
   play.run(seconds(2));
   EXPECT_NE(play.code_of(refused), ErrorCode::ok);
   EXPECT_EQ(play.code_of(read), ErrorCode::repairing);
@@ -154,8 +153,7 @@ TEST(OneForgedNode, DoesNotReplaceWhatAnHonestNodeLostInACrash) {
   play.world().restart(kOne);
   ASSERT_FALSE(play.has_true_blocks(kOne));
   play.run(seconds(5));
-  const RequestKey read =
-      play.world().read(kOne, "key", engine::ReadConsistency::linearizable, seconds(1));
+  const RequestKey read = play.world().read(kOne, "key", kv::Consistency::linearizable, seconds(1));
   play.run(seconds(1));
   EXPECT_NE(play.code_of(read), ErrorCode::ok);
 

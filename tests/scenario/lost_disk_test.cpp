@@ -7,9 +7,9 @@
 
 #include "engine/batch.hpp"
 #include "scenario/play.hpp"
-#include "sim/describe.hpp"
-#include "sim/random_faults.hpp"
-#include "sim/simulated_disk.hpp"
+#include "sim/disk/simulated_disk.hpp"
+#include "sim/faults/random_faults.hpp"
+#include "sim/world/describe.hpp"
 #include "storage/disk.hpp"
 
 namespace paxledger::sim {

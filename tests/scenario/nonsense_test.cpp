@@ -8,7 +8,7 @@
 #include "engine/batch.hpp"
 #include "ledger/chain.hpp"
 #include "scenario/play.hpp"
-#include "sim/describe.hpp"
+#include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
 namespace {

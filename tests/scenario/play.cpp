@@ -151,23 +151,15 @@ bool Play::end_sync(Instant end) {
 // --- clients ---------------------------------------------------------------------------------
 
 void Play::open(NodeId node) {
-  kv::Command command;
-  command.kind = kv::CommandKind::open_session;
-  command.session = kSession;
-  command.argument = 3'600'000;
+  const kv::Command command{kv::OpenSession{3'600'000}, kSession};
   const RequestKey key = world_->propose(node, command, seconds(10));
   ASSERT_TRUE(reach([&] { return code_of(key) == ErrorCode::ok; }, seconds(10)));
 }
 
 RequestKey Play::put(NodeId node, std::uint64_t sequence, const std::string& value,
                      Duration patience) {
-  kv::Command command;
-  command.kind = kv::CommandKind::put;
-  command.session = kSession;
-  command.sequence = Sequence(sequence);
-  command.acknowledged = Sequence(sequence > 1000 ? sequence - 1000 : 0);
-  command.key = "key";
-  command.value = value;
+  const kv::Command command{kv::Put{"key", value}, kSession, Sequence(sequence),
+                            Sequence(sequence > 1000 ? sequence - 1000 : 0)};
   return world_->propose(node, command, patience);
 }
 

@@ -12,7 +12,7 @@
 #include <variant>
 #include <vector>
 
-#include "sim/world.hpp"
+#include "sim/world/world.hpp"
 
 namespace paxledger::sim {
 

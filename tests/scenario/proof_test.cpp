@@ -17,12 +17,7 @@ class Proofs : public testing::Test, public Serving {
   void TearDown() override { expect_no_violations(); }
 
   void write(const std::string& key, const std::string& value) {
-    kv::Command command;
-    command.kind = kv::CommandKind::put;
-    command.session = kSession;
-    command.sequence = Sequence(++sequence_);
-    command.key = key;
-    command.value = value;
+    const kv::Command command{kv::Put{key, value}, kSession, Sequence(++sequence_)};
     ASSERT_TRUE(done(world().propose(kOne, command, seconds(5))));
   }
 
@@ -96,7 +91,7 @@ using Pages = Proofs;
 TEST_F(Pages, OfAScanShowOneStateUntilTheClientPausesTooLong) {
   for (const char* key : {"a", "b", "c", "d"}) write(key, "old");
   const auto scan = [&](const std::string& after, Height at) {
-    return world().scan(kTwo, "", after, 1, engine::ReadConsistency::linearizable, seconds(1), at);
+    return world().scan(kTwo, "", after, 1, kv::Consistency::linearizable, seconds(1), at);
   };
   const Height at = reply_to(scan("", {})).height;
   for (const char* key : {"aa", "b", "c"}) write(key, "new");

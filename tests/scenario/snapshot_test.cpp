@@ -37,7 +37,7 @@ class Pruning : public Serving {
   }
 
   RequestKey read(NodeId node) {
-    return world().read(node, "key", engine::ReadConsistency::local, seconds(1));
+    return world().read(node, "key", kv::Consistency::local, seconds(1));
   }
 
   [[nodiscard]] bool recovers(NodeId node) {

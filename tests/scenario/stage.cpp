@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "scenario/words.hpp"
-#include "sim/describe.hpp"
+#include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
 

@@ -3,13 +3,13 @@
 
 #include "scenario/stage.hpp"
 #include "scenario/words.hpp"
-#include "sim/describe.hpp"
+#include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
 
 namespace {
 
-using engine::ReadConsistency;
+using kv::Consistency;
 
 Duration patience(const std::vector<std::string>& words) {
   const auto asked = option(words, "deadline");
@@ -26,24 +26,14 @@ std::vector<std::string> plain(const std::vector<std::string>& words, std::size_
 }
 
 // One command out of e.g. {"put", "alice", "555"}; its key and value are views into `words`.
-kv::Command parse(const std::vector<std::string>& words) {
-  kv::Command command;
+kv::Operation parse(const std::vector<std::string>& words) {
   const std::string& what = words.at(0);
-  command.key = words.at(1);
-  if (what == "put" || what == "swap") command.value = words.at(2);
-  if (what == "put") {
-    command.kind = kv::CommandKind::put;
-  } else if (what == "remove") {
-    command.kind = kv::CommandKind::remove;
-  } else if (what == "read") {
-    command.kind = kv::CommandKind::read;
-  } else if (what == "swap") {
-    command.kind = kv::CommandKind::compare_and_put;
-    command.argument = number(words.at(3));
-  } else {
-    throw BadCommand{"'" + what + "' is no command of the database"};
-  }
-  return command;
+  const std::string& key = words.at(1);
+  if (what == "put") return kv::Put{key, words.at(2)};
+  if (what == "swap") return kv::Put{key, words.at(2), Revision(number(words.at(3)))};
+  if (what == "remove") return kv::Remove{key};
+  if (what == "read") return kv::Read{key};
+  throw BadCommand{"'" + what + "' is no command of the database"};
 }
 
 }  // namespace
@@ -65,10 +55,7 @@ void Stage::add_client_commands() {
 void Stage::open(NodeId node, std::uint64_t session) {
   const std::size_t before = world().open_requests();
   run_quiet([&] {
-    kv::Command command;
-    command.kind = kv::CommandKind::open_session;
-    command.session = SessionId(session);
-    command.argument = kv::kSessionMillisecondsMax;
+    const kv::Command command{kv::OpenSession{kv::kSessionMillisecondsMax}, SessionId(session)};
     (void)world().propose(node, command, std::chrono::seconds(10));
     deliver_until([] { return false; });
   });
@@ -93,7 +80,7 @@ void Stage::propose(const Words& words) {
   }
   std::vector<kv::Command> commands;
   for (const auto& part : parts) {
-    kv::Command command = parse(part);
+    kv::Command command{parse(part)};
     command.session = SessionId(session);
     command.sequence = Sequence(number_option(words, "sequence", client.next));
     command.acknowledged = Sequence(number_option(words, "ack", client.acknowledged));
@@ -110,7 +97,7 @@ void Stage::read(const Words& words) {
   const Words rest = plain(words, 2);
   const bool local = rest.size() > 1 && rest[1] == "local";
   (void)world().read(node, rest.at(0),
-                     local ? ReadConsistency::local : ReadConsistency::linearizable,
+                     local ? kv::Consistency::local : kv::Consistency::linearizable,
                      patience(words));
 }
 
@@ -123,7 +110,7 @@ void Stage::scan(const Words& words) {
   if (local) rest.pop_back();
   (void)world().scan(node, rest.empty() ? "" : rest[0], option(words, "after").value_or(""),
                      number_option(words, "max", 100),
-                     local ? ReadConsistency::local : ReadConsistency::linearizable,
+                     local ? kv::Consistency::local : kv::Consistency::linearizable,
                      patience(words));
 }
 

@@ -15,9 +15,10 @@ namespace paxledger::sim {
 
 struct TranscriptCheck {
   bool equal = false;
-  std::string actual;                   // the transcript as it should read now
-  std::string difference;               // line by line: "-" expected, "+" now
-  std::vector<std::string> violations;  // of the rules in sim/safety.hpp; independent of the output
+  std::string actual;      // the transcript as it should read now
+  std::string difference;  // line by line: "-" expected, "+" now
+  std::vector<std::string>
+      violations;  // of the rules in sim/checks/safety.hpp; independent of the output
 };
 
 [[nodiscard]] TranscriptCheck check_transcript(const std::string& text);

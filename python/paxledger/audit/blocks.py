@@ -27,12 +27,13 @@ FIELDS = {
     "begin_checkpoint": (),
     "checkpoint": ("value",),
     "raise_revision": ("sequence", "argument"),
+    "raise_version": ("argument",),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
 MEMBER = struct.Struct("<IQ")
 KEY_BYTES_MAX = 4096
-VALUE_BYTES_MAX = 1 << 20
+VALUE_BYTES_MAX = 2 << 20
 
 # ---- hashes
 
@@ -203,6 +204,7 @@ def parse_command(data: bytes) -> Command:
         or key.startswith(STATE_PREFIX)
         or (name == "open_session" and value_length > 64)
         or (name == "raise_revision" and argument > 2**56)
+        or (name == "raise_version" and argument >= 2**32)
     ):
         raise ValueError("bad request")
     return Command(name, session, sequence, acknowledged, argument, key, value, receipt)

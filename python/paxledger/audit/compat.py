@@ -16,7 +16,6 @@ from .blocks import (
     COMMAND,
     KEY_BYTES_MAX,
     KINDS,
-    VALUE_BYTES_MAX,
     WORK_BITS_MAX,
     Block,
     Command,
@@ -69,7 +68,7 @@ def parse_old_command(data: bytes) -> Command:
     )
     if version != 1 or not 1 <= kind <= 6 or len(data) != COMMAND.size + key_length + value_length:
         raise ValueError("bad request")
-    if key_length > KEY_BYTES_MAX or value_length > VALUE_BYTES_MAX:
+    if key_length > KEY_BYTES_MAX or value_length > 1 << 20:
         raise ValueError("too large")
     name = KINDS[kind - 1]
     key, value = data[COMMAND.size :][:key_length], data[COMMAND.size + key_length :]

@@ -14,7 +14,7 @@ from .block_files import FILE_NAME, crc32c, read_file_header, read_frames
 from .blocks import FORMAT_VERSION, Block, Command, decode_block, parse_command
 from .reader import Damage, OtherFormat
 
-DIRECTORY_VERSION = 3
+DIRECTORY_VERSIONS = (3, 4)  # they have the same chain
 
 
 @dataclass(frozen=True)
@@ -54,10 +54,10 @@ def _first_block_version(root: Path) -> int | None:
 def find_format(root: Path) -> ChainFormat:
     """Return the format of a data directory or an archive. Raises OtherFormat or OSError."""
     directory = _directory_version(root)
-    if directory == DIRECTORY_VERSION:
+    if directory in DIRECTORY_VERSIONS:
         return ChainFormat()
     if directory not in (None, 1):
-        raise OtherFormat.of(f"{root}: the directory", directory, DIRECTORY_VERSION)
+        raise OtherFormat.of(f"{root}: the directory", directory, DIRECTORY_VERSIONS[-1])
     version = _first_block_version(root) or directory or FORMAT_VERSION
     if version > FORMAT_VERSION:
         raise OtherFormat.of(f"{root}: the chain", version, FORMAT_VERSION)

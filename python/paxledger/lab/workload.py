@@ -55,7 +55,7 @@ class Workload(BaseModel):
     reads: float = Field(default=0.5, ge=0, le=1)
     keys: int = Field(default=1000, ge=1, le=1_000_000)
     distribution: Literal["uniform", "zipf"] = "uniform"
-    value_bytes: int = Field(default=64, ge=0, le=1 << 20)
+    value_bytes: int = Field(default=64, ge=0, le=2 << 20)
     prefix: str = "key-"
     consistency: Literal["linearizable", "local", "ledger"] = "linearizable"
     nodes: tuple[int, ...] | None = Field(default=None, min_length=1)

@@ -1,4 +1,4 @@
-"""The settings of a simulated cluster. Their values are checked in C++ (cpp/sim/plan_json.cpp)."""
+"""The settings of a simulated cluster. C++ checks their values (cpp/sim/plan/plan_json.cpp)."""
 
 from __future__ import annotations
 

@@ -100,7 +100,7 @@ class Request:
 
 _KINDS = {"get_local": "get", "get_ledger": "get"}
 WRITES = ("put", "delete", "compare_and_put")
-# Kinds of faults (cpp/sim/fault.hpp) that take a node down, now or with its next write.
+# Kinds of faults (cpp/sim/faults/fault.hpp) that take a node down, now or with its next write.
 DOWN = ("crash", "kill", "lose_disk", "damage")
 _FAILING = ("fail_sync", "fail_write")
 # Those that the table of faults leaves out: they end other faults, or nothing ends them.

@@ -79,7 +79,8 @@ class World(BaseCluster):
             seed: Determines everything that is random.
             faults: Random faults: "all", or some of "crashes", "kills", "partitions", "links",
                 "disks", "pauses", "slow_disks", "clocks", "bit_flips", "disk_errors", "full_disks",
-                "forgery", "slow_links" and "members", which changes the voters and the leader.
+                "forgery", "slow_links", "versions", "restores" and "members",
+                which changes the voters and the leader.
             faults_every: Seconds between two random faults, at most.
             clients: Clients that send random requests; by default there are none.
             timing: The timeouts of the nodes.
@@ -356,7 +357,7 @@ class World(BaseCluster):
         self._apply("clock_rate", node=node, amount=round((rate - 1) * 1e6))
 
     def _apply(self, kind: str, **members: Any) -> None:
-        """Inject a fault (cpp/sim/fault.hpp)."""
+        """Inject a fault (cpp/sim/faults/fault.hpp)."""
         self._draws += 1
         draw = (self.seed * 0x9E3779B97F4A7C15 + self._draws) % (1 << 63)
         self._simulation.apply(None, json.dumps({"kind": kind, "draw": draw, **members}))

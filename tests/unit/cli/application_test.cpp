@@ -18,8 +18,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/json.hpp"
-#include "cli/report.hpp"
+#include "cli/terminal/json.hpp"
+#include "cli/terminal/report.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::cli {
@@ -163,7 +163,7 @@ TEST(CommandLine, RefusesKeysAndValuesBeyondTheirLimits) {
   const std::string endpoint = "tcp://127.0.0.1:1";
   EXPECT_EQ(say({"put", "", "v", "--endpoint", endpoint}).code, 6);
   EXPECT_EQ(say({"put", std::string(4097, 'k'), "v", "--endpoint", endpoint}).code, 6);
-  EXPECT_EQ(say({"put", "k", std::string((1 << 20) + 1, 'v'), "--endpoint", endpoint}).code, 6);
+  EXPECT_EQ(say({"put", "k", std::string((2 << 20) + 1, 'v'), "--endpoint", endpoint}).code, 6);
 }
 
 // Takes connections, as the system does for a process that is paused, and never says a word.

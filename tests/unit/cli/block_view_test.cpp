@@ -1,4 +1,4 @@
-#include "cli/block_view.hpp"
+#include "cli/history/block_view.hpp"
 
 #include <gtest/gtest.h>
 
@@ -15,7 +15,7 @@ using Kind = kv::CommandKind;
 
 std::string command_of(Kind kind, std::string_view key = {}, std::string_view value = {},
                        std::uint64_t argument = 0) {
-  kv::Command command;
+  kv::Layout command;
   command.kind = kind;
   command.session = SessionId(0xfedcba9876543210);
   command.sequence = Sequence(kind == Kind::open_session ? 0 : 3);
@@ -23,7 +23,7 @@ std::string command_of(Kind kind, std::string_view key = {}, std::string_view va
   command.argument = argument;
   command.key = key;
   command.value = value;
-  return kv::encode_command(command);
+  return kv::encode_layout(command);
 }
 
 std::string json_of(const std::string& command) {
@@ -46,7 +46,7 @@ TEST(OperationJson, ShowsCheckpointsAndReceipts) {
   const std::string record = ledger::encode_checkpoint(
       {{.height = Height(7)}, {{NodeId(2), std::string(32, 'k'), std::string(64, 's')}}});
   const std::string zero = Digest().hex();
-  EXPECT_EQ(dump(operation_json(kv::leader_command(Kind::checkpoint, record).view())),
+  EXPECT_EQ(dump(operation_json(kv::leader_command(kv::LogCheckpoint{record}).view())),
             R"({"kind":"checkpoint","height":7,"chain":")" + zero + R"(","state":")" + zero +
                 R"(","signers":[2]})");
   std::string put = command_of(Kind::put, "k", "v");

@@ -1,4 +1,4 @@
-#include "cli/divergence.hpp"
+#include "cli/history/divergence.hpp"
 
 #include <gtest/gtest.h>
 

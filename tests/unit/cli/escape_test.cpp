@@ -1,4 +1,4 @@
-#include "cli/escape.hpp"
+#include "cli/terminal/escape.hpp"
 
 #include <gtest/gtest.h>
 

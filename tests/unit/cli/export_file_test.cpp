@@ -1,4 +1,4 @@
-#include "cli/export_file.hpp"
+#include "cli/history/export_file.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/format.hpp"
+#include "cli/terminal/format.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/listing.hpp"
+#include "cli/terminal/listing.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/load_tally.hpp"
+#include "cli/keys/load_tally.hpp"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "cli/nodes.hpp"
+#include "cli/members/nodes.hpp"
 #include "net/curve.hpp"
 
 namespace paxledger::cli {

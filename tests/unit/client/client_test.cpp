@@ -45,7 +45,7 @@ CallOptions within(milliseconds deadline) {
 
 std::future<Outcome> put(Client& db, std::string_view key, std::string_view value,
                          const CallOptions& call = {}) {
-  return db.execute({.kind = kv::CommandKind::put, .key = key, .value = value}, call);
+  return db.execute(kv::Put{key, value}, call);
 }
 
 // A node that opens sessions and never says anything else.
@@ -53,7 +53,7 @@ FakeNode::Behaviour opens_sessions_only() {
   return [](const wire::ClientRequest& request) -> std::optional<wire::ClientReply> {
     const auto* execute = std::get_if<wire::ExecuteRequest>(&request);
     const auto command = kv::parse_command(execute->command.view());
-    if (command->kind != kv::CommandKind::open_session) return std::nullopt;
+    if (command->as<kv::OpenSession>() == nullptr) return std::nullopt;
     return FakeNode::always(ErrorCode::ok)(request);
   };
 }
@@ -63,13 +63,11 @@ TEST(Client, WritesAndReads) {
   auto db = connect({node.endpoint()});
   EXPECT_TRUE(put(*db, "key", "value").get().ok());
   EXPECT_TRUE(db->get("key").get().ok());
-  EXPECT_TRUE(db->get("key", ReadMode::ledger).get().ok());
-  EXPECT_EQ(
-      db->execute({.kind = kv::CommandKind::remove, .argument = 3, .key = "key"}).get().revision,
-      Revision(1));
+  EXPECT_TRUE(db->get("key", kv::Consistency::ledger).get().ok());
+  EXPECT_EQ(db->execute(kv::Remove{"key", Revision(3)}).get().revision, Revision(1));
   const auto commands = node.commands();
   ASSERT_EQ(commands.size(), 4u) << "a session, a put, a read, a remove";
-  EXPECT_EQ(kv::parse_command(commands[3])->argument, 3u);
+  EXPECT_EQ(kv::parse_command(commands[3])->as<kv::Remove>()->if_revision, Revision(3));
 }
 
 TEST(Client, RefusesWhatCanNeverWorkBeforeItIsSent) {
@@ -77,9 +75,9 @@ TEST(Client, RefusesWhatCanNeverWorkBeforeItIsSent) {
   auto db = connect({node.endpoint()});
   EXPECT_EQ(put(*db, "", "v").get().code, ErrorCode::bad_request);
   EXPECT_EQ(put(*db, std::string(4097, 'k'), "v").get().code, ErrorCode::too_large);
-  EXPECT_EQ(put(*db, "k", std::string((1 << 20) + 1, 'v')).get().code, ErrorCode::too_large);
+  EXPECT_EQ(put(*db, "k", std::string((2 << 20) + 1, 'v')).get().code, ErrorCode::too_large);
   EXPECT_TRUE(put(*db, std::string(4096, 'k'), std::string(1 << 20, 'v')).get().ok());
-  EXPECT_EQ(db->scan("", "", ReadMode::ledger).get().error().code, ErrorCode::bad_request);
+  EXPECT_EQ(db->scan("", "", kv::Consistency::ledger).get().error().code, ErrorCode::bad_request);
 }
 
 TEST(Client, RefusesBadOptions) {
@@ -127,7 +125,11 @@ TEST(Client, ConnectsAgainToANodeThatRefusedIt) {
   EXPECT_FALSE(Client::connect(options).ok()) << "the node's key is missing";
   options.server_keys[endpoint] = server.public_key;
   const auto db = *Client::connect(options);
-  const auto refused = db->get("key", ReadMode::linearizable, within(milliseconds(500))).get();
+  // The node's libzmq may close before it has sent the greeting that shows the mismatch.
+  Outcome refused;
+  for (int attempt = 0; attempt < 40 && refused.code != ErrorCode::unauthorized; ++attempt) {
+    refused = db->get("key", kv::Consistency::linearizable, within(milliseconds(500))).get();
+  }
   EXPECT_EQ(refused.code, ErrorCode::unauthorized) << refused.error().message;
   node.reset();
   node =
@@ -144,7 +146,8 @@ TEST(Client, NamesWhatAnswersInPlaceOfANodeAndConnectsOnceTheNodeIsBack) {
     const auto db = *Client::connect({.endpoints = {endpoint},
                                       .secret_key = net::draw_key_pair().secret_key,
                                       .server_keys = {{endpoint, server.public_key}}});
-    const auto failed = db->get("key", ReadMode::linearizable, within(milliseconds(700))).get();
+    const auto failed =
+        db->get("key", kv::Consistency::linearizable, within(milliseconds(700))).get();
     const std::string& message = failed.message;
     EXPECT_NE(message.find(answers ? "is not ZeroMQ" : "too slow"), message.npos) << message;
     EXPECT_EQ(message.find("key"), message.npos) << message;
@@ -262,10 +265,10 @@ TEST(Client, CallbacksMayCallAgain) {
     if (--left == 0) {
       finished.set_value();
     } else {
-      db->execute({.key = "k"}, {}, again);
+      db->execute(kv::Put{"k"}, {}, again);
     }
   };
-  db->execute({.key = "k"}, {}, again);
+  db->execute(kv::Put{"k"}, {}, again);
   finished.get_future().get();
 }
 
@@ -294,7 +297,7 @@ TEST(Client, CallsThatWaitTogetherTravelTogether) {
   std::promise<void> release;
   // The I/O thread is held in a callback while the calls are made, so that they wait together.
   std::promise<void> held;
-  db->get("hold", ReadMode::linearizable, {}, [&](const Outcome&) {
+  db->get("hold", kv::Consistency::linearizable, {}, [&](const Outcome&) {
     held.set_value();
     release.get_future().get();
   });

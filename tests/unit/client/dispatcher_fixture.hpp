@@ -30,7 +30,7 @@ class DispatcherTest : public testing::Test {
   struct Sent {
     std::uint64_t id = 0;
     std::string bytes;
-    kv::Command command;  // views into `bytes`
+    kv::Layout command;  // views into `bytes`
   };
 
   void SetUp() override { start({"tcp://a:1", "tcp://b:1", "tcp://c:1"}); }
@@ -45,10 +45,7 @@ class DispatcherTest : public testing::Test {
 
   std::shared_ptr<Call> put(const std::string& key, milliseconds deadline = milliseconds(5000),
                             std::size_t value_bytes = 1) {
-    Write write;
-    write.key = key;
-    write.value = std::string(value_bytes, 'v');
-    return submit(std::move(write), deadline, std::nullopt);
+    return submit(Write(kv::Put{key, std::string(value_bytes, 'v')}), deadline, std::nullopt);
   }
   std::shared_ptr<Call> get(const std::string& key,
                             std::optional<std::size_t> endpoint = std::nullopt,
@@ -86,7 +83,7 @@ class DispatcherTest : public testing::Test {
       const auto& execute = std::get<wire::ExecuteRequest>(request);
       Sent one{execute.id, std::string(execute.command.view()), {}};
       commands.push_back(std::move(one));
-      commands.back().command = *kv::parse_command(commands.back().bytes);
+      commands.back().command = *kv::read_layout(commands.back().bytes);
     }
     return commands;
   }

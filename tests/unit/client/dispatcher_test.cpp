@@ -277,10 +277,7 @@ TEST_F(DispatcherTest, DoesNotSendAWriteAgainInANewSession) {
 }
 
 TEST_F(DispatcherTest, RepeatsAReadThroughTheLogInANewSession) {
-  Write read;
-  read.kind = kv::CommandKind::read;
-  read.key = "a";
-  const auto call = submit(std::move(read), milliseconds(5000), std::nullopt);
+  const auto call = submit(Write(kv::Read{"a"}), milliseconds(5000), std::nullopt);
   open_session();
   reply(0, sent(0)[0].id, ErrorCode::session_expired);
   open_session();

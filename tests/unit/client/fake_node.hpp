@@ -61,7 +61,7 @@ class FakeNode {
       reply.revision = Revision(1);
       const auto* execute = std::get_if<wire::ExecuteRequest>(&request);
       const auto command = kv::parse_command(execute == nullptr ? "" : execute->command.view());
-      if (command.ok() && command->kind == kv::CommandKind::open_session) {
+      if (command.ok() && command->as<kv::OpenSession>() != nullptr) {
         reply.value = kv::encode_session_id(SessionId(1));
       }
       return reply;

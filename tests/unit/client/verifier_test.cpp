@@ -272,8 +272,7 @@ TEST(Spool, KeepsTheOrderBeyondItsMemory) {
   Spool spool(1000);
   const std::vector<std::size_t> sizes = {1, 2000, 0, 3};
   for (const std::size_t size : sizes) {
-    const wire::ScanItem item{SharedBytes("k"), SharedBytes(std::string(size, 'v')),
-                              Revision(size)};
+    const kv::ScanItem item{SharedBytes("k"), SharedBytes(std::string(size, 'v')), Revision(size)};
     ASSERT_TRUE(spool.push({{item, item}, SharedBytes("proof")}));
   }
   for (const std::size_t size : sizes) {
@@ -319,7 +318,7 @@ TEST(Receipts, DoNotConfirmALaterWriteOfTheSameValue) {
   const auto db = *Client::connect({.endpoints = {node.endpoint()}});
   const auto verifier = std::make_shared<Verifier>(*db, three_keys());
   const std::string file = testing::TempDir() + "paxledger-receipt-" + std::to_string(::getpid());
-  const kv::Command put{.kind = kv::CommandKind::put, .key = "a", .value = "value"};
+  const kv::Put put{"a", "value"};
   for (const ErrorCode expected : {ErrorCode::ok, ErrorCode::unverified}) {
     auto outcome = as_future<ReceiptOutcome>(
         [&](auto done) { put_with_receipt(verifier, put, file, {}, std::move(done)); });
@@ -354,7 +353,7 @@ FakeNode::Behaviour telling(std::vector<Story> stories) {
     if (std::holds_alternative<wire::ProveRequest>(request)) return *prove(request);
     if (const auto* scan = std::get_if<wire::ScanRequest>(&request)) {
       wire::ScanReply reply{.id = id};
-      if (scan->consistency != wire::Consistency::linearizable) return reply;
+      if (scan->consistency != kv::Consistency::linearizable) return reply;
       for (const auto& [node, secret] : story.logged) {
         reply.items.push_back({SharedBytes(kv::numbered_key(kv::kSignerPrefix, node)),
                                SharedBytes(ledger::public_key_of(secret_of(secret))),

@@ -40,7 +40,7 @@ class ScriptedClusterTest : public testing::Test {
     const auto daemon = directory_ / "paxledgerd";
     std::ofstream(daemon) << "#!/bin/sh\n" << script << "\n";
     std::filesystem::permissions(daemon, std::filesystem::perms::owner_all);
-    auto configuration = node::read_configuration(directory_ / "cluster.yaml");
+    auto configuration = config::read_configuration(directory_ / "cluster.yaml");
     EXPECT_TRUE(configuration.ok()) << configuration.error().message;
     return {std::move(*configuration), daemon};
   }

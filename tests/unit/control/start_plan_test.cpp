@@ -88,7 +88,7 @@ class NodeDataTest : public testing::Test {
   }
   void TearDown() override { std::filesystem::remove_all(configuration_.data_dir); }
 
-  node::Configuration configuration_;
+  config::Configuration configuration_;
 };
 
 TEST_F(NodeDataTest, OnlyACompleteMarkOfThisNodeAndClusterCounts) {

@@ -82,8 +82,7 @@ class ThreeReplicas : public testing::Test {
     const Sequence acknowledged(sequence_.value() -
                                 std::min<std::uint64_t>(sequence_.value(), 4000));
     const std::string value(value_bytes, 'v');
-    return SharedBytes(
-        kv::encode_command({kind, session_, sequence_, acknowledged, 0, key, value}));
+    return SharedBytes(kv::encode_layout({kind, session_, sequence_, acknowledged, 0, key, value}));
   }
   // Returns the last request.
   std::uint64_t submit(NodeId node, const std::vector<SharedBytes>& commands,
@@ -213,7 +212,7 @@ TEST_F(ThreeReplicas, KeepToTheLowestLimitEvenWhileThatNodeIsDown) {
 
 TEST(DataLimit, OfANodeThatDoesNotVoteDoesNotCount) {
   DataLimit limit(NodeId(1), 2 * kLimit);
-  EXPECT_TRUE(limit.hear(NodeId(2), *DataLimit(NodeId(2), kLimit).announce(at(1), 1s)));
+  limit.hear(NodeId(2), kLimit);
   EXPECT_EQ(limit.lowest({NodeId(2)}).bytes, kLimit);
   EXPECT_EQ(limit.lowest({NodeId(3)}).bytes, 2 * kLimit);
 }
@@ -234,9 +233,9 @@ TEST(Admission, BoundsTheDeepNodesInFlightAndCountsEachOnce) {
   std::uint64_t count = 0;
   const auto enqueue = [&](const std::string& key) {
     const CommandKey id{SessionId(1), Sequence(++count)};
-    SharedBytes bytes(
-        kv::encode_command({CommandKind::remove, id.session, id.sequence, {}, 0, key}));
-    requests.enqueue(requests.add(RequestKey(count), std::move(bytes), id, at(1000)));
+    const SharedBytes bytes(kv::encode_command({kv::Remove{key}, id.session, id.sequence}));
+    requests.enqueue(
+        requests.add(RequestKey(count), bytes, *kv::parse_command(bytes.view()), at(1000)));
   };
   const auto cut = [&](std::uint64_t applied, std::uint64_t slot) {
     return admission.cut_batch(requests, limits, {&tree, Slot(applied), Slot(slot)})
@@ -268,7 +267,7 @@ class DeepReads : public ThreeReplicas {
     ReadsRequested input;
     for (std::uint64_t i = 0; i < kReads; ++i) {
       input.reads.push_back(
-          {RequestKey(++requests_), ReadConsistency::linearizable, what, now_ + timeout});
+          {RequestKey(++requests_), kv::Consistency::linearizable, what, now_ + timeout});
     }
     step(leader(), std::move(input));
   }

@@ -11,13 +11,7 @@ namespace paxledger::engine {
 namespace {
 
 SharedBytes put(std::uint64_t sequence, const std::string& key, const std::string& value) {
-  kv::Command command;
-  command.kind = kv::CommandKind::put;
-  command.session = SessionId(1);
-  command.sequence = Sequence(sequence);
-  command.key = key;
-  command.value = value;
-  return SharedBytes(kv::encode_command(command));
+  return SharedBytes(kv::encode_command({kv::Put{key, value}, SessionId(1), Sequence(sequence)}));
 }
 
 AppliedState::Applied apply(AppliedState& state, std::uint64_t time,

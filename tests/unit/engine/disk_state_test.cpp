@@ -66,10 +66,7 @@ class DiskState : public testing::Test {
     return false;
   }
   std::optional<kv::CommandResult> propose() {
-    kv::Command command;
-    command.kind = kv::CommandKind::open_session;
-    command.session = SessionId(1);
-    command.argument = 60'000;
+    const kv::Command command{kv::OpenSession{60'000}, SessionId(1)};
     const auto out = step(CommandsReceived{
         {{RequestKey(1), SharedBytes(kv::encode_command(command)), now_ + std::chrono::seconds(1)}},
         {}});

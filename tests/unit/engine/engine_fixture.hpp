@@ -13,10 +13,7 @@ inline Instant at(std::int64_t ms) {
 }
 
 inline SharedBytes open_session() {
-  kv::Command command;
-  command.kind = kv::CommandKind::open_session;
-  command.session = SessionId(1);
-  command.argument = 60'000;
+  const kv::Command command{kv::OpenSession{60'000}, SessionId(1)};
   return SharedBytes(kv::encode_command(command));
 }
 

@@ -17,13 +17,13 @@ namespace {
 constexpr Instant kStart{std::chrono::hours(1)};
 
 SharedBytes command(kv::CommandKind kind, std::uint64_t session, std::uint64_t sequence) {
-  kv::Command command;
+  kv::Layout command;
   command.kind = kind;
   command.session = SessionId(session);
   command.sequence = Sequence(sequence);
   if (kind == kv::CommandKind::open_session) command.argument = 60'000;
   if (kind == kv::CommandKind::put) command.key = command.value = "x";
-  return SharedBytes(kv::encode_command(command));
+  return SharedBytes(kv::encode_layout(command));
 }
 
 // One of three, and its clock.
@@ -118,12 +118,12 @@ TEST(ReplicaCopyTest, EqualInputsBringCopyAndOriginalToEqualStates) {
 TEST(ReplicaCopyTest, SessionsOfACopiedStoreAreItsOwn) {
   kv::StateMachine original;
   for (std::uint64_t i = 1; i <= 3; ++i) {
-    original.apply(command(kv::CommandKind::open_session, i, 0).view());
+    original.apply(*kv::parse_command(command(kv::CommandKind::open_session, i, 0).view()));
   }
   kv::StateMachine copy(original);
-  original.apply(command(kv::CommandKind::close_session, 1, 1).view());
-  copy.apply(command(kv::CommandKind::put, 1, 1).view());
-  copy.apply(command(kv::CommandKind::close_session, 2, 1).view());
+  original.apply(*kv::parse_command(command(kv::CommandKind::close_session, 1, 1).view()));
+  copy.apply(*kv::parse_command(command(kv::CommandKind::put, 1, 1).view()));
+  copy.apply(*kv::parse_command(command(kv::CommandKind::close_session, 2, 1).view()));
   EXPECT_EQ(original.session_count(), 2u);
   EXPECT_EQ(copy.session_count(), 2u);
   EXPECT_TRUE(copy.has_session(SessionId(1)));

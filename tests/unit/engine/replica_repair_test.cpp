@@ -19,7 +19,7 @@ TEST_F(ReplicaTest, ServesNoReadsWhileItRepairs) {
   damaged.repair_through = Height(4);
   start(std::move(damaged));
   EXPECT_EQ(replica_->status(now_).repair_through, Height(4));
-  const auto out = step(ReadsRequested{{{RequestKey(4), ReadConsistency::local,
+  const auto out = step(ReadsRequested{{{RequestKey(4), kv::Consistency::local,
                                          Lookup{SharedBytes("k")}, now_ + milliseconds(300)}}});
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(code(out.replies.front()), ErrorCode::repairing);
@@ -52,7 +52,7 @@ TEST_F(ReplicaTest, CompletesARepairOnceTheBlocksAreOnDisk) {
 
   auto out = step(Received{NodeId(2), paxos::Prepare{{Epoch(1), Round(3), NodeId(2)}, Slot(5)}});
   EXPECT_EQ(out.persist.send_after.size(), 1u) << "it votes";
-  out = step(ReadsRequested{{{RequestKey(4), ReadConsistency::local, Lookup{SharedBytes("k")},
+  out = step(ReadsRequested{{{RequestKey(4), kv::Consistency::local, Lookup{SharedBytes("k")},
                               now_ + milliseconds(300)}}});
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(code(out.replies.front()), ErrorCode::repairing);

@@ -31,7 +31,7 @@ TEST_F(ReplicaTest, AnswersAMalformedCommandAtOnce) {
 }
 
 TEST_F(ReplicaTest, AnswersALinearizableReadWithNoQuorumWhenItIsAlone) {
-  const auto out = step(ReadsRequested{{{RequestKey(4), ReadConsistency::linearizable,
+  const auto out = step(ReadsRequested{{{RequestKey(4), kv::Consistency::linearizable,
                                          Lookup{SharedBytes("k")}, now_ + milliseconds(300)}}});
   EXPECT_TRUE(out.replies.empty());
   const auto replies = pass(milliseconds(300));
@@ -40,7 +40,7 @@ TEST_F(ReplicaTest, AnswersALinearizableReadWithNoQuorumWhenItIsAlone) {
 }
 
 TEST_F(ReplicaTest, AnswersALocalReadAtOnceAndSaysFromWhichHeight) {
-  const auto out = step(ReadsRequested{{{RequestKey(4), ReadConsistency::local,
+  const auto out = step(ReadsRequested{{{RequestKey(4), kv::Consistency::local,
                                          Lookup{SharedBytes("k")}, now_ + milliseconds(300)}}});
   ASSERT_EQ(out.replies.size(), 1u);
   EXPECT_EQ(code(out.replies.front()), ErrorCode::not_found);
@@ -103,7 +103,7 @@ class SlowHeartbeatTest : public ReplicaTest {
   SlowHeartbeatTest() : ReplicaTest(3, kTiming) { (void)pass(milliseconds(3)); }
 
   Output look_up(std::uint64_t key, Duration timeout) {
-    return step(ReadsRequested{{{RequestKey(key), ReadConsistency::linearizable,
+    return step(ReadsRequested{{{RequestKey(key), kv::Consistency::linearizable,
                                  Lookup{SharedBytes("k")}, now_ + timeout}}});
   }
 };
@@ -157,10 +157,7 @@ TEST_F(LonelyReplicaTest, AnswersOnlyOnceTheCommandIsDurable) {
 
 TEST_F(LonelyReplicaTest, SaysWhatBecameOfASessionThatItDoesNotKnow) {
   lead();
-  kv::Command put;
-  put.session = SessionId(99);
-  put.sequence = Sequence(1);
-  put.key = "k";
+  const kv::Command put{kv::Put{"k"}, SessionId(99), Sequence(1)};
   const auto asked = propose(1, SharedBytes(kv::encode_command(put)), milliseconds(500));
   const auto done = step(Persisted{asked.persist.ticket, Timestamp(1)});
   ASSERT_EQ(done.replies.size(), 1u);
@@ -277,7 +274,7 @@ TEST_F(LeaderTest, ReplacesANodeThatReturnsAsANewIncarnation) {
 
 TEST_F(LeaderTest, ConfirmsNoReadsOnceItHasProposedAChange) {
   const auto probes_for_a_read = [this] {
-    const Output out = step(ReadsRequested{{{RequestKey(4), ReadConsistency::linearizable,
+    const Output out = step(ReadsRequested{{{RequestKey(4), kv::Consistency::linearizable,
                                              Lookup{SharedBytes("k")}, now_ + milliseconds(300)}}});
     return std::ranges::any_of(out.send_now, [](const auto& envelope) {
       return std::holds_alternative<paxos::ReadProbe>(envelope.message);

@@ -16,18 +16,14 @@ Requests::Verdict propose_all(const Requests::Request& /*request*/) {
 constexpr std::uint64_t kFirstId = 1000;
 
 SharedBytes put(CommandKey key) {
-  kv::Command command;
-  command.session = key.session;
-  command.sequence = key.sequence;
-  command.key = "k";
-  command.value = "v";
-  return SharedBytes(kv::encode_command(command));
+  return SharedBytes(kv::encode_command({kv::Put{"k", "v"}, key.session, key.sequence}));
 }
 
 class RequestsTest : public testing::Test {
  protected:
   std::uint64_t add(Origin origin, CommandKey key, std::uint64_t expires = 1000) {
-    return requests.add(origin, put(key), key, at(expires));
+    const SharedBytes bytes = put(key);
+    return requests.add(origin, bytes, *kv::parse_command(bytes.view()), at(expires));
   }
   std::vector<Origin> take_copies(CommandKey key) {
     std::vector<Origin> origins;

@@ -24,17 +24,17 @@ class SnapshotTest : public ::testing::Test {
   }
   // Returns the block that logs it.
   ledger::Block take_checkpoint() {
-    apply(kv::leader_command(kv::CommandKind::begin_checkpoint));
+    apply(kv::leader_command(kv::BeginCheckpoint{}));
     ledger::SignedCheckpoint record = state.open_checkpoint()->record;
     record.checkpoint.state = state.open_checkpoint()->tree.digest();
     record.signatures = {{NodeId(1), std::string(32, 'k'), std::string(64, 's')}};
-    return apply(kv::leader_command(kv::CommandKind::checkpoint, encode_checkpoint(record))).block;
+    return apply(kv::leader_command(kv::LogCheckpoint{encode_checkpoint(record)})).block;
   }
   // Sessions are opened, used twice with one sequence, closed, and left to expire.
   SharedBytes draw_command() {
     using kv::CommandKind;
     const std::uint64_t last = state.store().last_session().value();
-    kv::Command command{.kind = CommandKind::open_session, .session = SessionId(1)};
+    kv::Layout command{.kind = CommandKind::open_session, .session = SessionId(1)};
     const std::string key = std::to_string(prng.below(9));
     if (last > 4 && !prng.chance(1, 9)) {
       command = {CommandKind::close_session, SessionId(last - prng.below(4)),
@@ -45,7 +45,7 @@ class SnapshotTest : public ::testing::Test {
         command.receipt = command.kind == CommandKind::put && prng.chance(1, 9);
       }
     }
-    return SharedBytes(kv::encode_command(command));
+    return SharedBytes(kv::encode_layout(command));
   }
   // Flips a bit of byte number `flipped`, if there are so many.
   static Result<AppliedState> restore(const StateCopy& copy, std::size_t flipped = SIZE_MAX) {
@@ -75,8 +75,7 @@ TEST_F(SnapshotTest, ARestoredStateContinuesAsTheOriginal) {
       const auto applied = apply(draw_command());
       ASSERT_EQ(restored.apply_block(applied.block)->results, applied.results);
     }
-    ASSERT_TRUE(
-        restored.apply_block(apply(leader_command(kv::CommandKind::begin_checkpoint)).block));
+    ASSERT_TRUE(restored.apply_block(apply(kv::leader_command(kv::BeginCheckpoint{})).block));
     ASSERT_EQ(restored.store().tree().digest(), state.store().tree().digest());
     take_checkpoint();
   }
@@ -88,10 +87,10 @@ TEST_F(SnapshotTest, AReplayKeepsTheTreesOfTheLastCheckpointsOnly) {
   };
   for (int step = 0; step < 200; ++step) {
     if (prng.chance(1, 9)) take_checkpoint();
-    if (prng.chance(1, 9)) apply(leader_command(kv::CommandKind::begin_checkpoint));
+    if (prng.chance(1, 9)) apply(kv::leader_command(kv::BeginCheckpoint{}));
     if (prng.chance(1, 9) && state.logged_checkpoint()) {  // a new leader repeats it
-      apply(leader_command(kv::CommandKind::checkpoint,
-                           encode_checkpoint(state.logged_checkpoint()->record)));
+      apply(kv::leader_command(
+          kv::LogCheckpoint{encode_checkpoint(state.logged_checkpoint()->record)}));
     }
     if (prng.chance(2, 3)) apply(draw_command());
 
@@ -118,7 +117,7 @@ TEST_F(SnapshotTest, ACheckpointThatNeverBeganDoesNotMakeAReplayedStateWrong) {
   take_checkpoint();
   ledger::SignedCheckpoint record = state.logged_checkpoint()->record;
   record.checkpoint.height = state.height();
-  apply(leader_command(kv::CommandKind::checkpoint, encode_checkpoint(record)));
+  apply(kv::leader_command(kv::LogCheckpoint{encode_checkpoint(record)}));
   AppliedState replayed(kCluster);
   Replay replay(replayed, [](const auto& task) { task(); });
   for (const ledger::Block& block : blocks) replay.add(block);
@@ -161,8 +160,8 @@ TEST_F(SnapshotTest, ANodeThatKnowsTheKeysDoesNotTrustTheSenderAlone) {
   apply(encode_change({Epoch(2), paxos::Membership::of(3).voters()}));
   for (const std::uint8_t node : {std::uint8_t{1}, std::uint8_t{2}}) {
     EXPECT_TRUE(accepts(signed_by(1, 1)));
-    apply(leader_command(kv::CommandKind::begin_checkpoint));
-    apply(leader_command(kv::CommandKind::checkpoint, encode_checkpoint(signed_by(node, node))));
+    apply(kv::leader_command(kv::BeginCheckpoint{}));
+    apply(kv::leader_command(kv::LogCheckpoint{encode_checkpoint(signed_by(node, node))}));
   }
   EXPECT_FALSE(accepts(signed_by(1, 1)));
   EXPECT_FALSE(accepts(signed_by(2, 9)));

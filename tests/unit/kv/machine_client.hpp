@@ -16,13 +16,18 @@ constexpr ClusterTime seconds(std::uint64_t count) {
   return ClusterTime(count * 1'000'000);
 }
 
+inline CommandResult apply_bytes(StateMachine& machine, std::string_view bytes) {
+  const auto command = parse_command(bytes);
+  return command ? machine.apply(*command).result : CommandResult{command.error().code};
+}
+
 // A client that writes its commands straight into a state machine.
 class Client {
  public:
   explicit Client(StateMachine& machine) : machine_(machine) {}
 
-  [[nodiscard]] static Command opening(std::uint64_t milliseconds = 60'000) {
-    Command command;
+  [[nodiscard]] static Layout opening(std::uint64_t milliseconds = 60'000) {
+    Layout command;
     command.kind = CommandKind::open_session;
     command.session = SessionId(0x5eed);
     command.argument = milliseconds;
@@ -35,8 +40,8 @@ class Client {
     return *this;
   }
 
-  Command command(CommandKind kind, std::string_view key, std::string_view value = {}) {
-    Command made;
+  Layout command(CommandKind kind, std::string_view key, std::string_view value = {}) {
+    Layout made;
     made.kind = kind;
     made.session = session_;
     made.sequence = last_ = last_.next();
@@ -46,8 +51,8 @@ class Client {
     return made;
   }
 
-  CommandResult apply(const Command& command) {
-    return machine_.get().apply(encode_command(command));
+  CommandResult apply(const Layout& command) {
+    return apply_bytes(machine_, encode_layout(command));
   }
   CommandResult put(std::string_view key, std::string_view value) {
     return apply(command(CommandKind::put, key, value));
@@ -56,7 +61,7 @@ class Client {
   CommandResult read(std::string_view key) { return apply(command(CommandKind::read, key)); }
   CommandResult compare_and_put(std::string_view key, std::uint64_t revision,
                                 std::string_view value) {
-    Command made = command(CommandKind::compare_and_put, key, value);
+    Layout made = command(CommandKind::compare_and_put, key, value);
     made.argument = revision;
     return apply(made);
   }

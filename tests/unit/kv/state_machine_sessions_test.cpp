@@ -17,7 +17,7 @@ namespace {
 using StateMachineSessions = StateMachineTest;
 
 TEST_F(StateMachineSessions, ARepeatedCommandGivesItsFirstResultAndChangesNothing) {
-  const Command put = client.command(CommandKind::put, "k", "mine");
+  const Layout put = client.command(CommandKind::put, "k", "mine");
   const CommandResult first = client.apply(put);
   Client(machine).open().put("k", "theirs");
   EXPECT_EQ(client.apply(put), first);
@@ -26,7 +26,7 @@ TEST_F(StateMachineSessions, ARepeatedCommandGivesItsFirstResultAndChangesNothin
 }
 
 TEST_F(StateMachineSessions, ARepeatedCommandGivesItsFirstFailureToo) {
-  const Command remove = client.command(CommandKind::remove, "k");
+  const Layout remove = client.command(CommandKind::remove, "k");
   EXPECT_EQ(client.apply(remove).code, ErrorCode::not_found);
   client.put("k", "v");
   EXPECT_EQ(client.apply(remove).code, ErrorCode::not_found);
@@ -35,7 +35,7 @@ TEST_F(StateMachineSessions, ARepeatedCommandGivesItsFirstFailureToo) {
 
 TEST_F(StateMachineSessions, ARepeatedReadReadsAgainAndPinsNothing) {
   client.put("k", "old");
-  const Command read = client.command(CommandKind::read, "k");
+  const Layout read = client.command(CommandKind::read, "k");
   const CommandResult first = client.apply(read);
   client.put("k", "new");
   EXPECT_EQ(first.value.view(), "old");
@@ -45,7 +45,7 @@ TEST_F(StateMachineSessions, ARepeatedReadReadsAgainAndPinsNothing) {
 }
 
 TEST_F(StateMachineSessions, PipelinedCommandsMayArriveInAnyOrder) {
-  std::vector<Command> commands;
+  std::vector<Layout> commands;
   const std::string keys = "abcdefgh";
   for (std::size_t i = 0; i < keys.size(); ++i) {
     commands.push_back(client.command(CommandKind::put, std::string_view(keys).substr(i, 1), "v"));
@@ -53,7 +53,7 @@ TEST_F(StateMachineSessions, PipelinedCommandsMayArriveInAnyOrder) {
   for (auto command = commands.rbegin(); command != commands.rend(); ++command) {
     EXPECT_EQ(client.apply(*command).code, ErrorCode::ok);
   }
-  for (const Command& command : commands) client.apply(command);
+  for (const Layout& command : commands) client.apply(command);
   EXPECT_EQ(machine.revision(), Revision(8));
 }
 
@@ -70,7 +70,7 @@ TEST_F(StateMachineSessions, ResultsAreKnownUntilAcknowledged) {
 }
 
 TEST_F(StateMachineSessions, AnAcknowledgedCommandIsNotAppliedAgain) {
-  const Command early = client.command(CommandKind::put, "k", "early");
+  const Layout early = client.command(CommandKind::put, "k", "early");
   client.apply(early);
   client.acknowledge(Sequence(1));
   client.put("k", "late");
@@ -79,7 +79,7 @@ TEST_F(StateMachineSessions, AnAcknowledgedCommandIsNotAppliedAgain) {
 }
 
 TEST_F(StateMachineSessions, AnAcknowledgedCommandThatNeverCameIsNotAppliedLater) {
-  const Command lost = client.command(CommandKind::put, "k", "lost");
+  const Layout lost = client.command(CommandKind::put, "k", "lost");
   client.acknowledge(Sequence(1));
   client.put("other", "v");
   EXPECT_EQ(client.apply(lost).code, ErrorCode::bad_request);
@@ -87,7 +87,7 @@ TEST_F(StateMachineSessions, AnAcknowledgedCommandThatNeverCameIsNotAppliedLater
 }
 
 TEST_F(StateMachineSessions, AClientTooFarAheadIsOverloadedAndMayTryAgain) {
-  Command far = client.command(CommandKind::put, "k", "v");
+  Layout far = client.command(CommandKind::put, "k", "v");
   far.sequence = Sequence(kSessionWindow + 1);
   EXPECT_EQ(client.apply(far).code, ErrorCode::overloaded);
   EXPECT_EQ(machine.find("k"), std::nullopt);
@@ -132,7 +132,7 @@ TEST_F(StateMachineSessions, OneResultTooManyEndsTheLongestSilentHoarder) {
 
 TEST_F(StateMachineSessions, CommandsOfAnUnknownSessionAreExpired) {
   EXPECT_EQ(Client(machine).open().session(), client.session().next());
-  Command put = client.command(CommandKind::put, "k", "v");
+  Layout put = client.command(CommandKind::put, "k", "v");
   put.session = SessionId(77);
   EXPECT_EQ(client.apply(put).code, ErrorCode::session_expired);
   EXPECT_EQ(machine.find("k"), std::nullopt);
@@ -151,10 +151,10 @@ TEST_F(StateMachineSessions, ClosingMayBeRepeated) {
 // However late it is, and whichever way the session ended: by a close, or in silence.
 TEST_F(StateMachineSessions, LateCopiesOfAnOpeningAndItsWriteChangeNothing) {
   for (const bool closes : {true, false}) {
-    const Command open = Client::opening(1'000);
+    const Layout open = Client::opening(1'000);
     Client brief(machine);
     brief.open(1'000);
-    const Command put = brief.command(CommandKind::put, "k", "old");
+    const Layout put = brief.command(CommandKind::put, "k", "old");
     brief.apply(put);
     if (closes) brief.close();
     Client(machine).open().put("k", "new");
@@ -182,7 +182,7 @@ TEST_F(StateMachineSessions, ASilentSessionExpiresByClusterTime) {
   machine.advance_time(seconds(10));
   Client silent(machine);
   silent.open(5'000);
-  const Command put = silent.command(CommandKind::put, "k", "v");
+  const Layout put = silent.command(CommandKind::put, "k", "v");
   for (std::uint64_t second = 14; second < 100; second += 4) {
     machine.advance_time(seconds(second));
     ASSERT_EQ(silent.apply(put).code, ErrorCode::ok) << "a repeated command is a sign of life";

@@ -32,7 +32,7 @@ TEST_F(StateMachineMap, RevisionCountsChangesAndNothingElse) {
   client.read("a");
   client.remove("absent");
   client.compare_and_put("a", 99, "x");
-  machine.apply("no command");
+  apply_bytes(machine, "no command");
   EXPECT_EQ(machine.revision(), Revision(2));
   EXPECT_EQ(client.compare_and_put("a", 1, "2").revision, Revision(3));
   EXPECT_EQ(client.remove("b").code, ErrorCode::ok);
@@ -63,7 +63,7 @@ TEST_F(StateMachineMap, ReadGivesValueAndRevisionAndSharesLargeValues) {
 TEST_F(StateMachineMap, KeepsTheNewestReceiptsOfWritesThatSucceeded) {
   const auto write = [this](CommandKind kind) {
     client.acknowledge(client.last());
-    Command command = client.command(kind, "k", "v");
+    Layout command = client.command(kind, "k", "v");
     command.receipt = true;
     return client.apply(command).code;
   };
@@ -95,7 +95,7 @@ TEST_F(StateMachineMap, CompareAndPutWithRevisionZeroCreates) {
 
 TEST_F(StateMachineMap, RemovesOnlyAtTheExpectedRevisionIfOneIsGiven) {
   client.put("k", "one");
-  Command command = client.command(CommandKind::remove, "k");
+  Layout command = client.command(CommandKind::remove, "k");
   command.argument = 7;
   const CommandResult failed = client.apply(command);
   EXPECT_EQ(failed.code, ErrorCode::compare_failed);
@@ -119,8 +119,8 @@ TEST_F(StateMachineMap, FindsEachOfManyKeys) {
 }
 
 TEST_F(StateMachineMap, BytesThatAreNoCommandChangeNothing) {
-  EXPECT_EQ(machine.apply("").code, ErrorCode::bad_request);
-  EXPECT_EQ(machine.apply(std::string(100, '\xff')).code, ErrorCode::bad_request);
+  EXPECT_EQ(apply_bytes(machine, "").code, ErrorCode::bad_request);
+  EXPECT_EQ(apply_bytes(machine, std::string(100, '\xff')).code, ErrorCode::bad_request);
   EXPECT_EQ(machine.key_count(), 0u);
 }
 
@@ -130,9 +130,9 @@ TEST_F(StateMachineScan, GivesTheKeysOfAPrefixInOrder) {
   for (const auto key : {"b/2", "a", "b/10", "b/1", "c", "b"}) client.put(key, key);
   const ScanPage page = scan(machine.tree(), "b/", "", 100, 1000);
   ASSERT_EQ(page.items.size(), 3u);
-  EXPECT_EQ(page.items[0].key, "b/1");
-  EXPECT_EQ(page.items[1].key, "b/10");
-  EXPECT_EQ(page.items[2].key, "b/2");
+  EXPECT_EQ(page.items[0].key.view(), "b/1");
+  EXPECT_EQ(page.items[1].key.view(), "b/10");
+  EXPECT_EQ(page.items[2].key.view(), "b/2");
   EXPECT_EQ(page.items[2].value.view(), "b/2");
   EXPECT_EQ(page.items[2].revision, Revision(1));
   EXPECT_FALSE(page.more);
@@ -150,8 +150,8 @@ TEST_F(StateMachineScan, GoesOnAfterTheLastKeyUntilAllAreSeen) {
       const ScanPage page = scan(machine.tree(), "k", after, count_max, 100'000);
       ASSERT_LE(page.items.size(), count_max);
       ASSERT_FALSE(page.items.empty());
-      EXPECT_GT(page.items.front().key, after);
-      after = page.items.back().key;
+      EXPECT_GT(page.items.front().key.view(), after);
+      after = page.items.back().key.view();
       seen += page.items.size();
       more = page.more;
     }

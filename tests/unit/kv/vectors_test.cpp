@@ -12,8 +12,8 @@ namespace {
 
 using test::Vectors;
 
-Vectors vector_of(const Command& command) {
-  return {{"kind", std::string(to_string(command.kind))},
+Vectors vector_of(const Layout& command) {
+  return {{"kind", std::string(name_of(parse_command(encode_layout(command))->operation))},
           {"session", command.session.value()},
           {"sequence", command.sequence.value()},
           {"acknowledged", command.acknowledged.value()},
@@ -21,13 +21,13 @@ Vectors vector_of(const Command& command) {
           {"receipt", command.receipt},
           {"key", to_hex(command.key)},
           {"value", to_hex(command.value)},
-          {"bytes", to_hex(encode_command(command))}};
+          {"bytes", to_hex(encode_layout(command))}};
 }
 
 Vectors good() {
   const SessionId session(0xf1e2d3c4b5a69788);
   const std::string long_key(kKeyBytesMax, 'k');
-  const Command commands[] = {
+  const Layout commands[] = {
       {CommandKind::open_session, session, {}, {}, 60'000, {}, {}},
       {CommandKind::put, session, Sequence(1), {}, 0, "alice", "555-0100"},
       {CommandKind::put, session, Sequence(2), {}, 0, long_key, ""},
@@ -40,16 +40,17 @@ Vectors good() {
       {CommandKind::checkpoint, session, {}, {}, 0, {}, "a record"},
       {CommandKind::raise_revision, session, Sequence(7), {}, std::uint64_t{1} << 56, {}, {}},
       {CommandKind::put, session, Sequence(8), {}, 0, "alice", "555-0100", true},
+      {CommandKind::raise_version, session, {}, {}, 2, {}, {}},
   };
   Vectors list = Vectors::array();
-  for (const Command& command : commands) list.push_back(vector_of(command));
+  for (const Layout& command : commands) list.push_back(vector_of(command));
   return list;
 }
 
 // Bytes that every implementation has to refuse, with the error.
 Vectors bad() {
-  const Command put{CommandKind::put, SessionId(1), Sequence(1), {}, 0, "key", "value"};
-  const std::string bytes = encode_command(put);
+  const Layout put{CommandKind::put, SessionId(1), Sequence(1), {}, 0, "key", "value"};
+  const std::string bytes = encode_layout(put);
   Vectors list = Vectors::array();
   const auto add = [&](const std::string& why, const std::string& changed) {
     const auto parsed = parse_command(changed);
@@ -69,18 +70,18 @@ Vectors bad() {
   add("an byte follows", bytes + "x");
   add("version 3", changed_at(0, 3));
   add("kind 0", changed_at(1, 0));
-  add("kind 11", changed_at(1, 11));
+  add("kind 127", changed_at(1, 127));
   add("receipt of a remove",
-      encode_command({CommandKind::remove, SessionId(1), Sequence(1), {}, 0, "k", {}, true}));
+      encode_layout({CommandKind::remove, SessionId(1), Sequence(1), {}, 0, "k", {}, true}));
   add("key of the state",
-      encode_command({CommandKind::put, SessionId(1), Sequence(1), {}, 0, kCountersKey, {}}));
-  add("revision too high", encode_command({CommandKind::raise_revision,
-                                           SessionId(1),
-                                           Sequence(1),
-                                           {},
-                                           (std::uint64_t{1} << 56) + 1,
-                                           {},
-                                           {}}));
+      encode_layout({CommandKind::put, SessionId(1), Sequence(1), {}, 0, kCountersKey, {}}));
+  add("revision too high", encode_layout({CommandKind::raise_revision,
+                                          SessionId(1),
+                                          Sequence(1),
+                                          {},
+                                          (std::uint64_t{1} << 56) + 1,
+                                          {},
+                                          {}}));
   add("session 0", changed_at(8, 0));
   add("sequence 0", changed_at(16, 0));
   add("acknowledges itself", changed_at(24, 1));
@@ -91,7 +92,7 @@ Vectors bad() {
   add("sequence of a change_members", changed_at(1, 7));
   const std::string long_key(kKeyBytesMax + 1, 'k');
   add("key too long",
-      encode_command({CommandKind::put, SessionId(1), Sequence(1), {}, 0, long_key, {}}));
+      encode_layout({CommandKind::put, SessionId(1), Sequence(1), {}, 0, long_key, {}}));
   return list;
 }
 

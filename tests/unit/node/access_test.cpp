@@ -26,8 +26,9 @@ class Access : public testing::Test {
            .argument = 60'000,
            .value = "node"});
   }
-  void apply(const kv::Command& command) {
-    EXPECT_EQ(state_.apply(kv::encode_command(command)).code, ErrorCode::ok);
+  void apply(const kv::Layout& layout) {
+    EXPECT_EQ(state_.apply(*kv::parse_command(kv::encode_layout(layout))).result.code,
+              ErrorCode::ok);
   }
   void write(CommandKind kind, const std::string& user, const std::string& value) {
     const std::string key = std::string(kv::kUserPrefix) + user;
@@ -42,7 +43,7 @@ class Access : public testing::Test {
     return allowed ? ErrorCode::ok : allowed.error().code;
   }
 
-  Configuration configuration_;
+  config::Configuration configuration_;
   kv::StateMachine state_;
   ClusterTime now_{1};
   std::uint64_t sequence_ = 0;
@@ -52,11 +53,11 @@ wire::ClientRequest execute(CommandKind kind, std::string_view key = {}, std::ui
                             std::string_view value = {}) {
   const bool opens = kind == CommandKind::open_session;
   wire::ExecuteRequest request;
-  request.command = SharedBytes(kv::encode_command({.kind = kind,
-                                                    .session = SessionId(session),
-                                                    .sequence = Sequence(opens ? 0 : 1),
-                                                    .key = key,
-                                                    .value = value}));
+  request.command = SharedBytes(kv::encode_layout({.kind = kind,
+                                                   .session = SessionId(session),
+                                                   .sequence = Sequence(opens ? 0 : 1),
+                                                   .key = key,
+                                                   .value = value}));
   return request;
 }
 wire::ClientRequest get(const std::string& key) {

@@ -24,8 +24,8 @@ TEST(ClientReply, NamesTheErrorIfTheReplicaDoesNotExplainIt) {
 
 TEST(ClientReply, CarriesAPageOfAScan) {
   kv::ScanPage page;
-  page.items.push_back({"a", SharedBytes("1"), Revision(1)});
-  page.items.push_back({"b", SharedBytes("2"), Revision(2)});
+  page.items.push_back({SharedBytes("a"), SharedBytes("1"), Revision(1)});
+  page.items.push_back({SharedBytes("b"), SharedBytes("2"), Revision(2)});
   page.more = true;
   const auto reply = to_client_reply(3, {{}, std::move(page), Height(5), {}});
   const auto& scan = std::get<wire::ScanReply>(reply);

@@ -92,7 +92,7 @@ class HttpServerTest : public testing::Test {
     EXPECT_EQ(text.substr(head + 4), body) << line;
   }
 
-  const Address address_{"127.0.0.1", free_port()};
+  const net::Address address_{"127.0.0.1", free_port()};
   std::optional<Report> report_ = Report{};
   HttpServer server_{[this] { return report_; }};
 };

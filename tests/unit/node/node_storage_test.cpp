@@ -124,7 +124,7 @@ class NodeStorageTest : public testing::Test {
   }
 
   std::filesystem::path folder_;
-  Configuration configuration_;
+  config::Configuration configuration_;
   storage::PosixDisk disk_;
   net::Wakeup log_durable_event_ = std::move(*net::Wakeup::create());
   std::unique_ptr<EventMailbox> events_ = std::move(*EventMailbox::create(16));

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "compat/sim_case.hpp"
-#include "sim/plan_json.hpp"
-#include "sim/run.hpp"
+#include "sim/plan/plan_json.hpp"
+#include "sim/plan/run.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -1,5 +1,5 @@
 // What the simulated clients make of answers.
-#include "sim/clients.hpp"
+#include "sim/run/clients.hpp"
 
 #include <gtest/gtest.h>
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/plan_json.hpp"
-#include "sim/run.hpp"
+#include "sim/plan/plan_json.hpp"
+#include "sim/plan/run.hpp"
 
 namespace paxledger::sim {
 namespace {

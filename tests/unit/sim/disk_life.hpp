@@ -12,8 +12,8 @@
 
 #include "base/prng.hpp"
 #include "ledger/chain.hpp"
-#include "sim/node_disk.hpp"
-#include "sim/safety.hpp"
+#include "sim/checks/safety.hpp"
+#include "sim/disk/node_disk.hpp"
 
 namespace paxledger::sim {
 

@@ -1,5 +1,5 @@
 // Exploration finds what it should, and nothing where there is nothing.
-#include "sim/explorer.hpp"
+#include "sim/explore/explorer.hpp"
 
 #include <gtest/gtest.h>
 

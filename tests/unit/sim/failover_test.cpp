@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "sim/simulation.hpp"
+#include "sim/run/simulation.hpp"
 
 namespace paxledger::sim {
 namespace {

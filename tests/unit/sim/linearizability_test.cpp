@@ -1,5 +1,5 @@
 // A history that the chain explains is accepted; one wrong answer in it is not.
-#include "sim/linearizability.hpp"
+#include "sim/checks/linearizability.hpp"
 
 #include <gtest/gtest.h>
 
@@ -22,10 +22,7 @@ constexpr SessionId kSession{1};  // the first that is opened
 // One client that does one thing after the other with one key, each command in a block of its own.
 struct Played {
   Played() {
-    kv::Command open;
-    open.kind = kv::CommandKind::open_session;
-    open.session = SessionId(77);
-    open.argument = kv::kSessionMillisecondsMax;
+    const kv::Command open{kv::OpenSession{kv::kSessionMillisecondsMax}, SessionId(77)};
     decide(open);
   }
 
@@ -45,22 +42,16 @@ struct Played {
     op.expected = expected;
     op.begun = now();
     if (kind == Kind::get) {
-      const Version version = chain.at("k", chain.height());
+      const KeyVersion version = chain.at("k", chain.height());
       op.code = version.value ? ErrorCode::ok : ErrorCode::not_found;
       op.found = version.value;
       op.revision = version.value ? version.revision : Revision(0);
     } else {
       op.session = kSession;
       op.sequence = Sequence(++sequence);
-      kv::Command command;
-      command.kind = kind == Kind::put      ? kv::CommandKind::put
-                     : kind == Kind::remove ? kv::CommandKind::remove
-                                            : kv::CommandKind::compare_and_put;
-      command.session = op.session;
-      command.sequence = op.sequence;
-      command.argument = expected.value();
-      command.key = op.key;
-      command.value = op.value;
+      kv::Command command{kv::Put{op.key, op.value}, op.session, op.sequence};
+      if (kind == Kind::remove) command.operation = kv::Remove{op.key, expected};
+      if (kind == Kind::compare_and_put) command.operation = kv::Put{op.key, op.value, expected};
       decide(command);
       const auto* outcome = chain.outcome(op.session, op.sequence);
       op.code = outcome->result.code;

@@ -1,4 +1,4 @@
-#include "sim/live_view.hpp"
+#include "sim/run/live_view.hpp"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/plan_json.hpp"
+#include "sim/plan/plan_json.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -1,11 +1,11 @@
 // Small cases of failing runs.
-#include "sim/minimize.hpp"
+#include "sim/plan/minimize.hpp"
 
 #include <gtest/gtest.h>
 
 #include <chrono>
 
-#include "sim/plan_json.hpp"
+#include "sim/plan/plan_json.hpp"
 
 namespace paxledger::sim {
 namespace {

@@ -1,5 +1,5 @@
 // What a simulated node finds on its disk when it starts, whatever befell the disk.
-#include "sim/node_disk.hpp"
+#include "sim/disk/node_disk.hpp"
 
 #include "unit/sim/disk_life.hpp"
 

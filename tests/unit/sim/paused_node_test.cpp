@@ -20,7 +20,7 @@ class PausedNode : public testing::Test {
     return listeners;
   }
   RequestKey read() {
-    return world.read(kOnlyNode, "key", engine::ReadConsistency::local, milliseconds(50));
+    return world.read(kOnlyNode, "key", kv::Consistency::local, milliseconds(50));
   }
 
   std::set<RequestKey> replies;

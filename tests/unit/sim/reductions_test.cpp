@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/describe.hpp"
-#include "sim/explorer.hpp"
+#include "sim/explore/explorer.hpp"
+#include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
 namespace {

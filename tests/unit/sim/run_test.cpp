@@ -1,5 +1,5 @@
 // Random runs of whole clusters. `paxledger sim --seeds` runs many.
-#include "sim/run.hpp"
+#include "sim/plan/run.hpp"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 #include <sstream>
 #include <string>
 
-#include "sim/run.hpp"
+#include "sim/plan/run.hpp"
 
 namespace paxledger::sim {
 namespace {

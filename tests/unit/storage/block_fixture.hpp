@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "ledger/chain.hpp"
-#include "sim/simulated_disk.hpp"
+#include "sim/disk/simulated_disk.hpp"
 #include "storage/block_file.hpp"
 #include "storage/block_store.hpp"
 #include "storage/verify.hpp"

@@ -4,7 +4,7 @@
 
 #include <cstdio>
 
-#include "sim/simulated_disk.hpp"
+#include "sim/disk/simulated_disk.hpp"
 #include "storage/crc32c.hpp"
 #include "storage/quarantine.hpp"
 #include "storage/recovery.hpp"
@@ -130,7 +130,7 @@ TEST(DataDirectory, RefusesAnotherClusterOrNode) {
 TEST(DataDirectory, RefusesAnotherFormat) {
   sim::SimulatedDisk disk;
   initialise(disk);
-  for (const std::string version : {"2", "4"}) {
+  for (const std::string version : {"2", "5"}) {
     const std::string text = "paxledger-data-directory " + version + "\nwhatever comes then\n";
     char sum[24];
     std::snprintf(sum, sizeof sum, "crc32c %08x\n", crc32c(text));
@@ -140,7 +140,7 @@ TEST(DataDirectory, RefusesAnotherFormat) {
       ASSERT_FALSE(opened.ok());
       EXPECT_EQ(opened.error().code, ErrorCode::configuration);
       EXPECT_NE(
-          opened.error().message.find("format " + version + ", and this program reads format 3"),
+          opened.error().message.find("format " + version + ", and this program reads format "),
           std::string::npos);
     }
   }

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/simulated_disk.hpp"
+#include "sim/disk/simulated_disk.hpp"
 #include "storage/log.hpp"
 #include "storage/log_scan.hpp"
 

@@ -52,8 +52,9 @@ std::string packet_around(const std::vector<std::string>& requests) {
 TEST(ClientRequests, HaveTheDocumentedForm) {
   EXPECT_EQ(
       readable(packet_of(std::vector<ClientRequest>{
-          ExecuteRequest{10, 500, bytes("c")}, GetRequest{11, 501, Consistency::local, bytes("k")},
-          ScanRequest{12, 502, Consistency::linearizable, bytes("p"), bytes("q"), 9, Height(3)},
+          ExecuteRequest{10, 500, bytes("c")},
+          GetRequest{11, 501, kv::Consistency::local, bytes("k")},
+          ScanRequest{12, 502, kv::Consistency::linearizable, bytes("p"), bytes("q"), 9, Height(3)},
           ProveRequest{15, 505, bytes("a"), bytes("b"), Height(2), Height(3)},
           ChainRequest{13, Height(5), 4096, 503}, AdminRequest{14, 504, "status", "{}"}})),
       "[2,77,[[1,10,500,'c'],[2,11,501,1,'k'],[3,12,502,0,'p','q',9,3],"
@@ -161,7 +162,7 @@ TEST(ClientRequests, OverTheirLimitsAreRefusedWithTheReason) {
   EXPECT_THAT(packet->refusals[1].message, HasSubstr("4097 bytes; the limit is 4096"));
 
   const auto large =
-      decode_request_packet(packet_of({ExecuteRequest{8, 1, bytes(std::string(1'053'000, 'v'))}}));
+      decode_request_packet(packet_of({ExecuteRequest{8, 1, bytes(std::string(2'102'000, 'v'))}}));
   ASSERT_TRUE(large.ok());
   ASSERT_EQ(large->refusals.size(), 1U);
   EXPECT_EQ(large->refusals[0].code, ErrorCode::too_large);

@@ -72,6 +72,46 @@ TEST(PeerMessages, HaveTheDocumentedForm) {
   EXPECT_EQ(message_of(SnapshotPiece{Height(20), 64, bytes("v"), true}), "[21,20,64,'v',true]");
 }
 
+Heartbeat heartbeat_with_tail() {
+  Heartbeat heartbeat;
+  heartbeat.versions = {Version(5), Version(4), Version(3), Version(2)};
+  heartbeat.data_bytes_max = 6;
+  heartbeat.seen = {Incarnation(7), Epoch(8), 9};
+  return heartbeat;
+}
+
+TEST(PeerMessages, TheSecondProtocolCarriesTheLogPosition) {
+  PeerHeader header = kHeader;
+  header.protocol = kPeerProtocolVersion;
+  header.log_position = 123;
+  const std::string data = encode_packet(header, {});
+  EXPECT_EQ(readable(data), "[6,77,1,2,9,123,[]]");
+  EXPECT_EQ(decode(data)->header, header);
+}
+
+TEST(PeerMessages, TheTailOfAHeartbeatLooksLikeAForwardReplyAndIsJoinedAgain) {
+  const Heartbeat sent = heartbeat_with_tail();
+  const std::string plain = message_of(Heartbeat());
+  EXPECT_THAT(message_of(sent), testing::StartsWith(plain + ",[10,"));
+
+  const auto packet = decode(packet_of(sent));
+  ASSERT_TRUE(packet.ok()) << packet.error().message;
+  ASSERT_EQ(packet->messages.size(), 1U);
+  const auto& received = std::get<Heartbeat>(packet->messages.front());
+  EXPECT_EQ(received.versions, sent.versions);
+  EXPECT_EQ(received.data_bytes_max, sent.data_bytes_max);
+  EXPECT_EQ(received.seen, sent.seen);
+}
+
+TEST(PeerMessages, ATailCountsTowardsTheMessagesOfAPacket) {
+  PeerPacketWriter writer(kHeader);
+  for (std::size_t i = 1; i < kPeerPacketMessagesMax; ++i)
+    ASSERT_EQ(writer.add(Nack{}), Added::yes);
+  EXPECT_EQ(writer.add(heartbeat_with_tail()), Added::full);
+  EXPECT_EQ(writer.add(Heartbeat()), Added::yes);
+  EXPECT_TRUE(decode(writer.finish()).ok());
+}
+
 TEST(PeerMessages, SurviveTheRoundTrip) {
   RandomMessages random(Seed{1});
   for (int round = 0; round < 3'000; ++round) {

@@ -132,7 +132,7 @@ class RandomMessages {
   Slot slot() { return Slot(position()); }
   NodeId node() { return NodeId(word()); }
   ErrorCode code() { return static_cast<ErrorCode>(prng_.below(12)); }
-  Consistency consistency() { return static_cast<Consistency>(prng_.below(2)); }
+  kv::Consistency consistency() { return static_cast<kv::Consistency>(prng_.below(2)); }
   paxos::Ballot ballot() { return {Epoch(word()), Round(position()), node()}; }
   SharedBytes bytes() { return SharedBytes(data(prng_.chance(1, 20) ? 20'000 : 60)); }
   SharedBytes key() { return SharedBytes("k" + data(40)); }

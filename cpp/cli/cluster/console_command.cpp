@@ -1,0 +1,94 @@
+// console.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/terminal/end_signals.hpp"
+#include "console/console.hpp"
+#include "console/web_server.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct ConsoleArguments {
+  std::uint16_t port = 7300;
+  std::string listen;  // HOST:PORT; empty: no audience
+  bool end_with_input = false;
+};
+
+// Ends this process as Ctrl-C does, once standard input ends.
+void terminate_at_end_of_input() {
+  std::thread([] {
+    while (std::cin.get() != std::char_traits<char>::eof()) {
+    }
+    ::kill(::getpid(), SIGTERM);
+  }).detach();
+}
+
+// Port 0 is any that is free.
+Result<config::Address> audience_address(std::string_view text) {
+  auto address = text.ends_with(":0") ? net::parse_address(text.substr(0, text.size() - 2), 0)
+                                      : net::parse_address(text);
+  if (address) return address;
+  return Error{ErrorCode::configuration,
+               fmt::format("invalid address '{}': {}; expected HOST:PORT, e.g. 192.168.1.20:7400",
+                           text, address.error().message)};
+}
+
+Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArguments& arguments) {
+  const auto cluster = local_cluster(options);
+  if (!cluster) return cluster.error();
+  std::optional<config::Address> audience;
+  if (!arguments.listen.empty()) {
+    const auto address = audience_address(arguments.listen);
+    if (!address) return address.error();
+    audience = *address;
+  }
+  const EndSignals signals;
+  std::signal(SIGCHLD, SIG_IGN);  // nodes that it starts leave no zombies
+
+  const auto console = console::Console::open((*cluster)->configuration());
+  if (!console) return console.error();
+  const auto server = console::WebServer::open(**console, {"127.0.0.1", arguments.port}, false);
+  if (!server) return server.error();
+  Json urls{{"url", (*server)->url()}};
+  std::string text = "console: " + (*server)->url();
+  std::unique_ptr<console::WebServer> watched;
+  if (audience) {
+    auto opened = console::WebServer::open(**console, *audience, true);
+    if (!opened) return opened.error();
+    watched = std::move(*opened);
+    urls["audience_url"] = watched->url();
+    text += "\nfor an audience, which can only watch: " + watched->url();
+  }
+  print(options, urls, text);
+  std::cout.flush();
+  if (arguments.end_with_input) terminate_at_end_of_input();
+  signals.wait();
+  return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_console_command(CommandLine& line) {
+  const auto arguments = std::make_shared<ConsoleArguments>();
+  auto* app =
+      line.add(line.app, "console", "Show the cluster live in a browser, and break it there",
+               [=](const CommonOptions& options) { return run_console(options, *arguments); });
+  app->add_option("--port", arguments->port, "Port on 127.0.0.1; 0: any that is free");
+  app->add_option("--listen", arguments->listen,
+                  "Another address, HOST:PORT, for people who may only watch");
+  app->add_flag("--end-with-input", arguments->end_with_input,
+                "End when standard input does, for programs that start it");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,97 @@
+#include "cli/cluster/first_configuration.hpp"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <random>
+#include <string>
+
+#include "cli/connection.hpp"
+#include "cli/members/own_address.hpp"
+#include "config/replace_file.hpp"
+#include "net/key_file.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+bool is_free_port(std::size_t port) {
+  return PeerProbe::open({"127.0.0.1", static_cast<std::uint16_t>(port)}).ok();
+}
+
+// Node N gets 7100 + N for clients, 7200 + N for peers and 7300 + N for HTTP. If one of the ports
+// is taken, all move up by ten.
+Result<std::string> local_nodes_text(std::size_t nodes) {
+  for (std::size_t base = 7100; base < 7200; base += 10) {
+    std::string text;
+    bool is_free = true;
+    for (std::size_t id = 1; id <= nodes && is_free; ++id) {
+      const std::size_t port = base + id;
+      is_free = is_free_port(port) && is_free_port(port + 100) && is_free_port(port + 200);
+      text += fmt::format(
+          "  - {{id: {}, peer: \"127.0.0.1:{}\", client: \"127.0.0.1:{}\", http: "
+          "\"127.0.0.1:{}\"}}\n",
+          id, port + 100, port, port + 200);
+    }
+    if (is_free) return text;
+  }
+  return Error{ErrorCode::io,
+               "too many ports from 7101 to 7399 are in use; stop another cluster with `paxledger "
+               "down` in its folder"};
+}
+
+}  // namespace
+
+Result<config::Configuration> new_configuration(const CommonOptions& options) {
+  if (auto checked = check_is_file(options); !checked) return checked.error();
+  config::Configuration configuration;
+  configuration.file =
+      std::filesystem::absolute(options.file.empty() ? "cluster.yaml" : options.file);
+  configuration.data_dir = configuration.file.parent_path() / "data";
+  return configuration;
+}
+
+Result<void> check_no_node(const config::Configuration& configuration, bool keys) {
+  namespace fs = std::filesystem;
+  std::error_code missing;
+  for (const auto& entry : fs::directory_iterator(configuration.data_dir, missing)) {
+    const fs::path& path = entry.path();
+    if (!path.filename().string().starts_with("node-")) continue;
+    const bool has_data = fs::exists(path / "identity") || fs::exists(path / "log");
+    if (!has_data && !(keys && path.extension() == ".key")) continue;
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} exists, so this folder holds a node already; use an empty folder",
+                             path.string())};
+  }
+  return {};
+}
+
+Result<bool> write_local_configuration(const CommonOptions& options, std::size_t nodes) {
+  const auto wanted = new_configuration(options);
+  if (!wanted) return wanted.error();
+  if (std::filesystem::exists(std::filesystem::symlink_status(wanted->file))) {
+    const auto present = config::read_configuration(wanted->file);
+    if (!present) return present.error();
+    if (present->nodes.size() == nodes) return false;
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} has {} nodes, not {}. `paxledger up` starts those; for another "
+                             "cluster, use an empty folder",
+                             wanted->file.string(), present->nodes.size(), nodes)};
+  }
+  if (auto empty = check_no_node(*wanted, true); !empty) return empty.error();
+  const auto list = local_nodes_text(nodes);
+  if (!list) return list.error();
+  // By the random name, commands notice another cluster that runs on the same ports.
+  const std::string text = fmt::format(
+      "# A cluster on this machine. `paxledger up` starts it, `paxledger down` stops it.\n"
+      "cluster: local-{:08x}\n"
+      "data_dir: data         # counts from the folder of this file\n"
+      "nodes:\n{}"
+      "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n",
+      std::random_device()(), *list);
+  auto written = net::make_folder_durably(wanted->file.parent_path());
+  if (written) written = config::replace_file_durably(wanted->file, text);
+  if (!written) return written.error();
+  return true;
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,118 @@
+#include "cli/history/export_file.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <istream>
+#include <ostream>
+#include <utility>
+
+#include "base/bytes.hpp"
+#include "base/text.hpp"
+#include "cli/history/block_view.hpp"
+#include "compat/old_export.hpp"
+#include "ledger/chain.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+constexpr int kFormatVersion = 2;
+
+// Skips blank lines, and counts all.
+bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
+  do {
+    ++number;
+    if (!std::getline(in, line)) return false;
+  } while (trimmed(line).empty());
+  return true;
+}
+
+// The size of the block in a line, once it is appended to the chain.
+Result<std::uint64_t> append_line(ledger::Chain& chain, Height first, const std::string& line) {
+  const Json json = parse(line);
+  if (!json.is_object()) return Error{ErrorCode::damaged, "it is not one JSON object"};
+  const auto bytes = from_hex(get_or(json, "bytes", std::string()));
+  if (!bytes) return Error{ErrorCode::damaged, "`bytes` is not hexadecimal"};
+  const auto block = ledger::decode_block(SharedBytes(*bytes));
+  if (!block) return block.error();
+  // People read the other fields, so none may tell something else than the block.
+  const Json expected = block_json(*block);
+  for (const auto& [name, value] : expected.items()) {
+    const auto told = json.find(name);
+    if (told == json.end() || nlohmann::json(*told) != nlohmann::json(value)) {
+      return Error{ErrorCode::damaged, "`" + name + "` does not match `bytes`"};
+    }
+  }
+  if (auto linked = link_exported(chain, first, *block); !linked) return linked.error();
+  return bytes->size();
+}
+
+}  // namespace
+
+void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last) {
+  Json header{
+      {"paxledger_chain", kFormatVersion}, {"cluster", cluster}, {"last_block", last.value()}};
+  if (first > Height(1)) header["first_block"] = first.value();
+  out << dump(header) << "\n";
+}
+
+Result<void> link_exported(ledger::Chain& chain, Height first, const ledger::Block& block) {
+  if (chain.height().next() < first)
+    chain = ledger::Chain(Height(first.value() - 1), block.header.previous);
+  return chain.append(block);
+}
+
+void write_export_block(std::ostream& out, const ledger::Block& block) {
+  Json json = block_json(block);
+  json["bytes"] = to_hex(ledger::encode_block(block));
+  out << dump(json) << "\n";
+}
+
+Result<ExportSummary> verify_export(std::istream& in) {
+  ExportSummary summary;
+  std::string line;
+  std::uint64_t number = 0;
+  if (!next_line(in, line, number) && !in.bad()) {
+    summary.problem = "the file is empty";
+    return summary;
+  }
+  const Json header = parse(line);
+  const auto version = get_or(header, "paxledger_chain", std::int64_t{0});
+  if (version > kFormatVersion) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("the export has version {}, and this program reads up to {}; use the "
+                             "newer release that wrote it",
+                             version, kFormatVersion)};
+  }
+  if (version < 1) {
+    summary.problem = "line 1: not the header of an export";
+    return summary;
+  }
+  const bool is_old = version == 1 && !header.contains("last_block");
+  if (!is_old) {
+    summary.first = std::max(Height(1), Height(get_or(header, "first_block", std::uint64_t{1})));
+  }
+  ledger::Chain chain(ledger::cluster_id(get_or(header, "cluster", std::string())));
+  compat::OldHead old{.hash = chain.hash()};
+  while (next_line(in, line, number)) {
+    const auto size = is_old ? compat::append_old_export_line(old, line)
+                             : append_line(chain, summary.first, line);
+    if (!size) {
+      summary.problem = fmt::format("line {}: {}", number, size.error().message);
+      break;
+    }
+    summary.bytes += *size;
+  }
+  if (in.bad()) return Error{ErrorCode::io, "cannot read the whole file"};
+  if (is_old) chain = ledger::Chain(old.height, old.hash);
+  summary.height = std::max(chain.height(), Height(summary.first.value() - 1));
+  summary.hash = chain.hash();
+  const auto last = get_or(header, "last_block", std::uint64_t{0});
+  if (!is_old && summary.problem.empty() && summary.height.value() != last) {
+    summary.problem = fmt::format("the file ends with block {}, but its header says {}",
+                                  summary.height.value(), last);
+  }
+  return summary;
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,62 @@
+#include "cli/history/file_kind.hpp"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <string>
+
+#include "base/text.hpp"
+#include "cli/recovery/backup_file.hpp"
+#include "client/receipt.hpp"
+
+namespace paxledger::cli {
+
+FileKind kind_of_file(std::string_view start) {
+  if (start.empty()) return FileKind::empty;
+  if (is_backup(start)) return FileKind::backup;
+  if (start.starts_with(client::kReceiptMagic)) return FileKind::receipt;
+  if (start.starts_with("paxledger/backup/")) return FileKind::decompressed_backup;
+  if (start.starts_with("\x1f\x8b")) return FileKind::gzip;
+  const std::string text = decode_text(start);
+  if (text.find("\"paxledger_chain\"") != std::string::npos) return FileKind::history;
+  const bool has_keys = text.starts_with("paxledger/") && text.find("\nnode-") != std::string::npos;
+  return has_keys ? FileKind::keys : FileKind::unknown;
+}
+
+Result<void> check_version(std::string_view start, std::string_view magic) {
+  const std::string_view kind = magic.substr(0, magic.rfind('/') + 1);
+  const auto version_of = [&](std::string_view text) {
+    unsigned version = 0;
+    std::from_chars(text.data() + kind.size(), text.data() + text.size(), version);
+    return version;
+  };
+  if (!start.starts_with(kind) || version_of(start) <= version_of(magic)) return {};
+  return Error{ErrorCode::configuration,
+               fmt::format("the file has the format {0}{1}, and this program reads {0}{2}; use the "
+                           "newer release that wrote it",
+                           kind, version_of(start), version_of(magic))};
+}
+
+std::string_view describe(FileKind kind) {
+  switch (kind) {
+    case FileKind::backup:
+      return "a backup";
+    case FileKind::receipt:
+      return "a receipt";
+    case FileKind::history:
+      return "an export of the history";
+    case FileKind::keys:
+      return "a file of public keys, for --keys";
+    case FileKind::decompressed_backup:
+      return "a decompressed backup (pipe it through zstd)";
+    case FileKind::gzip:
+      return "compressed with gzip (pipe it through zcat)";
+    case FileKind::empty:
+      return "empty";
+    case FileKind::unknown:
+      break;
+  }
+  return "of an unknown kind";
+}
+
+}  // namespace paxledger::cli

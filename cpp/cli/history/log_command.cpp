@@ -1,0 +1,163 @@
+// log and export.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/history/block_view.hpp"
+#include "cli/history/export_file.hpp"
+#include "cli/terminal/format.hpp"
+#include "cli/terminal/progress.hpp"
+#include "cli/terminal/streams.hpp"
+#include "client/block_reader.hpp"
+#include "compat/old_directory.hpp"
+#include "ledger/block.hpp"
+#include "ledger/chain.hpp"
+#include "storage/posix_disk.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct LogArguments {
+  std::optional<std::uint32_t> node;
+  std::optional<std::uint64_t> from;  // heights, both included
+  std::optional<std::uint64_t> to;
+  std::uint64_t last = 10;  // without `from`
+  bool full = false;
+  bool before_upgrade = false;
+};
+
+// From the files of this machine, which are read twice: first to check them, and for the height.
+Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& arguments) {
+  const auto cluster = local_cluster(options);
+  if (!cluster) return cluster.error();
+  const std::string data_dir = (*cluster)->configuration().data_dir;
+  storage::PosixDisk disk;
+  const auto head =
+      compat::read_old_history(disk, data_dir, [](const ledger::Block&) { return Result<void>(); });
+  if (!head) return head.error();
+  const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
+  const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.last) + 1);
+  Listing listing(options);
+  listing.open({{"head", head->value()}}, "blocks");
+  BlockLister lister{&listing, options.json(), arguments.full};
+  const auto read = compat::read_old_history(disk, data_dir, [&](const ledger::Block& block) {
+    const std::uint64_t height = block.header.height.value();
+    return height < first || height > last ? Result<void>() : lister(block);
+  });
+  if (!read) return listing.fail(read.error());
+  listing.close();
+  if (lister.blocks == 0) {
+    listing.add_text(fmt::format("no blocks; the height is {}\n", head->value()));
+  }
+  return listing.finish();
+}
+
+Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
+  if (arguments.before_upgrade) return show_old_log(options, arguments);
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto call = connection->call_to(arguments.node);
+  if (!call) return call.error();
+  client::Client& client = *connection->client;
+  const auto head = read_height(client, *call);
+  if (!head) return head.error();
+  const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
+  const auto oldest = read_first_height(client, *call);
+  if (!oldest) return oldest.error();
+  // If --to names a pruned block, let the node say so.
+  const std::uint64_t lowest = arguments.to ? std::min(oldest->value(), last) : oldest->value();
+  const std::uint64_t first =
+      arguments.from.value_or(std::max(lowest, last - std::min(last, arguments.last) + 1));
+  Listing listing(options);
+  listing.open({{"head", head->value()}}, "blocks");
+  BlockLister lister{&listing, options.json(), arguments.full};
+  const auto read = read_blocks(client, *call, Height(first), Height(last), std::ref(lister));
+  if (!read) return listing.fail(read.error());
+  listing.close();
+  if (lister.blocks == 0) {
+    listing.add_text(fmt::format("no blocks; the height is {}\n", head->value()));
+  }
+  return listing.finish();
+}
+
+Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
+                              const std::optional<std::uint32_t>& node) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto endpoints = connection->select(node);
+  if (!endpoints) return endpoints.error();
+  // All blocks come from one node, so that they belong to one history.
+  const auto answers = connection->ask("status", *endpoints);
+  const auto found = std::find_if(answers.begin(), answers.end(),
+                                  [](const client::Outcome& answer) { return answer.ok(); });
+  if (found == answers.end()) return answers.front().error();
+  const client::CallOptions call{
+      .endpoint = (*endpoints)[static_cast<std::size_t>(found - answers.begin())]};
+  const std::string cluster = get_or(parse(found->value.view()), "cluster", std::string());
+  const auto head = read_height(*connection->client, call);
+  if (!head) return head.error();
+  const auto first = read_first_height(*connection->client, call);
+  if (!first) return first.error();
+  if (*first > std::max(*head, Height(1)))
+    return Error{ErrorCode::pruned,
+                 "the node has only a snapshot yet; choose another one with --node"};
+
+  auto output = Output::open(file);
+  if (!output) return output.error();
+  write_export_header(output->stream(), cluster, *first, *head);
+  ledger::Chain chain(ledger::cluster_id(cluster));
+  const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
+  const auto write = [&](const ledger::Block& block) -> Result<void> {
+    if (auto linked = link_exported(chain, *first, block); !linked) return linked;
+    if (!fills_terminal) {
+      show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head->value()));
+    }
+    write_export_block(output->stream(), block);
+    return output->check();
+  };
+  auto done = read_blocks(*connection->client, call, *first, *head, write);
+  if (done) done = output->finish();
+  if (!done) return done.error();
+  const std::string pruned =
+      *first > Height(1) ? fmt::format("; those below {} are pruned", first->value()) : "";
+  return print(
+      options,
+      {{"file", file},
+       {"first_block", first->value()},
+       {"height", chain.height().value()},
+       {"head", chain.hash().hex()}},
+      fmt::format("exported {} blocks to {}{}; head {}", head->value() + 1 - first->value(),
+                  output->name(), pruned, chain.hash().hex()));
+}
+
+}  // namespace
+
+void add_log_commands(CommandLine& line) {
+  const auto log = std::make_shared<LogArguments>();
+  auto* log_app = line.add(line.app, "log", "Show the history as a chain of blocks",
+                           [=](const CommonOptions& options) { return show_log(options, *log); });
+  log_app->add_option("--node", log->node, "Ask only this node");
+  const CLI::Range heights(std::uint64_t{1}, std::uint64_t{1} << 62, "HEIGHT");
+  auto* from = log_app->add_option("--from", log->from, "First height")->check(heights);
+  log_app->add_option("--to", log->to, "Last height [the newest block]")->check(heights);
+  log_app->add_option("--last", log->last, "Number of blocks")->check(heights)->excludes(from);
+  log_app->add_flag("--full", log->full, "Do not cut hashes, keys, values and operations");
+  log_app
+      ->add_flag("--before-upgrade", log->before_upgrade, "Show the chain that `upgrade` has kept")
+      ->excludes("--node");
+
+  const auto file = std::make_shared<std::string>();
+  auto* export_app = line.add(
+      line.app, "export", "Write the whole history to a file",
+      [=](const CommonOptions& options) { return export_chain(options, *file, log->node); });
+  line.add_output(*export_app, "to", *file, "The file; - is standard output")->required();
+  export_app->add_option("--node", log->node, "Ask only this node");
+}
+
+}  // namespace paxledger::cli

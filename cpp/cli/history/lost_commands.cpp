@@ -1,0 +1,138 @@
+// lost show and lost dismiss: the blocks that a node had, and the majority lacks.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iostream>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "cli/cluster/status_command.hpp"
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/history/block_view.hpp"
+#include "cli/terminal/escape.hpp"
+#include "client/block_reader.hpp"
+#include "storage/lost_blocks.hpp"
+#include "storage/posix_disk.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// Adds the hashes that the cluster has at the heights of a file. False if it does not tell all.
+bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
+                       const storage::LostFile& file, std::set<Digest>& hashes) {
+  const auto leader = std::ranges::find_if(nodes, [](const Json& node) {
+    return is_ready(node) && get_or(node, "role", std::string()) == "leader";
+  });
+  if (leader == nodes.end()) return false;
+  const Height oldest(get_or(*leader, "first_block", std::uint64_t{1}));
+  const Height newest(get_or(*leader, "height", std::uint64_t{0}));
+  const auto read = client::read_blocks(
+      *connection.client, {.endpoint = static_cast<std::size_t>(leader - nodes.begin())},
+      std::max(file.first, oldest), std::min(file.last, newest),
+      [&](const ledger::Block& block) -> Result<void> {
+        hashes.insert(block.hash);
+        return {};
+      });
+  return read.ok() && oldest <= file.first;
+}
+
+// Lists {"node": …, "files": […], "blocks": […]}, or a table. False if the node keeps no blocks.
+Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
+                          const std::vector<Json>& nodes, NodeId node, Listing& listing) {
+  storage::PosixDisk disk;
+  const auto files =
+      storage::list_lost_blocks(disk, {connection.configuration->node_directory(node).string()});
+  if (!files) return files.error();
+  if (files->empty()) return false;
+  Json members{{"node", node.value()}, {"files", Json::array()}};
+  for (const storage::LostFile& file : *files) members["files"].push_back(file.path);
+  listing.open(members, "blocks");
+  listing.add_text(fmt::format(
+      "Node {} had blocks that the majority lacks. Either other nodes were put back to an older "
+      "state, and these writes are lost; or the blocks were forged.\n\n",
+      node.value()));
+  BlockLister lister{&listing, options.json(), true};
+  std::set<Digest> left_out;
+  for (const storage::LostFile& file : *files) {
+    if (!add_agreed_hashes(connection, nodes, file, left_out)) {
+      std::cerr << "warning: cannot compare " << escape(file.path)
+                << " with the history of the leader; the cluster may have its first blocks\n";
+    }
+    const auto read = storage::read_lost_blocks(disk, file, [&](const ledger::Block& block) {
+      return left_out.insert(block.hash).second ? lister(block) : Result<void>();
+    });
+    if (!read) return read.error();
+  }
+  listing.close();
+  listing.add_text(
+      fmt::format("{}\nRepeat the writes that you need, then run `paxledger lost dismiss {}`.\n",
+                  lister.blocks == 0 ? "None of them could be kept.\n" : "", node.value()));
+  return true;
+}
+
+Result<ExitCode> show_lost(const CommonOptions& options) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  if (!connection->configuration || connection->data_dir.empty()) {
+    return Error{ErrorCode::configuration,
+                 "this command reads the files of a node; run it on that machine, with its "
+                 "cluster.yaml"};
+  }
+  const auto nodes = node_status(*connection);
+  const auto here = connection->configuration->nodes_here();
+  Listing listing(options);
+  listing.open(Json::object(), "nodes");
+  bool has_any = false;
+  for (const NodeId node : here) {
+    const auto found = list_lost_of(options, *connection, nodes, node, listing);
+    if (!found) return listing.fail(found.error());
+    has_any |= *found;
+  }
+  listing.close();
+  for (const Json& node : nodes) {
+    const NodeId id(get_or(node, "node", std::uint32_t{0}));
+    if (node.value("lost_writes", Json()).is_null() || std::ranges::count(here, id) > 0) continue;
+    has_any = true;
+    listing.add_text(
+        fmt::format("Node {} keeps such blocks; run this command on its machine.\n", id.value()));
+  }
+  if (!has_any) listing.add_text("no node of this machine keeps blocks that the majority lacks\n");
+  return listing.finish();
+}
+
+Result<ExitCode> dismiss_lost(const CommonOptions& options, std::uint32_t node) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto nodes = node_status(*connection);
+  const auto found = std::ranges::find(
+      nodes, node, [](const Json& each) { return get_or(each, "node", std::uint32_t{0}); });
+  if (found == nodes.end()) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("unknown node {}; `paxledger status` shows the nodes", node)};
+  }
+  const client::CallOptions call{.endpoint = static_cast<std::size_t>(found - nodes.begin())};
+  const auto answer = connection->client->admin("dismiss", {}, call).get();
+  if (!answer.ok()) return answer.error();
+  const bool dismissed = get_or(parse(answer.value.view()), "dismissed", false);
+  return print(options, {{"node", node}, {"dismissed", dismissed}},
+               dismissed ? fmt::format("dismissed the blocks of node {}", node)
+                         : fmt::format("node {} has nothing to dismiss", node));
+}
+
+}  // namespace
+
+void add_lost_commands(CommandLine& line) {
+  CLI::App& lost = *line.app.add_subcommand("lost", "Show and dismiss writes that may be lost");
+  lost.require_subcommand(1);
+  line.add(lost, "show", "Show the blocks that this machine's nodes had and the majority lacks",
+           show_lost);
+  const auto node = std::make_shared<std::uint32_t>();
+  line.add(lost, "dismiss", "End the warning of a node, and give up its blocks",
+           [=](const CommonOptions& options) { return dismiss_lost(options, *node); })
+      ->add_option("node", *node, "Its id")
+      ->required();
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,380 @@
+// verify: checks every chain, and compares them with each other; or checks a receipt or a backup.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <istream>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/history/divergence.hpp"
+#include "cli/history/export_file.hpp"
+#include "cli/history/file_kind.hpp"
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/format.hpp"
+#include "cli/terminal/progress.hpp"
+#include "cli/terminal/streams.hpp"
+#include "client/block_reader.hpp"
+#include "client/receipt.hpp"
+#include "compat/old_directory.hpp"
+#include "engine/snapshot.hpp"
+#include "ledger/checkpoint.hpp"
+#include "storage/posix_disk.hpp"
+#include "storage/verify.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// A node reads its whole chain from its disk.
+constexpr auto kVerifyTimeout = std::chrono::minutes(10);
+
+// The chain of a node, a data directory or an export.
+struct VerifiedChain {
+  std::string name;
+  std::string verdict = "intact";  // "repairing", "damaged", "diverged" or "not read"
+  std::string error;               // why it is repairing or not read
+  std::uint64_t blocks = 0;        // the intact ones
+  std::uint64_t bytes = 0;
+  std::uint64_t first = 1;  // the blocks below it are pruned
+  std::uint64_t height = 0;
+  std::string head;
+  Json problems = Json::array();
+  Json repair;
+
+  void add_problem(const char* kind, std::uint64_t at, const std::string& text) {
+    verdict = kind;
+    problems.push_back({{"file", ""}, {"offset", 0}, {"height", at}, {"text", text}});
+  }
+};
+
+VerifiedChain not_read(const std::string& name, const Error& error) {
+  VerifiedChain chain{.name = name};
+  chain.verdict = error.code == ErrorCode::repairing ? "repairing" : "not read";
+  chain.error = error.message;
+  return chain;
+}
+
+VerifiedChain chain_of(const std::string& name, const client::Outcome& answer) {
+  if (!answer.ok()) return not_read(name, answer.error());
+  const Json json = parse(answer.value.view());
+  VerifiedChain chain{.name = name};
+  chain.blocks = get_or(json, "blocks", std::uint64_t{0});
+  chain.bytes = get_or(json, "bytes", std::uint64_t{0});
+  chain.first = get_or(json, "first_block", chain.first);
+  chain.height = get_or(json, "height", chain.blocks);
+  chain.head = get_or(json, "head", std::string());
+  if (json.contains("problems")) chain.problems = json["problems"];
+  if (!chain.problems.empty()) {
+    chain.verdict = "damaged";
+  } else if (get_or(json, "repairing", false)) {
+    chain.verdict = "repairing";
+    chain.repair = json.value("repair", Json());
+    chain.error = get_or(chain.repair, "reason", std::string());
+  } else if (!get_or(json, "ok", false)) {
+    chain.add_problem("damaged", 0, get_or(json, "error", std::string("no reason given")));
+  }
+  return chain;
+}
+
+VerifiedChain chain_of(const std::string& name, const Result<storage::VerifyReport>& report) {
+  if (!report) return not_read(name, report.error());
+  VerifiedChain chain{.name = name};
+  chain.blocks = report->blocks;
+  chain.bytes = report->bytes;
+  chain.first = report->first.value();
+  chain.height = report->height.value();
+  chain.head = report->hash.hex();
+  for (const auto& problem : report->problems) {
+    chain.add_problem("damaged", problem.height.value(), problem.text);
+    chain.problems.back()["file"] = problem.file;
+    chain.problems.back()["offset"] = problem.offset;
+  }
+  return chain;
+}
+
+// Adds a problem to every intact chain that tells another history than the majority.
+Result<void> compare(
+    std::vector<VerifiedChain>& chains,
+    const std::function<Result<std::string>(std::size_t chain, std::uint64_t height)>& hash_at) {
+  std::vector<std::size_t> intact;
+  std::vector<ComparedChain> compared;
+  for (std::size_t i = 0; i < chains.size(); ++i) {
+    if (chains[i].verdict != "intact") continue;
+    intact.push_back(i);
+    compared.push_back({chains[i].height,
+                        [&, i](std::uint64_t height) {
+                          return height == chains[i].height ? Result<std::string>(chains[i].head)
+                                                            : hash_at(i, height);
+                        },
+                        std::max<std::uint64_t>(1, std::min(chains[i].first, chains[i].height))});
+  }
+  const auto divergences = find_divergences(compared, chains.size());
+  if (!divergences) return divergences.error();
+  for (std::size_t i = 0; i < intact.size(); ++i) {
+    const auto& divergence = (*divergences)[i];
+    if (!divergence) continue;
+    chains[intact[i]].add_problem(
+        "diverged", divergence->height,
+        fmt::format("block {} has the hash {}, but {} has {}", divergence->height, divergence->hash,
+                    chains[intact[divergence->other]].name, divergence->other_hash));
+  }
+  return {};
+}
+
+std::string text_of(const std::vector<VerifiedChain>& chains) {
+  Rows rows = {{"CHAIN", "VERDICT", "HEIGHT", "HEAD", "BLOCKS", "SIZE"}};
+  std::string details;
+  for (const VerifiedChain& chain : chains) {
+    rows.push_back({escape_message(chain.name), chain.verdict, std::to_string(chain.height),
+                    chain.head.substr(0, kHashDigits), std::to_string(chain.blocks),
+                    format_size(chain.bytes)});
+    if (chain.first > 1)
+      details += fmt::format("{}: the blocks below {} are pruned\n", chain.name, chain.first);
+    if (!chain.error.empty()) details += fmt::format("{}: {}\n", chain.name, chain.error);
+    for (const Json& problem : chain.problems) {
+      const auto file = get_or(problem, "file", std::string());
+      details += chain.name + ": ";
+      if (!file.empty()) {
+        details += fmt::format("{}, offset {}, block {}: ", file,
+                               get_or(problem, "offset", std::uint64_t{0}),
+                               get_or(problem, "height", std::uint64_t{0}));
+      }
+      details += get_or(problem, "text", std::string()) + "\n";
+    }
+  }
+  return format_table(rows) + escape_message(details);
+}
+
+ExitCode print_chains(const CommonOptions& options, const std::vector<VerifiedChain>& chains) {
+  Json list = Json::array();
+  for (const VerifiedChain& chain : chains) {
+    Json& json = list.emplace_back(Json{{"name", chain.name},
+                                        {"ok", chain.verdict == "intact"},
+                                        {"verdict", chain.verdict},
+                                        {"blocks", chain.blocks},
+                                        {"bytes", chain.bytes},
+                                        {"first_block", chain.first},
+                                        {"height", chain.height},
+                                        {"head", chain.head},
+                                        {"problems", chain.problems}});
+    if (!chain.error.empty()) json["error"] = chain.error;
+    if (!chain.repair.is_null()) json["repair"] = chain.repair;
+  }
+  const auto any = [&](std::string_view verdict) {
+    return std::any_of(chains.begin(), chains.end(),
+                       [verdict](const VerifiedChain& chain) { return chain.verdict == verdict; });
+  };
+  const ExitCode code = any("damaged") || any("diverged") ? ExitCode::corrupt
+                        : any("not read")                 ? ExitCode::other
+                        : any("repairing")                ? ExitCode::no_quorum
+                                                          : ExitCode::ok;
+  print(options, {{"ok", code == ExitCode::ok}, {"chains", std::move(list)}}, text_of(chains));
+  return code;
+}
+
+// `root` itself, or the directories of nodes in it.
+std::vector<std::string> data_directories(const std::string& root) {
+  std::vector<std::string> found;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(root, error)) {
+    if (entry.is_directory(error) && entry.path().filename().string().starts_with("node-")) {
+      found.push_back(entry.path());
+    }
+  }
+  std::sort(found.begin(), found.end());
+  if (found.empty()) found.push_back(root);
+  return found;
+}
+
+// Checks the entries against the checkpoint. The head ties the snapshot to the cluster's blocks.
+Result<storage::ChainHead> decode_snapshot(storage::SnapshotReader& reader) {
+  std::optional<engine::SnapshotDecoder> decoder;
+  const auto read = reader.read_all([&](const SharedBytes& piece) -> Result<void> {
+    if (!decoder) {
+      const auto record = ledger::decode_checkpoint(piece.view());
+      decoder.emplace(record ? record->checkpoint.cluster : ClusterId());
+    }
+    return decoder->add(piece.view());
+  });
+  if (!read) return read.error();
+  const auto state = decoder ? decoder->finish() : Error{ErrorCode::damaged, "it is empty"};
+  if (!state) return state.error();
+  return storage::ChainHead{state->height(), state->head().hash};
+}
+
+// Verifies and compares directories that all have today's format, or all the old one.
+Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
+                                                const std::vector<std::string>& directories,
+                                                bool are_old) {
+  std::vector<VerifiedChain> chains;
+  std::vector<Result<storage::VerifyReport>> reports;
+  for (const std::string& directory : directories) {
+    const auto progress = [&](std::uint64_t done, std::uint64_t total) {
+      show_progress(
+          fmt::format("{} of {} checked in {}", format_size(done), format_size(total), directory));
+    };
+    show_progress("checking " + directory);
+    reports.push_back(are_old
+                          ? compat::verify_old_directory(disk, directory)
+                          : storage::verify_directory(disk, directory, progress, decode_snapshot));
+    chains.push_back(chain_of(directory, reports.back()));
+  }
+  const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
+    return Result<std::string>(reports[i]->hashes[height - chains[i].first].hex());
+  });
+  if (!compared) return compared.error();
+  return chains;
+}
+
+Result<ExitCode> verify_directories(const CommonOptions& options, const std::string& root) {
+  storage::PosixDisk disk;
+  std::vector<VerifiedChain> chains;
+  for (const bool are_old : {false, true}) {
+    auto directories = data_directories(root);
+    std::erase_if(directories, [&](const std::string& directory) {
+      return compat::is_old_directory(disk, directory) != are_old;
+    });
+    if (directories.empty()) continue;
+    const auto alike = verify_alike(disk, directories, are_old);
+    if (!alike) return alike.error();
+    chains.insert(chains.end(), alike->begin(), alike->end());
+  }
+  return print_chains(options, chains);
+}
+
+Result<ExitCode> verify_history(const CommonOptions& options, net::InputFile& file) {
+  TextBuffer text(file);
+  std::istream in(&text);
+  const auto summary = verify_export(in);
+  if (!text.status()) return text.status().error();
+  if (!summary) return Error{summary.error().code, file.name() + ": " + summary.error().message};
+  VerifiedChain chain{.name = file.name()};
+  chain.first = summary->first.value();
+  chain.height = summary->height.value();
+  chain.blocks = chain.height + 1 - chain.first;
+  chain.bytes = summary->bytes;
+  chain.head = summary->hash.hex();
+  if (!summary->problem.empty()) {
+    chain.add_problem("damaged", summary->height.value() + 1, summary->problem);
+  }
+  return print_chains(options, {chain});
+}
+
+struct VerifyArguments {
+  std::optional<std::uint32_t> node;
+  std::string data_dir;  // of nodes that do not run
+  std::string history;   // a file of `paxledger export`
+  std::string file;      // a receipt, a backup, or one of those two
+  std::string keys;      // a cluster.pub
+};
+
+Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFile& file,
+                                     const std::string& keys_file) {
+  constexpr std::size_t kReceiptBytesMax = std::size_t{1} << 26;
+  if (keys_file.empty()) {
+    return Error{ErrorCode::configuration,
+                 "a receipt requires --keys, with what `paxledger member keys` printed"};
+  }
+  const auto keys = client::read_keys(keys_file);
+  if (!keys) return keys.error();
+  const auto bytes = file.read(kReceiptBytesMax);
+  if (!bytes) return bytes.error();
+  const auto write = client::verify_receipt(*bytes, *keys);
+  if (!write) return write.error();
+  const std::string time = format_time(write->time.microseconds());
+  Json json{{"ok", true}};
+  set_bytes(json, "key", write->key);
+  set_bytes(json, "value", write->value);
+  json["revision"] = write->revision.value();
+  json["height"] = write->height.value();
+  json["time"] = time;
+  return print(
+      options, json,
+      fmt::format("valid receipt: put {} {}, revision {}, block {}, {}", escape(write->key),
+                  shorten(write->value), write->revision.value(), write->height.value(), time));
+}
+
+// Verifies a file as what it is.
+Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments& arguments) {
+  const bool is_history = !arguments.history.empty();
+  std::error_code missing;
+  if (std::filesystem::is_directory(arguments.file, missing) && arguments.file != kStandardInput) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} is a folder; use `paxledger verify --data-dir {}`", arguments.file,
+                             shell_word(arguments.file))};
+  }
+  auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
+  const auto start = file ? file->peek(kFileStartBytes) : file.error();
+  if (!start) return start.error();
+  if (auto known = check_version(*start, client::kReceiptMagic); !known) return known.error();
+  const FileKind kind = kind_of_file(*start);
+  if (kind == FileKind::history && !arguments.keys.empty()) {
+    return Error{ErrorCode::configuration,
+                 "--keys is for receipts and backups; the signatures in an export are not checked"};
+  }
+  if (kind == FileKind::history ||
+      (is_history && (kind == FileKind::unknown || kind == FileKind::empty))) {
+    return verify_history(options, *file);
+  }
+  if (!is_history && kind == FileKind::backup) return verify_backup(options, *file, arguments.keys);
+  if (!is_history && kind == FileKind::receipt)
+    return verify_receipt_file(options, *file, arguments.keys);
+  return Error{
+      is_history || !arguments.keys.empty() ? ErrorCode::unverified : ErrorCode::configuration,
+      fmt::format(
+          "{} is {}, not {}", file->name(), describe(kind),
+          is_history ? "a file of `paxledger export`" : "a receipt, a backup or an export")};
+}
+
+Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
+  if (!arguments.file.empty() || !arguments.history.empty()) return verify_file(options, arguments);
+  if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto endpoints = connection->select(arguments.node);
+  if (!endpoints) return endpoints.error();
+  show_progress("waiting while the nodes check their histories");
+  const auto answers = connection->ask("verify", *endpoints, kVerifyTimeout);
+  std::vector<VerifiedChain> chains;
+  for (std::size_t i = 0; i < endpoints->size(); ++i) {
+    chains.push_back(chain_of(connection->name((*endpoints)[i]), answers[i]));
+  }
+  const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
+    std::string hash;
+    const auto read =
+        read_blocks(*connection->client, {.endpoint = (*endpoints)[i]}, Height(height),
+                    Height(height), [&](const ledger::Block& block) -> Result<void> {
+                      hash = block.hash.hex();
+                      return {};
+                    });
+    return read ? Result<std::string>(hash) : Result<std::string>(read.error());
+  });
+  if (!compared) return compared.error();
+  return print_chains(options, chains);
+}
+
+}  // namespace
+
+void add_verify_command(CommandLine& line) {
+  const auto arguments = std::make_shared<VerifyArguments>();
+  auto* app =
+      line.add(line.app, "verify", "Verify the history of every node, a receipt or a backup",
+               [=](const CommonOptions& options) { return verify(options, *arguments); });
+  auto* node = app->add_option("--node", arguments->node, "Only this node");
+  auto* data_dir =
+      add_path(*app, "--data-dir", arguments->data_dir, "Data directory of nodes that do not run")
+          ->excludes(node);
+  line.add_input(*app, "--history", arguments->history, "File of `paxledger export`")
+      ->excludes(node)
+      ->excludes(data_dir);
+  auto* file = line.add_input(*app, "proof", arguments->file,
+                              "File of `paxledger put --receipt`, `backup` or `export`")
+                   ->excludes(node, data_dir)
+                   ->excludes("--history");
+  add_keys_option(line, *app, arguments->keys, "File of `paxledger member keys`")->needs(file);
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,421 @@
+// init and join.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <memory>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "base/text.hpp"
+#include "cli/cluster/first_configuration.hpp"
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/members/nodes.hpp"
+#include "cli/members/own_address.hpp"
+#include "cli/members/ports.hpp"
+#include "cli/terminal/progress.hpp"
+#include "config/node_list.hpp"
+#include "config/replace_file.hpp"
+#include "control/start_plan.hpp"
+#include "control/voters.hpp"
+#include "kv/user.hpp"
+#include "net/input_file.hpp"
+#include "net/key_file.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+using control::Voters;
+
+struct Machine {
+  std::string listen;
+  std::string advertise;
+  Ports ports;
+  bool starts = true;
+  Duration wait{0};
+  bool has_wait = false;
+
+  // A new node may have much to copy, but connections come soon or never.
+  [[nodiscard]] Duration wait_for_node() const {
+    return has_wait ? wait : std::chrono::minutes(10);
+  }
+  [[nodiscard]] Duration wait_for_peers() const {
+    return has_wait ? wait : std::chrono::seconds(30);
+  }
+
+  [[nodiscard]] config::NodeEntry entry(const std::string& host, const std::string& key) const {
+    return ports.applied_to(
+        {NodeId(1), {host, 7201}, {host, kClientPort}, {"127.0.0.1", 7301}, key});
+  }
+};
+
+Error exists_already(const config::Configuration& configuration) {
+  return {ErrorCode::configuration,
+          fmt::format("{} exists, so this machine belongs to a cluster already; `paxledger up` "
+                      "starts its node. For a new node, use an empty folder",
+                      configuration.file.string())};
+}
+
+// `note` is one more line of comment, or empty.
+Result<void> write_configuration(const config::Configuration& configuration,
+                                 const std::string& note = {}) {
+  std::string text =
+      "# The nodes of the cluster. When they change, this machine keeps the newest in "
+      "data/nodes.yaml.\n" +
+      (note.empty() ? "" : note + "\n") + configuration.nodes_text();
+  if (!configuration.listen.empty()) text += "listen: \"" + configuration.listen + "\"\n";
+  // The name may be invalid.
+  const auto valid = config::parse_configuration(text, configuration.file);
+  if (!valid) return valid.error();
+  const config::AddressBook book{.seen = valid->nodes, .seen_version = valid->nodes_version};
+  if (auto written = book.write(configuration.book_file()); !written) return written;
+  return config::replace_file_durably(configuration.file, text);
+}
+
+Result<std::unique_ptr<control::LocalCluster>> start(const CommonOptions& options,
+                                                     const Machine& machine) {
+  auto cluster = local_cluster(options);
+  if (!cluster) return cluster;
+  if (auto served = (*cluster)->up(machine.wait_for_node()); !served) return served.error();
+  return cluster;
+}
+
+Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
+                      const std::string& name) {
+  // The random part keeps clusters of one name apart.
+  const std::string full_name = fmt::format("{}-{:08x}", name, std::random_device()());
+  if (!config::is_plain_name(full_name)) {
+    return Error{
+        ErrorCode::configuration,
+        fmt::format("--name: found '{}', expected 1 to 55 letters, digits, '-', '_' and '.'",
+                    name)};
+  }
+  auto made = new_configuration(options);
+  if (!made) return made.error();
+  config::Configuration& configuration = *made;
+  if (std::filesystem::exists(configuration.file)) return exists_already(configuration);
+  if (auto empty = check_no_node(configuration, false); !empty) return empty.error();
+  const auto address = own_address(machine.listen, machine.advertise, {});
+  if (!address) return address.error();
+  configuration.listen = address->listen;
+  configuration.cluster = full_name;
+  configuration.nodes_version = 1;
+  const auto keys = net::read_or_make_key(configuration.secret_key_file(NodeId(1)));
+  if (!keys) return keys.error();
+  configuration.nodes = {machine.entry(address->host, keys->public_key)};
+  if (auto marked = control::mark_uninitialized(configuration); !marked) return marked.error();
+  if (auto written = write_configuration(configuration); !written) return written.error();
+  if (!machine.starts) {
+    return print(options, {{"cluster", configuration.cluster}},
+                 "start the node; then `paxledger member add` lets another machine join");
+  }
+  const auto cluster = start(options, machine);
+  if (!cluster) return cluster.error();
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  Json commands = Json::array();
+  std::string text =
+      "node 1 is running. Run one of these commands on each of two other machines, "
+      "within an hour:\n";
+  for (int other = 0; other < 2; ++other) {
+    const auto command = invite(*connection->client, *connection->configuration, 0);
+    if (!command) return command.error();
+    commands.push_back(*command);
+    text += "\n" + *command + "\n";
+  }
+  return print(options, {{"cluster", configuration.cluster}, {"commands", commands}}, text);
+}
+
+// The key of a machine whose join has not ended. With it, the next try finds the entry of the last.
+std::filesystem::path joining_key_file(const config::Configuration& configuration) {
+  return configuration.data_dir / "joining.key";
+}
+
+// Adds `own` under the id that the token names, or a new one, or that of an earlier try.
+Result<void> add_this_machine(config::Configuration& list, const Token& token, const Voters& voters,
+                              config::NodeEntry own) {
+  std::uint32_t id = token.node;
+  if (const config::NodeEntry* const earlier = list.find_key(own.key)) {
+    id = earlier->id.value();
+    if (token.node != 0 && token.node != id) {
+      return Error{ErrorCode::configuration,
+                   fmt::format("this folder has begun to join as node {0}, but the token is for "
+                               "node {1}; run `paxledger member remove {0}` on another machine",
+                               id, token.node)};
+    }
+    std::erase_if(list.nodes, [&](const auto& each) { return each.key == own.key; });
+  } else if (id == 0) {
+    // A node that is being replaced may come back.
+    id = std::max(list.nodes.back().id.value(), voters.empty() ? 0 : *voters.rbegin()) + 1;
+  } else if (list.find(NodeId(id)) != nullptr) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("another machine has joined as node {0}; `paxledger member replace "
+                             "{0}` there lets this one take its place",
+                             id)};
+  }
+  own.id = NodeId(id);
+  list.nodes.push_back(std::move(own));
+  return {};
+}
+
+// Takes `own` out of the list again, so that the same token works for the next try.
+Error give_up(client::Client& client, const config::Configuration& joined,
+              const config::NodeEntry& own) {
+  const auto left = config::change_nodes(client, joined, [&](config::Configuration& list) {
+    std::erase_if(list.nodes, [&](const auto& each) { return each.key == own.key; });
+    return Result<void>();
+  });
+  std::error_code ignored;
+  if (left) std::filesystem::remove(joining_key_file(joined), ignored);
+  return {ErrorCode::io,
+          fmt::format("not joined: the cluster does not reach this machine at {}. Open that port, "
+                      "or name the address that the other machines must use with --advertise, and "
+                      "run the command again{}",
+                      own.peer.text(),
+                      left ? ""
+                           : fmt::format(". To give up, run `paxledger member remove {}` there",
+                                         own.id.value()))};
+}
+
+Result<std::unique_ptr<client::Client>> connect_with_token(const net::Address& server,
+                                                           const Token& token) {
+  client::Options to;
+  to.endpoints = {server.tcp()};
+  to.server_keys = {{to.endpoints.front(), token.server_key}};
+  to.secret_key = token.secret_key;
+  to.cluster = ledger::cluster_id(token.cluster);
+  to.cluster_name = token.cluster;
+  return client::Client::connect(std::move(to));
+}
+
+Result<Voters> ask_for_voters(client::Client& client, const net::Address& server) {
+  const auto status = client.admin("status").get();
+  if (status.code == ErrorCode::unauthorized) {
+    return Error{status.code,
+                 "the token was used, has expired, or is for another node; `paxledger member add` "
+                 "prints another one"};
+  }
+  if (status.code == ErrorCode::timeout) {
+    if (const auto found = net::resolve(server); !found) return found.error();
+    return Error{status.code, "no answer from " + server.text() +
+                                  "; check the address, and that the token is for this cluster"};
+  }
+  if (!status.ok()) return status.error();
+  return parse(status.value.view()).value("voters", Voters());
+}
+
+// The line of cluster.yaml by which a repeated join knows its own folder.
+std::string note_of(const net::KeyPair& token) {
+  return "# Joined with the token whose public key is " + token.public_key;
+}
+
+// Writes this machine into the list of nodes, and once the cluster reaches it, the list into its
+// cluster.yaml.
+Result<void> enter(config::Configuration configuration, const Machine& machine,
+                   const net::Address& server, const Token& token, const net::KeyPair& token_keys) {
+  if (auto empty = check_no_node(configuration, true); !empty) return empty;
+  const auto address = own_address(machine.listen, machine.advertise, server);
+  if (!address) return address.error();
+  configuration.cluster = token.cluster;
+  configuration.listen = address->listen;
+  const auto client = connect_with_token(server, token);
+  if (!client) return client.error();
+  show_progress("asking " + server.text());
+  const auto voters = ask_for_voters(**client, server);
+  if (!voters) return voters.error();
+  const auto keys = net::read_or_make_key(joining_key_file(configuration));
+  if (!keys) return keys.error();
+  const config::NodeEntry own = machine.entry(address->host, keys->public_key);
+  const config::Configuration alone{.nodes = {own}, .listen = address->listen};
+  const auto probe = PeerProbe::open(alone.listening(own.id).peer);
+  if (!probe) return probe.error();
+  const auto joined = config::change_nodes(
+      **client, configuration,
+      [&](config::Configuration& list) { return add_this_machine(list, token, *voters, own); });
+  if (!joined) return joined.error();
+  const bool checks = machine.starts || machine.wait_for_peers() > Duration::zero();
+  show_progress("waiting until the cluster reaches " + own.peer.text());
+  if (checks && !probe->is_reached(machine.wait_for_peers())) {
+    return give_up(**client, *joined, *joined->find_key(own.key));
+  }
+  // Withdraw the token first: once cluster.yaml exists, a repeated join does not come here.
+  const std::string user = std::string(kv::kUserPrefix) + token_keys.public_key;
+  const auto removed = (*client)->execute(kv::Remove{user}).get();
+  if (!removed.ok() && removed.code != ErrorCode::unauthorized) return removed.error();
+  return write_configuration(*joined, note_of(token_keys));
+}
+
+// Gives the key its lasting name, and says of which node it is.
+Result<NodeId> keep_key(const config::Configuration& joined) {
+  if (const auto joining = joining_key_file(joined); std::filesystem::exists(joining)) {
+    const auto keys = net::read_or_make_key(joining);
+    if (!keys) return keys.error();
+    if (const config::NodeEntry* const own = joined.find_key(keys->public_key)) {
+      std::filesystem::rename(joining, joined.secret_key_file(own->id));
+    }
+  }
+  if (joined.nodes_here().empty()) return exists_already(joined);
+  if (auto synced = net::sync_path(joined.data_dir); !synced) return synced.error();
+  return joined.nodes_here().front();
+}
+
+// Waits until the leader and the node hear each other, which proves the node's key and id, too.
+Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration timeout) {
+  const auto own = connection.select(id);
+  if (!own) return own.error();
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  do {
+    const auto leader = control::find_leader(*connection.client);
+    if (!leader) return leader.error();
+    const bool is_heard = std::ranges::any_of(
+        leader->nodes, [&](const auto& node) { return node.id == id && node.heard; });
+    const std::uint32_t leads = leader->nodes.front().id;
+    if (leads == id) return {};
+    const Json status = parse(connection.ask("status", *own).front().value.view());
+    for (const Json& peer : status.is_object() ? status.value("peers", Json()) : Json()) {
+      const bool is_leader = get_or(peer, "node", std::uint32_t{0}) == leads;
+      if (is_heard && is_leader && get_or(peer, "heard", false)) return {};
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  } while (std::chrono::steady_clock::now() < until);
+  return Error{ErrorCode::io,
+               fmt::format("node {0} runs, but it and the leader do not hear each other. Let all "
+                           "nodes reach {1} and each other, or correct the address with `paxledger "
+                           "member move {0}=HOST`. Then run this command again",
+                           id, connection.configuration->find(NodeId(id))->peer.text())};
+}
+
+// Lets this node and all others vote, if their number is odd: a fourth voter would not help to
+// survive more failures. Waits a while for those that are not heard, which may be starting.
+Result<Voters> let_vote(client::Client& client, std::uint32_t own, Duration patience) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(15);
+  return control::change_voters(client, patience, [&](Voters& voters, const auto& leader) {
+    Voters all = voters;
+    all.insert(own);
+    for (const auto& node : leader.nodes) {
+      if (node.heard || std::chrono::steady_clock::now() < until) all.insert(node.id);
+    }
+    if (all.size() % 2 == 1) voters = std::move(all);
+  });
+}
+
+// Shows how much of the history the new node has, while the result lives.
+std::jthread show_catching_up(const CommonOptions& options, std::uint32_t id) {
+  if (!is_progress_shown()) return {};
+  show_progress(fmt::format("starting node {}", id));
+  return std::jthread([options, id](const std::stop_token& stop) {
+    auto connection = connect(options);
+    if (!connection) return;
+    const auto all = *connection->select(std::nullopt);
+    while (!stop.stop_requested()) {
+      std::uint64_t top = 0;
+      std::optional<std::uint64_t> own;
+      for (const auto& answer : connection->ask("status", all, std::chrono::milliseconds(500))) {
+        const Json status = parse(answer.value.view());
+        const auto height = get_or(status, "height", std::uint64_t{0});
+        top = std::max(top, height);
+        if (get_or(status, "node", std::uint32_t{0}) == id) own = height;
+      }
+      if (own) show_progress(fmt::format("node {} has block {} of {}", id, *own, top));
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+  });
+}
+
+Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
+                      std::string_view server_text, const std::string& token_text) {
+  const auto token = Token::parse(token_text);
+  if (!token && Token::parse(server_text)) {
+    return Error{ErrorCode::configuration, "the address comes first: paxledger join HOST TOKEN"};
+  }
+  if (!token) return token.error();
+  const auto token_keys = net::key_pair_of(token->secret_key);
+  if (!token_keys) return token_keys.error();
+  server_text = trimmed(server_text);
+  if (server_text.starts_with("tcp://")) server_text.remove_prefix(6);
+  const auto server = net::parse_address(server_text, kClientPort);
+  if (!server) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("invalid address '{}': {}", server_text, server.error().message)};
+  }
+  const auto made = new_configuration(options);
+  if (!made) return made.error();
+  const config::Configuration& configuration = *made;
+  if (!std::filesystem::exists(configuration.file)) {
+    if (auto entered = enter(configuration, machine, *server, *token, *token_keys); !entered) {
+      return entered.error();
+    }
+  }
+  // After an earlier try with this token, only the rest is left to do.
+  const auto written = net::read_whole_file(configuration.file);
+  if (!written) return written.error();
+  if (std::ranges::count(text_lines(*written), note_of(*token_keys)) == 0) {
+    return exists_already(configuration);
+  }
+  const auto known = config::read_configuration(configuration.file);
+  if (!known) return known.error();
+  const auto own = keep_key(*known);
+  if (!own) return own.error();
+  const std::uint32_t id = own->value();
+  if (!machine.starts) {
+    return print(
+        options, {{"node", id}},
+        fmt::format("joined as node {0}; start it, then run `paxledger member add {0}` so that it "
+                    "votes",
+                    id));
+  }
+  std::jthread watcher = show_catching_up(options, id);
+  const auto cluster = start(options, machine);
+  if (!cluster) return cluster.error();
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  if (auto heard = wait_for_contact(*connection, id, machine.wait_for_peers()); !heard) {
+    return heard.error();
+  }
+  const auto now = let_vote(*connection->client, id, machine.wait_for_node());
+  if (!now) return now.error();
+  watcher = {};
+  return print(options, {{"node", id}, {"voters", *now}},
+               fmt::format("joined as node {}; the voters are {}{}", id, fmt::join(*now, ", "),
+                           now->contains(id) ? "" : ". It votes once another machine has joined"));
+}
+
+}  // namespace
+
+void add_join_commands(CommandLine& line) {
+  const auto machine = std::make_shared<Machine>();
+  const auto name = std::make_shared<std::string>("paxledger");
+  const auto add_common = [&](CLI::App& app) {
+    app.add_flag("!--no-start", machine->starts, "Only prepare the node, which a service starts");
+    auto* const wait =
+        add_duration(app, "--wait", machine->wait,
+                     "How long to wait for the node [10min; for the cluster to reach it: 30s]");
+    wait->each([machine](const std::string&) { machine->has_wait = true; });
+    app.add_option("--listen", machine->listen, "An IP address or a name of this machine")
+        ->type_name("HOST");
+    app.add_option("--advertise", machine->advertise,
+                   "The address or name that other machines use, if this one does not have it")
+        ->type_name("HOST");
+    machine->ports.add_options(app);
+  };
+  auto* init_app =
+      line.add(line.app, "init", "Create a cluster on this machine, which others can join",
+               [=](const CommonOptions& options) { return init(options, *machine, *name); });
+  add_common(*init_app);
+  init_app->add_option("--name", *name, "Of the cluster")->capture_default_str();
+
+  const auto server = std::make_shared<std::string>();
+  const auto token = std::make_shared<std::string>();
+  auto* join_app = line.add(
+      line.app, "join", "Join a cluster as a new node",
+      [=](const CommonOptions& options) { return join(options, *machine, *server, *token); });
+  join_app->add_option("address", *server, "Of a node, for clients: HOST:7101")->required();
+  join_app->add_option("token", *token, "That `paxledger member add` printed")->required();
+  add_common(*join_app);
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,278 @@
+// member list, keys, add, replace and remove.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <iostream>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/members/move_command.hpp"
+#include "cli/members/nodes.hpp"
+#include "cli/terminal/format.hpp"
+#include "client/signer_keys.hpp"
+#include "config/node_list.hpp"
+#include "control/voters.hpp"
+#include "net/key_file.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+using control::Voters;
+
+Duration patience_of(const CommonOptions& options) {
+  return options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(5);
+}
+
+Result<ExitCode> list(const CommonOptions& options) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  auto leader = control::find_leader(*connection->client);
+  if (!leader) return leader.error();
+  const auto [leads, heard, height] = leader->nodes.front();
+  std::sort(leader->nodes.begin(), leader->nodes.end());
+  Rows rows = {{"NODE", "VOTES", "BEHIND", "STATE"}};
+  Json members = Json::array();
+  for (const auto& node : leader->nodes) {
+    const bool votes = leader->voters.contains(node.id);
+    const std::uint64_t behind = height - std::min(height, node.height);
+    const std::string state = node.id == leads ? "leads"
+                              : node.heard     ? "follows"
+                                               : "cannot be reached";
+    members.push_back({{"node", node.id}, {"votes", votes}, {"behind", behind}, {"state", state}});
+    rows.push_back(
+        {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
+  }
+  return print(options, {{"epoch", leader->epoch}, {"members", members}}, format_table(rows));
+}
+
+Result<ExitCode> print_keys(const CommonOptions& options) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto keys = client::fetch_keys(*connection->client);
+  if (!keys) return keys.error();
+  const std::string text = ledger::to_text(*keys);
+  std::set<std::string> in_use;
+  for (const auto& status : connection->ask("status", *connection->select(std::nullopt))) {
+    in_use.insert(get_or(parse(status.value.view()), "signing_key", std::string()));
+  }
+  Json json{{"keys", Json::array()}, {"unconfirmed", Json::array()}, {"text", text}};
+  for (const auto& [node, key] : keys->keys) {
+    const std::string line = ledger::verifier_key(node, key);
+    json["keys"].push_back({{"node", node.value()}, {"key", line}});
+    if (in_use.contains(line)) continue;
+    json["unconfirmed"].push_back(node.value());
+    std::cerr << fmt::format(
+        "warning: node {} did not confirm its key, which may be revoked or a placeholder; run this "
+        "again when the node can be reached\n",
+        node.value());
+  }
+  return print(options, json, text);
+}
+
+struct TrustArguments {
+  std::string keys;  // a cluster.pub
+  std::string file;  // empty: that of the command line
+};
+
+Result<ExitCode> trust_keys(const CommonOptions& options, TrustArguments arguments) {
+  const auto keys = client::read_keys(arguments.keys);
+  if (!keys) return keys.error();
+  if (arguments.file.empty()) {
+    const auto connection = connect(options);
+    const auto file = connection ? connection->trust_file() : connection.error();
+    if (!file) return file.error();
+    arguments.file = *file;
+  }
+  if (auto done = client::replace_trusted_keys(arguments.file, *keys); !done) return done.error();
+  return print(options, {{"trust_file", arguments.file}}, "replaced the keys in " + arguments.file);
+}
+
+Result<ExitCode> change(const CommonOptions& options, const control::EditVoters& edit) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto voters = control::change_voters(*connection->client, patience_of(options), edit);
+  if (!voters) return voters.error();
+  return print(options, {{"voters", *voters}},
+               fmt::format("the voters are now {}", fmt::join(*voters, ", ")));
+}
+
+Result<Connection> connect_with_keys(const CommonOptions& options) {
+  auto connection = connect(options);
+  if (!connection || (connection->configuration && connection->configuration->has_keys())) {
+    return connection;
+  }
+  return Error{ErrorCode::configuration,
+               "machines can join a cluster with keys only; docs/guide/machines.md says how"};
+}
+
+Result<ExitCode> print_invitation(const CommonOptions& options, const Connection& connection,
+                                  std::uint32_t node) {
+  const auto command = invite(*connection.client, *connection.configuration, node);
+  if (!command) return command.error();
+  return print(options, {{"command", *command}},
+               "run this on the new machine within an hour:\n\n" + *command);
+}
+
+Result<ExitCode> add(const CommonOptions& options, const Voters& nodes) {
+  if (!nodes.empty()) {
+    return change(options,
+                  [&](Voters& voters, const auto&) { voters.insert(nodes.begin(), nodes.end()); });
+  }
+  auto connection = connect_with_keys(options);
+  if (!connection) return connection.error();
+  return print_invitation(options, *connection, 0);
+}
+
+// Errors: bad_request (there is no such node); no_quorum, if the cluster cannot serve without it.
+Result<void> check_dispensable(const control::Leader& leader, std::uint32_t node) {
+  const Voters& voters = leader.voters;
+  if (std::none_of(leader.nodes.begin(), leader.nodes.end(),
+                   [&](const auto& each) { return each.id == node; })) {
+    return Error{ErrorCode::bad_request,
+                 fmt::format("there is no node {}; `paxledger member add` adds a machine", node)};
+  }
+  const auto others = std::count_if(
+      leader.nodes.begin(), leader.nodes.end(),
+      [&](const auto& each) { return each.id != node && each.heard && voters.contains(each.id); });
+  if (!voters.contains(node) || static_cast<std::size_t>(others) > voters.size() / 2) return {};
+  return Error{ErrorCode::no_quorum,
+               fmt::format("without node {} only {} of {} voters can be reached, which is not a "
+                           "majority; start the others first",
+                           node, others, voters.size())};
+}
+
+Result<void> forget(Connection& connection, std::uint32_t node) {
+  const auto changed = change_nodes(*connection.client, *connection.configuration,
+                                    [&](config::Configuration& configuration) -> Result<void> {
+                                      std::erase_if(configuration.nodes, [&](const auto& each) {
+                                        return each.id == NodeId(node);
+                                      });
+                                      return {};
+                                    });
+  if (!changed) return changed.error();
+  // For the next command. The node of this machine stores it too, a moment later.
+  if (changed->secret_key.empty()) (void)config::store_nodes(*changed);
+  return {};
+}
+
+// The cluster refuses a removed node at once, so that one could not hear how its request ended.
+Result<void> check_elsewhere(const Connection& connection, std::uint32_t node) {
+  if (!connection.configuration || !connection.configuration->has_keys() ||
+      connection.configuration->nodes_here() != std::vector{NodeId(node)}) {
+    return {};
+  }
+  return Error{ErrorCode::configuration,
+               fmt::format("node {} is on this machine; run this command on another one", node)};
+}
+
+Result<ExitCode> replace(const CommonOptions& options, std::uint32_t node) {
+  auto connection = connect_with_keys(options);
+  if (!connection) return connection.error();
+  if (auto checked = check_elsewhere(*connection, node); !checked) return checked.error();
+  const auto leader = control::find_leader(*connection->client);
+  if (!leader) return leader.error();
+  if (auto checked = check_dispensable(*leader, node); !checked) return checked.error();
+  if (auto forgotten = forget(*connection, node); !forgotten) return forgotten.error();
+  return print_invitation(options, *connection, node);
+}
+
+Result<ExitCode> remove(const CommonOptions& options, std::uint32_t node) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  if (auto checked = check_elsewhere(*connection, node); !checked) return checked.error();
+  auto removed = change(options, [=](Voters& voters, const auto&) { voters.erase(node); });
+  if (!removed) return removed;
+  if (!connection->configuration || !connection->configuration->has_keys()) return removed;
+  if (auto forgotten = forget(*connection, node); !forgotten) return forgotten.error();
+  return removed;
+}
+
+// The others accept the new key at once, and this node uses it after its restart. If an earlier try
+// was interrupted in between, they accept only the new key.
+Result<ExitCode> renew_key(const CommonOptions& options) {
+  if (auto checked = check_is_file(options); !checked) return checked.error();
+  auto connection = connect_with_keys(options);
+  if (!connection) return connection.error();
+  const config::Configuration& configuration = *connection->configuration;
+  const auto here = configuration.nodes_here();
+  if (here.size() != 1) {
+    return Error{ErrorCode::configuration, "run this on the machine of the node"};
+  }
+  const NodeId node = here.front();
+  const auto file = configuration.secret_key_file(node);
+  const std::string next = file.string() + ".new";
+  const bool was_interrupted = std::filesystem::exists(next);
+  const auto keys = net::read_or_make_key(next);
+  if (!keys) return keys.error();
+  if (was_interrupted) {
+    auto client = connect_with(configuration, keys->secret_key);
+    if (!client) return client.error();
+    if ((*client)->admin("status").get().ok()) connection->client = std::move(*client);
+  }
+  const auto changed = change_nodes(*connection->client, configuration,
+                                    [&](config::Configuration& nodes) -> Result<void> {
+                                      for (auto& each : nodes.nodes) {
+                                        if (each.id == node) each.key = keys->public_key;
+                                      }
+                                      return {};
+                                    });
+  if (!changed) return changed.error();
+  // Until it hears of the change, the node would start with its old key.
+  if (auto stored = config::store_nodes(*changed); !stored) return stored.error();
+  std::error_code error;
+  std::filesystem::rename(next, file, error);
+  if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};
+  if (auto synced = net::sync_folder_of(file); !synced) return synced.error();
+  auto cluster = local_cluster(options);  // with the new key
+  if (!cluster) return cluster.error();
+  const bool is_service = (*cluster)->process(node).pid == 0;
+  if (!is_service) {
+    if (auto restarted = (*cluster)->restart(node); !restarted) return restarted.error();
+  }
+  return print(options, {{"node", node.value()}, {"key", keys->public_key}},
+               fmt::format("node {} has a new key{}", node.value(),
+                           is_service ? "; restart its service now" : ""));
+}
+
+}  // namespace
+
+void add_member_commands(CommandLine& line) {
+  auto& member = *line.app.add_subcommand("member", "Show and change the nodes of the cluster");
+  member.require_subcommand(1);
+  line.add(member, "list", "Show which nodes vote", list);
+  line.add(member, "keys", "Print the keys that sign checkpoints, to keep as cluster.pub",
+           print_keys);
+  const auto trust = std::make_shared<TrustArguments>();
+  CLI::App* const trusting =
+      line.add(member, "trust", "Replace the keys that verified reads remember",
+               [=](const CommonOptions& options) { return trust_keys(options, *trust); });
+  line.add_input(*trusting, "keys", trust->keys, "File of `paxledger member keys`")->required();
+  add_path(*trusting, "--trust-file", trust->file, "That of a Python client [the command's own]");
+  const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
+  line.add(member, "add", "Print the command with which a new machine joins; or let nodes vote",
+           [=](const CommonOptions& options) {
+             return add(options, Voters(nodes->begin(), nodes->end()));
+           })
+      ->add_option("node", *nodes, "Ids of nodes that do not vote yet");
+  const auto node = std::make_shared<std::uint32_t>(0);
+  line.add(member, "replace",
+           "Cut a node off, and print the command with which another machine takes its place",
+           [=](const CommonOptions& options) { return replace(options, *node); })
+      ->add_option("node", *node, "Its id")
+      ->required();
+  add_move_command(line, member);
+  line.add(member, "renew-key", "Give the node of this machine a new secret key, and restart it",
+           renew_key);
+  line.add(member, "remove", "Remove a node from the cluster",
+           [=](const CommonOptions& options) { return remove(options, *node); })
+      ->add_option("node", *node, "Its id")
+      ->required();
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,247 @@
+#include "cli/members/move_command.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include "cli/connection.hpp"
+#include "cli/members/own_address.hpp"
+#include "cli/members/ports.hpp"
+#include "config/node_list.hpp"
+#include "control/voters.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct MoveArguments {
+  std::vector<std::string> nodes;  // each NODE=HOST
+  Ports ports;
+};
+
+// The named nodes, with their new addresses. Errors: configuration.
+Result<std::vector<config::NodeEntry>> destinations(const config::Configuration& known,
+                                                    const MoveArguments& arguments) {
+  std::vector<config::NodeEntry> nodes;
+  for (const std::string& text : arguments.nodes) {
+    const auto invalid = [&](std::string_view why) {
+      return Error{ErrorCode::configuration, fmt::format("invalid move '{}': {}", text, why)};
+    };
+    std::uint32_t id = 0;
+    const auto [end, error] = std::from_chars(text.c_str(), text.c_str() + text.size(), id);
+    if (error != std::errc() || *end != '=') return invalid("expected NODE=HOST, as in 3=10.0.1.3");
+    const config::NodeEntry* const old = known.find(NodeId(id));
+    if (old == nullptr) return invalid("there is no such node; `paxledger status` shows them");
+    if (config::find_node(nodes, old->id) != nullptr) return invalid("the node is named twice");
+    const auto host = typed_host(end + 1);
+    if (!host) return host.error();
+    config::NodeEntry node = arguments.ports.applied_to(*old);
+    node.peer.host = node.client.host = *host;
+    if (node.peer.is_wildcard() || (node.peer.is_loopback() && !old->peer.is_loopback())) {
+      return invalid("other machines cannot reach that address");
+    }
+    const bool follows = old->http.host == old->peer.host || old->http.host == old->client.host;
+    if (follows && !old->http.is_loopback()) node.http.host = *host;
+    nodes.push_back(std::move(node));
+  }
+  return nodes;
+}
+
+void set_addresses(config::Configuration& list, const std::vector<config::NodeEntry>& moved) {
+  for (const config::NodeEntry& wanted : moved) {
+    const auto node = std::find_if(list.nodes.begin(), list.nodes.end(),
+                                   [&](const auto& each) { return each.id == wanted.id; });
+    if (node == list.nodes.end()) continue;  // it was removed while this machine was down
+    *node = {node->id, wanted.peer, wanted.client, wanted.http, node->key};
+  }
+}
+
+// Who answers at the addresses of a connection.
+struct Census {
+  control::Voters answering;
+  // Both are empty unless the cluster serves.
+  control::Voters voters;
+  control::Voters heard;  // by a node that serves
+
+  explicit Census(Connection& connection) {
+    for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
+      if (!answer.ok()) continue;
+      const Json status = parse(answer.value.view());
+      const auto node = get_or(status, "node", std::uint32_t{0});
+      answering.insert(node);
+      if (!get_or(status, "ready", false)) continue;
+      voters = status.value("voters", control::Voters());
+      heard.insert(node);
+      for (const Json& peer : status.value("peers", Json::array())) {
+        if (get_or(peer, "heard", false)) heard.insert(get_or(peer, "node", std::uint32_t{0}));
+      }
+    }
+  }
+};
+
+// At the new addresses and at the old ones. A cluster that elects a leader is not down, so this
+// waits while a majority answers and none serves.
+std::pair<Census, Census> take_census(Connection& before, Connection& after) {
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  for (;;) {
+    Census there(after);
+    Census serving = there.voters.empty() ? Census(before) : there;
+    const std::size_t answering = std::max(there.answering.size(), serving.answering.size());
+    if (!serving.voters.empty() || answering <= before.configuration->nodes.size() / 2 ||
+        std::chrono::steady_clock::now() >= until) {
+      return {std::move(there), std::move(serving)};
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+}
+
+// Changes the replicated list. Nothing if the cluster does not serve. Errors: no_quorum, if it
+// would stop serving.
+Result<std::optional<config::Configuration>> move_in_list(
+    Connection& before, Connection& after, const std::vector<config::NodeEntry>& moved) {
+  const auto both = take_census(before, after);
+  const Census& there = both.first;
+  const bool serves_there = !there.voters.empty();
+  const Census& census = both.second;
+  if (census.voters.empty()) return std::optional<config::Configuration>();
+  const auto edit = [&](config::Configuration& list) -> Result<void> {
+    const std::vector<config::NodeEntry> old = list.nodes;
+    set_addresses(list, moved);
+    const auto is_reached = [&](std::uint32_t id) {
+      const config::NodeEntry* const node = config::find_node(old, NodeId(id));
+      if (node == nullptr) return false;
+      const config::NodeEntry& next = *list.find(node->id);
+      if (next.peer == node->peer) return census.heard.contains(id);
+      return next.peer.port == node->peer.port && there.answering.contains(id);
+    };
+    const auto reached = static_cast<std::size_t>(std::ranges::count_if(census.voters, is_reached));
+    const std::size_t voters = census.voters.size();
+    if (list.nodes == old || voters == 1 || reached > voters / 2) return {};
+    return Error{ErrorCode::no_quorum,
+                 fmt::format("after this move only {} of {} voters could be reached, which is not "
+                             "a majority; move one node after another, or stop all nodes first",
+                             reached, voters)};
+  };
+  auto list =
+      config::change_nodes(*(serves_there ? after : before).client, *before.configuration, edit);
+  if (!list) return list.error();
+  return std::optional(std::move(*list));
+}
+
+// Makes the move last on this machine: as the new list, or else as a note for its node.
+Result<void> note_move(const config::Configuration& known,
+                       const std::optional<config::Configuration>& list,
+                       const std::vector<config::NodeEntry>& moved) {
+  if (list) {
+    if (auto stored = config::store_nodes(*list); !stored) return stored;
+  }
+  config::AddressBook book = known.book;
+  // From here on, an address of cluster.yaml that differs is outdated, not edited.
+  book.seen = known.written_nodes;
+  book.seen_version = known.written_version;
+  for (const config::NodeEntry& node : moved) {
+    if (list) {
+      std::erase_if(book.moves, [&](const config::Move& move) { return move.to.id == node.id; });
+    } else {
+      book.add(*known.find(node.id), node);
+    }
+  }
+  return book.write(known.book_file());
+}
+
+// Restarts the nodes of this machine that run with other addresses. Returns what is left to do.
+Result<std::string> restart_moved(const CommonOptions& options, const config::Configuration& known,
+                                  bool is_listed) {
+  const auto cluster = local_cluster(options);
+  if (!cluster) return cluster.error();
+  const config::Configuration& now = (*cluster)->configuration();
+  std::string advice;
+  for (const NodeId id : now.nodes_here()) {
+    // A running node follows the list, except for its own ports and the moves that it started with.
+    const bool has_moved = known.find(id) == nullptr || *known.find(id) != *now.find(id);
+    const bool has_notes = !is_listed || !known.book.moves.empty();
+    if (!has_moved && !(has_notes && known.nodes != now.nodes)) continue;
+    if (const auto local = net::resolve_local(now.listening(id).peer); !local) {
+      advice += fmt::format(
+          "\n{}. Start or restart node {} once it is; behind address "
+          "translation, write `listen: 0.0.0.0` into {}",
+          local.error().message, id.value(), now.file.filename().string());
+    } else if ((*cluster)->process(id).pid == 0) {
+      advice +=
+          fmt::format("\nnow start node {}: `paxledger up`, or restart its service", id.value());
+    } else if (auto restarted = (*cluster)->restart(id); !restarted) {
+      return restarted.error();
+    }
+  }
+  return advice;
+}
+
+Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& arguments) {
+  auto before = connect(options);
+  if (!before) return before.error();
+  if (!before->data_dir.empty()) {
+    if (auto checked = check_is_file(options); !checked) return checked.error();
+  }
+  if (!before->configuration || !before->configuration->has_keys()) {
+    return Error{ErrorCode::configuration,
+                 "this command needs the cluster.yaml of a cluster with keys. Without keys, that "
+                 "file alone has the addresses: run `paxledger down`, edit it, and `paxledger up`"};
+  }
+  const config::Configuration& known = *before->configuration;
+  const auto moved = destinations(known, arguments);
+  if (!moved) return moved.error();
+  config::Configuration next = known;
+  set_addresses(next, *moved);
+  const auto valid = config::parse_configuration(next.nodes_text(), "the new list of nodes");
+  if (!valid) return valid.error();
+  auto client = config::connect_with(next, before->client->options().secret_key);
+  if (!client) return client.error();
+  Connection after{next, std::move(*client), before->status_timeout};
+  const auto list = move_in_list(*before, after, *moved);
+  if (!list) return list.error();
+
+  const bool is_on_machine = known.secret_key.empty();
+  if (!is_on_machine && !*list) {
+    return Error{ErrorCode::no_quorum,
+                 "the cluster does not serve; run this command on each of its machines"};
+  }
+  Json nodes = Json::array();
+  std::vector<std::string> lines;
+  for (const config::NodeEntry& node : *moved) {
+    nodes.push_back({{"node", node.id.value()},
+                     {"peer", node.peer.text()},
+                     {"client", node.client.text()},
+                     {"http", node.http.text()}});
+    lines.push_back(fmt::format("node {} is at {}", node.id.value(), node.client.text()));
+  }
+  lines.emplace_back(*list ? "the cluster has the change. Run this command also on each machine "
+                             "that has moved or is down, unless it has run there"
+                           : "the cluster does not serve, so only this machine has the change. Run "
+                             "the same command on each other machine");
+  Result<std::string> advice = std::string();
+  if (is_on_machine) {
+    if (auto noted = note_move(known, *list, *moved); !noted) return noted.error();
+    advice = restart_moved(options, known, list->has_value());
+    if (!advice) return advice.error();
+  }
+  return print(options, {{"nodes", nodes}, {"replicated", list->has_value()}},
+               fmt::format("{}{}", fmt::join(lines, "\n"), *advice));
+}
+
+}  // namespace
+
+void add_move_command(CommandLine& line, CLI::App& member) {
+  const auto arguments = std::make_shared<MoveArguments>();
+  CLI::App* const app =
+      line.add(member, "move", "Change the addresses of nodes, also while the cluster is down",
+               [=](const CommonOptions& options) { return move_nodes(options, *arguments); });
+  app->add_option("moves", arguments->nodes, "Each NODE=HOST, such as 3=10.0.1.3")->required();
+  arguments->ports.add_options(*app);
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,202 @@
+// keygen; user list, add and remove.
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <iostream>
+#include <memory>
+#include <utility>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/format.hpp"
+#include "cli/terminal/progress.hpp"
+#include "cli/terminal/streams.hpp"
+#include "kv/user.hpp"
+#include "net/curve.hpp"
+#include "net/key_file.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+// For a secret. False unless standard output is a file.
+bool make_output_private() {
+  struct stat output {};
+  const bool is_file = ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
+  if (is_file) ::fchmod(STDOUT_FILENO, 0600);
+  return is_file;
+}
+
+Result<net::KeyPair> write_key_to_stream(const std::string& file) {
+  net::KeyPair keys = net::draw_key_pair();
+  if (is_standard_output(file)) make_output_private();
+  if (auto written = write_output(file, keys.secret_key + "\n"); !written) return written.error();
+  return keys;
+}
+
+Result<ExitCode> keygen(const CommonOptions& options, const std::string& file) {
+  const auto keys = is_stream(file) ? write_key_to_stream(file) : net::read_or_make_key(file);
+  if (!keys) return keys.error();
+  return print(options, {{"file", file}, {"key", keys->public_key}}, keys->public_key + "\n");
+}
+
+// What the user may do, e.g. `read all keys`.
+std::string rights_text(const kv::User& user) {
+  if (user.role == kv::Role::admin) {
+    return std::string("read and write all keys, and administer the cluster") +
+           (user.prefix.empty() ? "" : "; a prefix does not limit an administrator");
+  }
+  return fmt::format(
+      "{} {}", user.role == kv::Role::write ? "read and write" : "read",
+      user.prefix.empty() ? "all keys" : "keys that begin with \"" + escape(user.prefix) + "\"");
+}
+
+struct KnownUser {
+  std::string key;  // of the replicated state
+  kv::User user;
+};
+Result<std::vector<KnownUser>> read_users(client::Client& client) {
+  std::vector<KnownUser> users;
+  for (SharedBytes last;;) {
+    const auto page = client.scan(kv::kUserPrefix, last.view()).get();
+    if (!page) return page.error();
+    for (const kv::ScanItem& item : page->items) {
+      if (auto user = kv::parse_user(item.value.view())) {
+        users.push_back({std::string(item.key.view()), std::move(*user)});
+      }
+    }
+    if (!page->more) return users;
+    last = page->items.back().key;
+  }
+}
+
+Result<ExitCode> list_users(const CommonOptions& options) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto users = read_users(*connection->client);
+  if (!users) return users.error();
+  Rows rows = {{"USER", "ROLE", "KEYS"}};
+  Json json = Json::array();
+  for (const auto& [key, user] : *users) {
+    json.push_back({{"name", user.name},
+                    {"role", kv::to_string(user.role)},
+                    {"prefix", escape(user.prefix)},
+                    {"key", key.substr(kv::kUserPrefix.size())}});
+    rows.push_back(
+        {user.name, std::string(kv::to_string(user.role)),
+         user.prefix.empty() || user.role == kv::Role::admin ? "all" : escape(user.prefix) + "…"});
+  }
+  std::sort(rows.begin() + 1, rows.end());
+  return print(options, {{"users", json}}, format_table(rows));
+}
+
+// A configuration with the secret key of a user. Each command takes it with -f.
+std::string credentials(const config::Configuration& configuration, const kv::User& user,
+                        const std::string& secret_key) {
+  return fmt::format(
+      "# The secret key of the user {}: nobody else may read this file.\nsecret: \"{}\"\n{}",
+      user.name, secret_key, configuration.nodes_text());
+}
+
+Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  if (!connection->configuration || !connection->configuration->has_keys()) {
+    return Error{ErrorCode::configuration,
+                 "users need a cluster whose nodes have keys; docs/guide/machines.md says how"};
+  }
+  const auto users = read_users(*connection->client);
+  if (!users) return users.error();
+  const bool is_taken = std::any_of(users->begin(), users->end(), [&](const KnownUser& each) {
+    return each.user.name == user.name;
+  });
+  if (is_taken) {
+    return Error{ErrorCode::bad_request, fmt::format("there is a user {} already", user.name)};
+  }
+  const net::KeyPair keys = net::draw_key_pair();
+  const std::string key = std::string(kv::kUserPrefix) + keys.public_key;
+  const std::string value = kv::encode_user(user);
+  const auto outcome = connection->client->execute(kv::Put{key, value}).get();
+  if (!outcome.ok()) return outcome.error();
+  const std::string text = credentials(*connection->configuration, user, keys.secret_key);
+  const bool is_file = make_output_private();
+  print(options,
+        {{"name", user.name},
+         {"credentials", text},
+         {"role", kv::to_string(user.role)},
+         {"prefix", escape(user.prefix)},
+         {"may", rights_text(user)}},
+        text);
+  if (!options.json()) say(fmt::format("added {}, who may {}", user.name, rights_text(user)));
+  if (!is_file || !std::cout.flush()) return ExitCode::ok;  // run() reports a failed write
+  if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL) {
+    return Error{ErrorCode::io, fmt::format("cannot sync the credentials: {}; remove the user, and "
+                                            "add it again",
+                                            std::strerror(errno))};
+  }
+  // The shell made the file, in a folder that this process may not be able to open.
+  std::error_code unknown;
+  const auto file = std::filesystem::read_symlink("/proc/self/fd/1", unknown);
+  if (!unknown) (void)net::sync_folder_of(file);
+  return ExitCode::ok;
+}
+
+Result<ExitCode> remove_user(const CommonOptions& options, const std::string& name) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto users = read_users(*connection->client);
+  if (!users) return users.error();
+  bool removed = false;
+  for (const auto& [key, user] : *users) {
+    if (user.name != name) continue;
+    const auto outcome = connection->client->execute(kv::Remove{key}).get();
+    if (!outcome.ok()) return outcome.error();
+    removed = true;
+  }
+  if (!removed) return Error{ErrorCode::bad_request, fmt::format("there is no user {}", name)};
+  return print(options, {{"name", name}}, fmt::format("removed {}", name));
+}
+
+}  // namespace
+
+void add_user_commands(CommandLine& line) {
+  const auto file = std::make_shared<std::string>();
+  auto* const keygen_app = line.add(
+      line.app, "keygen", "Write a secret key to a file if there is none, and print its public key",
+      [=](const CommonOptions& options) { return keygen(options, *file); });
+  line.add_output(*keygen_app, "file", *file, "For node 1 data/node-1.key")->required();
+
+  auto& group = *line.app.add_subcommand("user", "Show and change who may use the cluster");
+  group.require_subcommand(1);
+  line.add(group, "list", "Show all users", list_users);
+  const auto user = std::make_shared<kv::User>();
+  const auto role = std::make_shared<std::string>("read");
+  auto* add_app = line.add(group, "add", "Add a user, and print the credentials",
+                           [=](const CommonOptions& options) {
+                             user->role = kv::parse_role(*role).value();
+                             return add_user(options, *user);
+                           });
+  const CLI::Validator is_name(
+      [](const std::string& name) {
+        return config::is_plain_name(name)
+                   ? std::string()
+                   : std::string("a name has 1 to 64 letters, digits, '-', '_' and '.'");
+      },
+      "NAME");
+  add_app->add_option("name", user->name, "Of the user")->required()->check(is_name);
+  add_app->add_option("--role", *role, "What the user may do")
+      ->check(CLI::IsMember({"read", "write", "admin"}))
+      ->capture_default_str();
+  add_app->add_option("--prefix", user->prefix, "Only keys that begin with this");
+  line.add(group, "remove", "Remove a user, who is cut off at once",
+           [=](const CommonOptions& options) { return remove_user(options, user->name); })
+      ->add_option("name", user->name, "Of the user")
+      ->required();
+}
+
+}  // namespace paxledger::cli

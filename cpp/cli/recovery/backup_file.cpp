@@ -1,0 +1,229 @@
+#include "cli/recovery/backup_file.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include <cstdlib>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/byte_reader.hpp"
+#include "cli/history/file_kind.hpp"
+#include "cli/terminal/progress.hpp"
+#include "cli/terminal/streams.hpp"
+#include "client/files.hpp"
+#include "kv/proof.hpp"
+#include "kv/state_keys.hpp"
+#include "kv/user.hpp"
+#include "storage/posix_disk.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+constexpr std::string_view kBackupMagic = "paxledger/backup/1\n";
+constexpr std::size_t kBackupPageBytesMax = std::size_t{1} << 26;
+
+Error invalid_backup(const std::string& problem) {
+  return {ErrorCode::unverified, "invalid backup: " + problem};
+}
+
+// Writes one zstd frame.
+class Compressor {
+ public:
+  explicit Compressor(Output& output) : output_(output) {
+    ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
+  }
+
+  Result<void> write(std::string_view bytes, bool last) {
+    ZSTD_inBuffer in{bytes.data(), bytes.size(), 0};
+    for (;;) {
+      ZSTD_outBuffer out{buffer_.data(), buffer_.size(), 0};
+      const std::size_t left =
+          ZSTD_compressStream2(context_.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_continue);
+      if (ZSTD_isError(left) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(left)};
+      output_.stream() << std::string_view(buffer_.data(), out.pos);
+      if (auto written = output_.check(); !written) return written;
+      if (last ? left == 0 : in.pos == in.size) return {};
+    }
+  }
+
+ private:
+  Output& output_;
+  std::string buffer_ = std::string(ZSTD_CStreamOutSize(), '\0');
+  std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), ZSTD_freeCCtx};
+};
+
+// Reads a file that is one zstd frame.
+class Decompressor {
+ public:
+  explicit Decompressor(net::InputFile& file) : file_(file) {}
+
+  Result<std::string> read(std::size_t size) {
+    auto bytes = read_at_most(size);
+    if (bytes && bytes->size() < size) return invalid_backup("pages are missing at its end");
+    return bytes;
+  }
+
+  // Checks that everything was read.
+  Result<void> finish() {
+    const auto more = read_at_most(1);
+    if (!more) return more.error();
+    const auto rest = file_.peek(1);
+    if (!rest) return rest.error();
+    if (more->empty() && in_.pos == in_.size && rest->empty()) return {};
+    return invalid_backup("bytes follow the last page");
+  }
+
+ private:
+  Result<std::string> read_at_most(std::size_t size) {
+    std::string bytes(size, '\0');
+    ZSTD_outBuffer out{bytes.data(), size, 0};
+    while (out.pos < size && !ended_) {
+      if (in_.pos == in_.size) {
+        const auto count = file_.read(std::span(buffer_));
+        if (!count) return count.error();
+        // zstd keeps the last byte of a frame unread until it has given out all content.
+        if (*count == 0) return invalid_backup("the file is truncated");
+        in_ = {buffer_.data(), *count, 0};
+      }
+      const std::size_t left = ZSTD_decompressStream(context_.get(), &out, &in_);
+      if (ZSTD_isError(left) != 0) return invalid_backup(ZSTD_getErrorName(left));
+      ended_ = left == 0;
+    }
+    bytes.resize(out.pos);
+    return bytes;
+  }
+
+  net::InputFile& file_;
+  bool ended_ = false;
+  std::string buffer_ = std::string(ZSTD_DStreamInSize(), '\0');
+  ZSTD_inBuffer in_{};
+  std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context_{ZSTD_createDCtx(), ZSTD_freeDCtx};
+};
+
+Result<std::string> read_page(Decompressor& in) {
+  const auto length = in.read(sizeof(std::uint32_t));
+  if (!length) return length.error();
+  const auto size = read_le<std::uint32_t>(*length, 0);
+  if (size > kBackupPageBytesMax) return invalid_backup("a page is too large");
+  return in.read(size);
+}
+
+Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const EntryVisitor& visit) {
+  const auto entries = kv::verify_range(page.tree, summary.checkpoint.state, page.range);
+  if (!entries) return invalid_backup(entries.error().message);
+  for (const kv::Entry& entry : *entries) {
+    if (!kv::is_system_key(entry.key)) ++summary.keys;
+    if (entry.key == kv::kCountersKey && entry.value.size() >= sizeof(std::uint64_t)) {
+      summary.revision = Revision(read_le<std::uint64_t>(entry.value, 0));
+    }
+    if (!visit) continue;
+    if (auto visited = visit(entry); !visited) return visited;
+  }
+  return {};
+}
+
+// Checks that pages are the proofs of one whole state.
+class PageChecker {
+ public:
+  PageChecker(std::optional<ledger::ClusterKeys> keys, EntryVisitor visit)
+      : keys_(std::move(keys)), visit_(std::move(visit)) {}
+
+  Result<void> add(std::string_view bytes) {
+    const auto page = kv::decode_proof(bytes);
+    if (!page) return invalid_backup(page.error().message);
+    const auto checkpoint = keys_ && from_.empty() ? ledger::verify_note(page->note, *keys_)
+                                                   : ledger::parse_note(page->note);
+    if (!checkpoint) return invalid_backup(checkpoint.error().message);
+    if (from_.empty()) summary_.checkpoint = *checkpoint;
+    const bool advances = page->range.to.empty() || page->range.to > from_;
+    if (*checkpoint != summary_.checkpoint || page->range.from != from_ || !advances) {
+      return invalid_backup("a page does not continue the one before it");
+    }
+    from_ = page->range.to;
+    return add_entries(*page, summary_, visit_);
+  }
+
+  // Precondition: a page was added.
+  [[nodiscard]] bool is_complete() const { return from_.empty(); }
+  [[nodiscard]] const BackupSummary& summary() const { return summary_; }
+
+ private:
+  std::optional<ledger::ClusterKeys> keys_;
+  EntryVisitor visit_;
+  BackupSummary summary_;
+  std::string from_;  // of the next page
+};
+
+// A stream cannot be read back, so with `checks` each page is checked before it is written.
+Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages, bool checks) {
+  auto output = Output::open(file);
+  if (!output) return output.error();
+  Compressor out(*output);
+  PageChecker checker(std::nullopt, {});
+  std::uint64_t keys = 0;
+  for (std::string bytes(kBackupMagic); !pages.empty(); bytes.clear()) {
+    const auto page = pages.pop();
+    if (!page) return page.error();
+    keys += page->items.size();
+    show_progress(fmt::format("writing the backup: {} keys", keys));
+    if (checks) {
+      if (auto added = checker.add(page->proof.view()); !added) return added.error();
+      if (checker.is_complete() != pages.empty()) return invalid_backup("it is not a whole state");
+    }
+    append_sized(bytes, page->proof.view());
+    if (auto written = out.write(bytes, pages.empty()); !written) return written.error();
+  }
+  if (auto finished = output->finish(); !finished) return finished.error();
+  if (checks) return checker.summary();
+  auto written = net::InputFile::open(file);
+  return written ? read_backup(*written, std::nullopt) : written.error();
+}
+
+}  // namespace
+
+Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages) {
+  if (is_stream(file)) return write_pages(file, pages, true);
+  if (std::filesystem::exists(file) &&
+      !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
+    return Error{ErrorCode::io, "cannot replace " + file.string() + ": not a regular file"};
+  }
+  std::string partial = file.string() + ".partial-XXXXXX";
+  const int descriptor = ::mkstemp(partial.data());  // with mode 0600
+  if (descriptor < 0) return client::io_error("write " + file.string());
+  ::close(descriptor);
+  storage::PosixDisk disk;
+  auto summary = write_pages(partial, pages, false);
+  auto done = summary ? disk.rename(partial, file) : Result<void>(summary.error());
+  if (done) done = disk.sync_directory(std::filesystem::absolute(file).parent_path());
+  if (done) return summary;
+  (void)disk.remove(partial);
+  return done.error();
+}
+
+bool is_backup(std::string_view start) {
+  return start.size() >= 4 && read_le<std::uint32_t>(start, 0) == ZSTD_MAGICNUMBER;
+}
+
+Result<BackupSummary> read_backup(net::InputFile& file,
+                                  const std::optional<ledger::ClusterKeys>& keys,
+                                  const EntryVisitor& visit) {
+  Decompressor in(file);
+  const auto magic = in.read(kBackupMagic.size());
+  if (!magic) return magic.error();
+  if (auto known = check_version(*magic, kBackupMagic); !known) return known.error();
+  if (*magic != kBackupMagic) return invalid_backup("unknown format or version");
+  PageChecker checker(keys, visit);
+  do {
+    if (!visit) show_progress("checking the backup: " + amount_read(file));
+    const auto bytes = read_page(in);
+    if (!bytes) return bytes.error();
+    if (auto added = checker.add(*bytes); !added) return added.error();
+  } while (!checker.is_complete());
+  if (auto finished = in.finish(); !finished) return finished.error();
+  return checker.summary();
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,34 @@
+// The replicated list of the nodes of a cluster with keys, as a client changes it.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/result.hpp"
+#include "client/client.hpp"
+#include "config/configuration.hpp"
+
+namespace paxledger::config {
+
+// The endpoints and keys of the nodes, in their order, without a secret key.
+[[nodiscard]] client::Options options_to_reach(const Configuration& configuration);
+[[nodiscard]] Result<std::unique_ptr<client::Client>> connect_with(
+    const Configuration& configuration, const std::string& secret_key);
+
+// Changes the nodes, and returns the new configuration. `known` has those that count until the
+// first change. `edit` is called again if somebody else changes them at the same time.
+using EditNodes = std::function<Result<void>(Configuration&)>;
+[[nodiscard]] Result<Configuration> change_nodes(client::Client& client, Configuration known,
+                                                 const EditNodes& edit);
+
+// Writes the moves of `known` into the list: those of `self`, which may be kNobody, and those of
+// the nodes that answer at their new address. So a typing error stays on one machine.
+// Precondition: the endpoints of the client are those of `known`.
+[[nodiscard]] Result<Configuration> publish_moves(client::Client& client,
+                                                  const Configuration& known, NodeId self);
+
+// Writes nodes_file() durably, unless it has this version or a newer one. Errors: io.
+[[nodiscard]] Result<void> store_nodes(const Configuration& replicated);
+
+}  // namespace paxledger::config

@@ -1,0 +1,270 @@
+// What commands can ask for. A new command is a struct here, and an alternative of Operation.
+//
+// Every operation has:
+//   kSender          who may send it
+//   kKinds           its numbers and names in the log
+//   from(), layout() its encoding; kv/command.cpp refuses bytes that do not come back the same
+//   text(), fields() how it reads to people, and to programs
+// One that runs in a session also has:
+//   accesses()       the keys that it touches: for access checks, limits and histories
+//   need()           the cluster version that it needs
+//   run()            its effect
+// It may have flaw(), which says what is wrong with its values, or is empty.
+//
+// Operations do not own their bytes.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "kv/layout.hpp"
+#include "kv/write_transaction.hpp"
+
+namespace paxledger::kv {
+
+// The highest cluster version that this program knows (docs/guide/upgrade.md).
+inline constexpr Version kVersionMax{2};
+inline constexpr std::size_t kFirstVersionValueBytesMax = std::size_t{1} << 20;
+inline constexpr std::size_t kOwnerBytesMax = 64;
+
+enum class Sender : std::uint8_t {
+  opener,         // a client, without a session yet
+  closer,         // the owner of a session, which need not be open
+  writer,         // the owner of an open session
+  administrator,  // the same with the role `admin`
+  leader,         // no client
+};
+
+struct KindName {
+  CommandKind kind;
+  std::string_view name;
+};
+
+struct KeyAccess {
+  enum class Kind : std::uint8_t { read, put, remove };
+  Kind kind = Kind::read;
+  std::string_view key;
+  std::string_view value;
+  std::optional<Revision> if_revision;
+  bool receipt = false;
+};
+
+// Below `version`, `feature` is refused with `code`.
+struct Need {
+  Version version = kFirstVersion;
+  std::string_view feature;
+  ErrorCode code = ErrorCode::bad_request;
+};
+
+// What text() needs beside the operation.
+struct TextContext {
+  SessionId session;
+  std::function<std::string(std::string_view)> show;  // makes a key or a value printable
+};
+
+// A member of the operation in JSON. A string_view has any bytes, a string is text.
+struct Field {
+  template <class Value>
+  Field(std::string_view its_name, Value its_value) : name(its_name), value(std::move(its_value)) {}
+
+  std::string_view name;
+  std::variant<std::uint64_t, bool, std::string_view, std::string, std::vector<std::uint32_t>>
+      value;
+};
+using Fields = std::vector<Field>;
+
+// --- sessions -----------------------------------------------------------------------------------
+
+// Every copy opens a session of its own. The value of the result is its id.
+struct OpenSession {
+  std::uint64_t silence_ms_max = 0;  // until it expires
+  std::string_view owner;            // the public key that alone may use it; empty without keys
+
+  static constexpr Sender kSender = Sender::opener;
+  static constexpr std::array kKinds = {KindName{CommandKind::open_session, "open_session"}};
+  static OpenSession from(const Layout& layout) { return {layout.argument, layout.value}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::open_session, .argument = silence_ms_max, .value = owner};
+  }
+  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+};
+
+// Idempotent.
+struct CloseSession {
+  static constexpr Sender kSender = Sender::closer;
+  static constexpr std::array kKinds = {KindName{CommandKind::close_session, "close_session"}};
+  static CloseSession from(const Layout& /*layout*/) { return {}; }
+  [[nodiscard]] static Layout layout() { return {.kind = CommandKind::close_session}; }
+  [[nodiscard]] static std::string text(const TextContext& context);
+  [[nodiscard]] static Fields fields() { return {}; }
+};
+
+// --- keys ---------------------------------------------------------------------------------------
+
+struct Put {
+  std::string_view key;
+  std::string_view value;
+  std::optional<Revision> if_revision;  // 0: only if the key does not exist
+  bool receipt = false;                 // record it for a proof
+
+  static constexpr Sender kSender = Sender::writer;
+  static constexpr std::array kKinds = {KindName{CommandKind::put, "put"},
+                                        KindName{CommandKind::compare_and_put, "compare_and_put"}};
+  static Put from(const Layout& layout);
+  [[nodiscard]] Layout layout() const;
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+  template <class Visit>
+  void accesses(Visit& visit) const {
+    visit(KeyAccess{KeyAccess::Kind::put, key, value, if_revision, receipt});
+  }
+  [[nodiscard]] Need need() const;
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
+// The result is not_found if the key does not exist.
+struct Remove {
+  std::string_view key;
+  Revision if_revision;  // 0: whichever it has
+
+  static constexpr Sender kSender = Sender::writer;
+  static constexpr std::array kKinds = {KindName{CommandKind::remove, "remove"}};
+  static Remove from(const Layout& layout) { return {layout.key, Revision(layout.argument)}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::remove, .argument = if_revision.value(), .key = key};
+  }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+  template <class Visit>
+  void accesses(Visit& visit) const {
+    KeyAccess access{KeyAccess::Kind::remove, key};
+    if (if_revision != Revision(0)) access.if_revision = if_revision;
+    visit(access);
+  }
+  [[nodiscard]] static Need need() { return {}; }
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
+// A read through the log, which leaves a block behind.
+struct Read {
+  std::string_view key;
+
+  static constexpr Sender kSender = Sender::writer;
+  static constexpr std::array kKinds = {KindName{CommandKind::read, "read"}};
+  static Read from(const Layout& layout) { return {layout.key}; }
+  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::read, .key = key}; }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const { return {{"key", key}}; }
+  template <class Visit>
+  void accesses(Visit& visit) const {
+    visit(KeyAccess{KeyAccess::Kind::read, key});
+  }
+  [[nodiscard]] static Need need() { return {}; }
+  CommandResult run(WriteTransaction& transaction) const { return transaction.read(key); }
+};
+
+// Later changes get higher revisions. For restoring a backup.
+struct RaiseRevision {
+  Revision revision;
+
+  static constexpr Sender kSender = Sender::administrator;
+  static constexpr std::array kKinds = {KindName{CommandKind::raise_revision, "raise_revision"}};
+  static RaiseRevision from(const Layout& layout) { return {Revision(layout.argument)}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::raise_revision, .argument = revision.value()};
+  }
+  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const { return {{"revision", revision.value()}}; }
+  template <class Visit>
+  static void accesses(Visit& /*visit*/) {}
+  [[nodiscard]] static Need need() { return {}; }
+  CommandResult run(WriteTransaction& transaction) const {
+    return {ErrorCode::ok, transaction.skip_to(revision), {}};
+  }
+};
+
+// --- the cluster --------------------------------------------------------------------------------
+
+// Names the voters of the next epoch (engine/membership_change.hpp).
+struct ChangeMembers {
+  std::uint64_t ends_epoch = 0;
+  std::string_view encoded_voters;  // { node:u32 incarnation:u64 }*, by rising nodes
+
+  using Voters = std::vector<std::pair<NodeId, Incarnation>>;
+  [[nodiscard]] static std::string encode(const Voters& voters);
+  // Empty if they are malformed.
+  [[nodiscard]] Voters voters() const;
+
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {KindName{CommandKind::change_members, "change_members"}};
+  static ChangeMembers from(const Layout& layout) { return {layout.argument, layout.value}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::change_members, .argument = ends_epoch, .value = encoded_voters};
+  }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+};
+
+// The state after this block is hashed (engine/checkpoints.hpp).
+struct BeginCheckpoint {
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {
+      KindName{CommandKind::begin_checkpoint, "begin_checkpoint"}};
+  static BeginCheckpoint from(const Layout& /*layout*/) { return {}; }
+  [[nodiscard]] static Layout layout() { return {.kind = CommandKind::begin_checkpoint}; }
+  [[nodiscard]] static std::string text(const TextContext& /*context*/) {
+    return "begin checkpoint";
+  }
+  [[nodiscard]] static Fields fields() { return {}; }
+};
+
+struct LogCheckpoint {
+  std::string_view record;  // what a majority signed (ledger/checkpoint.hpp)
+
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {KindName{CommandKind::checkpoint, "checkpoint"}};
+  static LogCheckpoint from(const Layout& layout) { return {layout.value}; }
+  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::checkpoint, .value = record}; }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+};
+
+// Later commands may need this cluster version (engine/version_gate.hpp).
+struct RaiseVersion {
+  Version version;
+
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {KindName{CommandKind::raise_version, "raise_version"}};
+  static RaiseVersion from(const Layout& layout) {
+    return {Version(static_cast<Version::rep>(layout.argument))};
+  }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::raise_version, .argument = version.value()};
+  }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const { return {{"version", std::uint64_t{version.value()}}}; }
+};
+
+using Operation = std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision,
+                               ChangeMembers, BeginCheckpoint, LogCheckpoint, RaiseVersion>;
+
+template <class Kind>
+concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;
+
+// 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
+[[nodiscard]] std::string session_text(SessionId session);
+
+}  // namespace paxledger::kv

@@ -1,0 +1,110 @@
+// The service of clients: who is admitted, which requests wait, and when reads begin. It knows no
+// socket, disk or thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "config/configuration.hpp"
+#include "engine/replica.hpp"
+#include "net/connection_id.hpp"
+#include "node/counters.hpp"
+#include "node/pending_requests.hpp"
+#include "node/read_queue.hpp"
+#include "wire/client_messages.hpp"
+
+namespace paxledger::node {
+
+// Where replies go.
+class ReplySink {
+ public:
+  virtual ~ReplySink() = default;
+  virtual void reply(net::ConnectionId connection, wire::ClientReply reply) = 0;
+  // False if the client is gone or does not read its replies.
+  [[nodiscard]] virtual bool wants_more(net::ConnectionId connection) const = 0;
+};
+
+// The caller passes requests to take(), steps the replica with take_commands() and take_reads(),
+// and passes its replies to answer().
+//
+// Invariant: every request is answered once, here or by the caller.
+class ClientService {
+ public:
+  // The references must outlive the service. The replica may be replaced, after fail_all().
+  ClientService(const config::Configuration& configuration, const engine::Replica& replica,
+                Counters& counters, ReplySink& sink);
+
+  enum class Phase : std::uint8_t { serving, reopening, stopping };
+  struct Moment {
+    Instant now;
+    ClusterTime cluster_time;
+    Phase phase = Phase::serving;
+  };
+  // `key` is the public key of the client; empty without keys. Returns whether the caller must
+  // serve the request: it is admitted, and for blocks or about the node itself.
+  [[nodiscard]] bool take(net::ConnectionId connection, std::string_view key,
+                          wire::ClientRequest& request, const Moment& moment);
+
+  [[nodiscard]] std::vector<engine::ClientCommand> take_commands();
+  // The reads whose turn it is.
+  [[nodiscard]] std::vector<engine::ClientRead> take_reads(Instant now);
+  // When take_reads() has something to do.
+  [[nodiscard]] Instant next_deadline(Instant now) const;
+  void answer(engine::Reply reply);
+  // Ends all requests that wait.
+  void fail_all(ErrorCode writes, ErrorCode reads, const std::string& message);
+
+  // --- for the requests that the caller serves ---
+
+  // If there is no room, refuses the request and returns nothing.
+  [[nodiscard]] std::optional<RequestKey> add_pending(const PendingRequests::Request& request);
+  // Nothing if it was answered.
+  [[nodiscard]] std::optional<PendingRequests::Request> take_pending(RequestKey key) {
+    return pending_.take(key);
+  }
+  void refuse(net::ConnectionId connection, std::uint64_t id, const Error& error);
+  // If the client does not read its replies, answers `overloaded` and returns true.
+  [[nodiscard]] bool refuse_unread(net::ConnectionId connection, std::uint64_t id);
+
+  [[nodiscard]] const PendingRequests& pending() const { return pending_; }
+
+ private:
+  // Reply bytes of the reads that run at the same time. Linearizable reads share a round of
+  // messages between nodes, so more may run together.
+  static constexpr std::size_t kLocalReadBytes = std::size_t{4} << 20;
+  static constexpr std::size_t kLinearizableReadBytes = std::size_t{16} << 20;
+
+  // Errors: unauthorized; others, if another node may serve it.
+  [[nodiscard]] Result<void> admit(std::string_view key, const wire::ClientRequest& request,
+                                   const Moment& moment) const;
+  void take(net::ConnectionId connection, wire::ExecuteRequest& request, Instant now);
+  void take(net::ConnectionId connection, wire::GetRequest& request, Instant now);
+  void take(net::ConnectionId connection, wire::ScanRequest& request, Instant now);
+  void take(net::ConnectionId connection, wire::ProveRequest& request, std::string_view key,
+            Instant now);
+  void count_read(kv::Consistency consistency);
+  // `read` gets its key here. `cost`: the estimated bytes of the reply.
+  void add_read(net::ConnectionId connection, std::uint64_t id, std::size_t cost,
+                engine::ClientRead read, Instant now);
+  void begin_reads(ReadQueue& queue, Instant now, std::vector<engine::ClientRead>& reads);
+
+  const config::Configuration* configuration_;
+  const engine::Replica* replica_;
+  Counters* counters_;
+  ReplySink* sink_;
+  PendingRequests pending_;
+  std::vector<engine::ClientCommand> commands_;
+  ReadQueue local_reads_{kLocalReadBytes};
+  ReadQueue linearizable_reads_{kLinearizableReadBytes};
+};
+
+// When the client stops waiting: after 5 s if it does not say, else after 1 ms to 1 h.
+[[nodiscard]] Instant deadline_of(std::uint32_t budget_ms, Instant now);
+// Answers the request that the client called `id`.
+[[nodiscard]] wire::ClientReply to_client_reply(std::uint64_t id, engine::Reply reply);
+
+}  // namespace paxledger::node

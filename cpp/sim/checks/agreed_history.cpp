@@ -1,0 +1,72 @@
+#include "sim/checks/agreed_history.hpp"
+
+#include <algorithm>
+
+#include "engine/membership_change.hpp"
+#include "kv/command.hpp"
+#include "sim/world/describe.hpp"
+
+namespace paxledger::sim {
+
+std::string AgreedHistory::append(const ledger::Block& block) {
+  blocks_.push_back(block);
+  const auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
+  if (!commands) return "the ops of a decided block cannot be split";
+  std::string complaint;
+  store_.advance_time(clock_.advance(block.header.proposal));
+  for (const auto bytes : *commands) {
+    const auto command = kv::parse_command(bytes);
+    if (!command) continue;
+    if (auto next = engine::apply_change(epochs_.back().membership.epoch(), *command)) {
+      epochs_.push_back({std::move(*next), block.header.height});
+      clock_.begin_epoch();
+    }
+    const Revision before = store_.revision();
+    const auto [result, changes] = store_.apply(*command);
+    const bool effect = store_.revision() != before || !changes.empty();
+    for (const auto& [key, value, revision] : changes) {
+      versions_[std::string(key)].push_back(
+          {block.header.height, std::optional<std::string>(value), revision});
+    }
+    auto& outcomes = outcomes_[{command->session, command->sequence}];
+    const Outcome outcome{result, block.header.height, store_.revision(), effect};
+    const bool every_copy_runs =
+        kv::only_reads(command->operation) || command->as<kv::OpenSession>() != nullptr;
+    if (outcomes.empty() || every_copy_runs) {
+      outcomes.push_back(outcome);
+    } else if (effect && outcomes.front().had_effect) {
+      complaint = describe_command(bytes) + " took effect twice: at heights " +
+                  std::to_string(outcomes.front().height.value()) + " and " +
+                  std::to_string(block.header.height.value());
+    } else if (effect) {
+      outcomes.front() = outcome;
+    }
+  }
+  return complaint;
+}
+
+const AgreedHistory::Outcome* AgreedHistory::outcome(SessionId session, Sequence sequence) const {
+  const auto found = outcomes_.find({session, sequence});
+  return found == outcomes_.end() ? nullptr : &found->second.front();
+}
+
+const AgreedHistory::Outcome* AgreedHistory::outcome(SessionId session, Sequence sequence,
+                                                     const kv::CommandResult& result) const {
+  const auto found = outcomes_.find({session, sequence});
+  if (found == outcomes_.end()) return nullptr;
+  const auto copy = std::find_if(found->second.begin(), found->second.end(),
+                                 [&](const Outcome& outcome) { return outcome.result == result; });
+  return copy == found->second.end() ? nullptr : &*copy;
+}
+
+KeyVersion AgreedHistory::at(const std::string& key, Height height) const {
+  const auto found = versions_.find(key);
+  if (found == versions_.end()) return {};
+  const KeyVersions& versions = found->second;
+  const auto after =
+      std::partition_point(versions.begin(), versions.end(),
+                           [&](const KeyVersion& version) { return version.height <= height; });
+  return after == versions.begin() ? KeyVersion{} : *std::prev(after);
+}
+
+}  // namespace paxledger::sim

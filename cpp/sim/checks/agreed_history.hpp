@@ -1,0 +1,77 @@
+// The history that the cluster has agreed on: the first copy of each block, and the result of every
+// command in it.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "kv/state_machine.hpp"
+#include "ledger/block.hpp"
+#include "ledger/cluster_clock.hpp"
+#include "paxos/membership.hpp"
+
+namespace paxledger::sim {
+
+// What one key held from a height on.
+struct KeyVersion {
+  Height height;
+  std::optional<std::string> value;  // nothing: the key is not there
+  Revision revision;                 // of the change that made it
+};
+using KeyVersions = std::vector<KeyVersion>;  // in the order of the chain
+
+class AgreedHistory {
+ public:
+  // `first`: the voters of the new cluster.
+  explicit AgreedHistory(paxos::Membership first) { epochs_.push_back({std::move(first), {}}); }
+
+  // Applies the next block. Returns what is wrong with it, or nothing.
+  std::string append(const ledger::Block& block);
+
+  [[nodiscard]] Height height() const { return Height(blocks_.size()); }
+  // Precondition: 1 <= height <= this->height().
+  [[nodiscard]] const ledger::Block& block(Height height) const {
+    return blocks_[height.value() - 1];
+  }
+
+  struct Epoch {
+    paxos::Membership membership;
+    Height began;  // the block that changed the membership; 0 for the first epoch
+  };
+  [[nodiscard]] const Epoch& newest_epoch() const { return epochs_.back(); }
+  // Null if no decided block began it.
+  [[nodiscard]] const Epoch* epoch(paxledger::Epoch number) const {
+    const std::size_t index = number.value() - std::size_t{1};
+    return index < epochs_.size() ? &epochs_[index] : nullptr;
+  }
+
+  struct Outcome {
+    kv::CommandResult result;
+    Height height;
+    Revision revision;  // of the store after the command
+    bool had_effect = false;
+  };
+  // The first result of a command; null if no block holds it.
+  [[nodiscard]] const Outcome* outcome(SessionId session, Sequence sequence) const;
+  // The first copy of the command that had this result; null if none had. Each copy of `read` and
+  // `open_session` runs; of other commands only the first copy does.
+  [[nodiscard]] const Outcome* outcome(SessionId session, Sequence sequence,
+                                       const kv::CommandResult& result) const;
+
+  [[nodiscard]] KeyVersion at(const std::string& key, Height height) const;
+  [[nodiscard]] const std::map<std::string, KeyVersions>& versions() const { return versions_; }
+
+ private:
+  std::vector<ledger::Block> blocks_;
+  std::vector<Epoch> epochs_;
+  ledger::ClusterClock clock_;
+  kv::StateMachine store_;
+  std::map<std::pair<SessionId, Sequence>, std::vector<Outcome>> outcomes_;
+  std::map<std::string, KeyVersions> versions_;
+};
+
+}  // namespace paxledger::sim

@@ -1,0 +1,392 @@
+#include "sim/disk/node_disk.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "engine/replay.hpp"
+#include "ledger/chain.hpp"
+#include "storage/block_file.hpp"
+#include "storage/sightings_file.hpp"
+#include "storage/verify.hpp"
+
+namespace paxledger::sim {
+
+namespace {
+
+// In production a thread prepares spare segments. Here it takes this many writes.
+constexpr std::size_t kWritesUntilSpare = 2;
+
+// As storage::LogThreadOptions has it.
+constexpr std::size_t kGroupBytesMax = std::size_t{16} << 20;
+
+bool has_zero_sector(std::string_view file) {
+  for (std::size_t at = 0; at < file.size(); at += storage::kSectorBytes) {
+    if (file.substr(at, storage::kSectorBytes).find_first_not_of('\0') == file.npos) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+NodeDisk::NodeDisk(std::string cluster_name, ClusterId cluster, NodeId node,
+                   std::vector<NodeId> nodes, const DiskOptions& options)
+    : root_("/data/" + std::to_string(node.value())),
+      cluster_name_(std::move(cluster_name)),
+      cluster_(cluster),
+      node_(node),
+      nodes_(std::move(nodes)),
+      options_(options),
+      disk_(std::make_unique<SimulatedDisk>()) {}
+
+NodeDisk::~NodeDisk() = default;
+
+storage::StorageOptions NodeDisk::storage_options() {
+  storage::StorageOptions options;
+  options.directory = root_;
+  options.cluster_name = cluster_name_;
+  options.cluster = cluster_;
+  options.node = node_;
+  options.nodes = nodes_;
+  options.mode =
+      incarnation_ == Incarnation(0) ? storage::OpenMode::initialise : storage::OpenMode::open;
+  options.fresh_incarnation = Incarnation(node_.value() * std::uint64_t{1'000'000} + ++drawn_);
+  options.log.segment_bytes = options_.segment_bytes;
+  options.blocks.file_bytes = options_.block_file_bytes;
+  if (options_.history_bytes > 0) options.blocks.history.bytes_max = options_.history_bytes;
+  if (options_.history_age > Duration(0)) options.blocks.history.age_max = options_.history_age;
+  options.checks_all_blocks = checks_all_blocks_;
+  return options;
+}
+
+storage::BlockPlace NodeDisk::block_place() const {
+  return {paths().blocks(), paths().quarantine(), cluster_};
+}
+
+// --- starting ---------------------------------------------------------------------------------
+
+Result<storage::RecoveredStorage> NodeDisk::recover(engine::AppliedState& state) {
+  engine::Replay replay(state, [](const auto& task) { task(); });
+  const auto add = [&replay](const ledger::Block& block) -> Result<void> {
+    replay.add(block);
+    return {};
+  };
+  const auto reset = [&] { state = engine::AppliedState(cluster_); };
+  auto found = storage::recover_storage(*disk_, storage_options(), add, {}, {loader(state), reset});
+  replay.flush();
+  return found;
+}
+
+Result<engine::Recovered> NodeDisk::start() {
+  invariant(!open(), "a node starts after it ended");
+  engine::Recovered recovered(cluster_);
+  bool verified_intact = false;
+  if (has_flipped_bits()) {
+    note_flips();
+    const auto report = storage::verify_directory(*disk_, root_, {});
+    verified_intact = report.ok() && report->intact();
+  }
+  auto found = recover(recovered.applied);
+  if (!found) {
+    torn_ = true;  // a file that was cut off may be long again, with old blocks behind new ones
+    disk_->restart();
+    return found.error();
+  }
+  recovered.durable = std::move(found->durable);
+  recovered.log_complete_above = found->log_complete_above;
+  recovered.damage = std::move(found->damage);
+  recovered.repair_through = found->repair_through;
+  notices_ = std::move(found->notices);
+  remembered_.unverified = verified_intact && !torn_ ? recovered.damage : "";
+  storage_ = std::move(*found);
+  // A flipped bit of the log is found, or it changes nothing that the log says.
+  const bool is_renewed = identity().incarnation != incarnation_;
+  if (std::exchange(log_flipped_, false) && is_renewed) log_lost_ = true;
+  incarnation_ = identity().incarnation;
+  wanted_version_ = recovered.directory_version = identity().version;
+  recovered.log_position = log_position();
+  if (wanted_version_ > kFirstVersion)
+    recovered.sightings = storage::read_sightings(*disk_, paths());
+  failure_.reset();
+  has_received_ = checks_all_blocks_ = false;
+  remembered_.snapshot = snapshot_;
+  note_snapshots();
+  recovered.snapshot = snapshot_;
+  writes_without_spare_ = 0;
+
+  remembered_.durable = std::exchange(durable_, {});
+  remembered_.pending.assign(std::make_move_iterator(pending_.begin()),
+                             std::make_move_iterator(pending_.end()));
+  pending_.clear();
+  remembered_.synced = std::exchange(synced_, storage_->blocks->synced());
+  remembered_.log_lost = std::exchange(log_lost_, false);
+  remembered_.blocks_lost = blocks_lost_;
+  remembered_.torn = torn_;
+  remembered_.looks_torn = std::exchange(looks_torn_, false);
+  // The log remembers missing blocks until they are durable again.
+  repair_through_ = std::max(repair_through_, recovered.repair_through);
+  blocks_lost_ = synced_ < repair_through_;
+  remembered_.decided = std::exchange(decided_at_start_, recovered.applied.height());
+  trimmed_ = recovered.log_complete_above;
+  durable_ = recovered.durable;
+  // Storage does not report acceptances that blocks cover, but they are still in the log.
+  if (!remembered_.log_lost) durable_.accepted.merge(std::map(remembered_.durable.accepted));
+  durable_.trim(trimmed_);
+  return recovered;
+}
+
+// Notes what the next start may lose.
+void NodeDisk::note_flips() {
+  blocks_lost_ = blocks_lost_ || lacks_snapshot_;
+  for (const auto& flip : disk_->flips()) {
+    log_flipped_ = log_flipped_ || flip.path == paths().identity() ||
+                   flip.path.starts_with(paths().log() + "/");
+    if (flip.path.starts_with(paths().snapshots() + "/")) {
+      snapshot_ = Height(0);
+      blocks_lost_ = blocks_lost_ || options_.prunes();
+    }
+    if (!flip.path.starts_with(paths().blocks() + "/")) continue;
+    snapshot_ = Height(0);  // it is given up if blocks below it are damaged
+    blocks_lost_ = true;
+    looks_torn_ = looks_torn_ || has_zero_sector(disk_->content(flip.path));
+  }
+}
+
+// --- running ----------------------------------------------------------------------------------
+
+bool NodeDisk::check(const Result<void>& result) {
+  if (result) return true;
+  if (result.error().code == ErrorCode::disk_full) {
+    full_ = true;
+  } else if (!failure_) {
+    failure_ = result.error();
+  }
+  return false;
+}
+
+void NodeDisk::begin_write(engine::Persist write) {
+  invariant(open(), "a node writes while it runs");
+  queue_.submit(write.ticket, write.records);
+  pending_.push_back(std::move(write));
+}
+
+bool NodeDisk::prepare_spare() {
+  storage::Log& log = *storage_->log;
+  if (!log.wants_spare() || ++writes_without_spare_ < kWritesUntilSpare) return true;
+  if (check(storage::prepare_spare(*disk_, log.spare_path(), log.segment_bytes()))) {
+    log.spare_is_ready();
+    writes_without_spare_ = 0;
+  }
+  return !failure_;
+}
+
+// Continues with work_ as far as there is room.
+void NodeDisk::write_group() {
+  storage::Log& log = *storage_->log;
+  if (!work_.records.empty() && !check(log.append(work_.records))) return;
+  for (const auto& record : work_.records) durable_.replay(record);
+  work_.records.clear();
+  if (!work_.trim_to || !check(log.trim(*work_.trim_to))) return;
+  trimmed_ = std::max(trimmed_, log.complete_above());
+  durable_.trim(trimmed_);
+}
+
+std::vector<engine::Persist> NodeDisk::complete_writes(std::size_t count) {
+  invariant(writing() || full(), "a write is completed only while one is pending");
+  full_ = false;
+  if (failure_ || !flush_blocks() || !prepare_spare()) return {};
+  if (work_.records.empty()) work_ = queue_.take(kGroupBytesMax, count);
+  write_group();
+  if (failure_ || !work_.records.empty()) return {};
+  std::vector<engine::Persist> done;
+  while (writing() && pending_.front().ticket <= work_.highest) {
+    done.push_back(std::move(pending_.front()));
+    pending_.pop_front();
+  }
+  return done;
+}
+
+void NodeDisk::append_block(const ledger::Block& block) {
+  invariant(block.header.height.value() == block_count() + 1, "blocks are appended in order");
+  unwritten_.push_back(block);
+}
+
+bool NodeDisk::raise_version() {
+  if (wanted_version_ <= identity().version) return true;
+  return !failure_ && check(storage_->directory.raise_version(*disk_, wanted_version_));
+}
+
+void NodeDisk::store_sightings(const std::map<NodeId, paxos::Sighting>& sightings) {
+  if (!failure_) (void)storage::write_sightings(*disk_, paths(), sightings);
+}
+
+void NodeDisk::start_over() {
+  log_lost_ = true;
+  if (!failure_) check(storage_->directory.renew(*disk_, storage_options().fresh_incarnation));
+}
+
+// Blocks that do not fit on the disk wait.
+bool NodeDisk::flush_blocks() {
+  if (!raise_version()) return !failure_;
+  if (unwritten_.empty()) return true;
+  const Height before = storage_->blocks->height();
+  check(storage_->blocks->append(unwritten_));
+  const auto written = storage_->blocks->height().value() - before.value();
+  unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(written));
+  return !failure_;
+}
+
+void NodeDisk::sync_blocks() {
+  if (failure_ || !open() || !flush_blocks()) return;
+  const auto height = storage_->blocks->sync();
+  if (!check(height ? Result<void>() : height.error())) return;
+  synced_ = *height;
+  torn_ = false;
+  if (synced_ >= repair_through_) blocks_lost_ = false;
+  queue_.trim(*height);
+  // Only trims; submitted records leave with their own write.
+  if (!work_.records.empty()) return;
+  work_ = queue_.take(0, 0);
+  write_group();
+}
+
+void NodeDisk::trim_log() {
+  if (failure_ || !open() || !flush_blocks()) return;
+  // Repeats the current promise until the segment is full.
+  const std::vector<paxos::DurableRecord> filler(200, paxos::PromiseRecord{durable_.promised});
+  storage::Log& log = *storage_->log;
+  const std::uint64_t begin = log.next_sequence();
+  const std::size_t segments = log.segment_count();
+  while (log.segment_count() == segments && log.next_sequence() < begin + 10'000) {
+    if (!check(log.append(filler))) return;
+  }
+  sync_blocks();
+}
+
+Result<std::vector<SharedBytes>> NodeDisk::load(Height first, std::size_t bytes_max) {
+  if (!flush_blocks()) return *failure_;
+  auto blocks = storage_->blocks->read(first, bytes_max);
+  if (!blocks && blocks.error().code == ErrorCode::damaged) suspect_old_blocks();
+  return blocks;
+}
+
+void NodeDisk::quarantine_blocks(Height first) {
+  quarantine_snapshots(first);
+  if (failure_ || !flush_blocks()) return;
+  unwritten_.clear();
+  if (!check(storage_->blocks->quarantine_from(first))) return;
+  synced_ = std::min(synced_, storage_->blocks->synced());
+  // The log remembers the synced ones.
+  repair_through_ = std::max(repair_through_, storage_->log->blocks_through());
+  blocks_lost_ = true;
+}
+
+// --- ends -------------------------------------------------------------------------------------
+
+void NodeDisk::close() {
+  storage_.reset();
+  disk_->fail_no_reads();
+  queue_ = storage::LogQueue();
+  work_ = {};
+  full_ = false;
+  unwritten_.clear();
+}
+
+// Starts everything that may be in progress when the node ends.
+void NodeDisk::work_until_end(Prng& chaos) {
+  if (!open() || failure_ || chaos.chance(1, 3)) return;
+  disk_->crash_at(disk_->operations() + chaos.below(10));
+  if (chaos.chance(1, 2) && !flush_blocks()) return;
+  if (chaos.chance(1, 4)) {
+    writes_without_spare_ = kWritesUntilSpare;
+    if (!prepare_spare()) return;
+  }
+  const paxos::DurableState known = durable_;
+  if (chaos.chance(3, 4)) {
+    if (work_.records.empty()) work_ = queue_.take(kGroupBytesMax, chaos.between(0, 8));
+    write_group();
+  }
+  if (chaos.chance(1, 3)) sync_blocks();
+  // None of it was reported as durable.
+  durable_ = known;
+}
+
+void NodeDisk::go_down(Prng& chaos, const End& how) {
+  using Unsynced = SimulatedDisk::Unsynced;
+  static constexpr Unsynced kUnsynced[] = {Unsynced::lost, Unsynced::kept, Unsynced::random,
+                                           Unsynced::torn};
+  if (how.power_loss) {
+    const Unsynced drawn = kUnsynced[chaos.below(4)];
+    const Unsynced unsynced = how.unsynced.value_or(drawn);
+    disk_->power_loss(unsynced, chaos);
+    torn_ = torn_ || unsynced == Unsynced::torn;
+  } else {
+    disk_->restart();
+  }
+}
+
+void NodeDisk::end(Prng& chaos, const End& how) {
+  work_until_end(chaos);
+  close();
+  go_down(chaos, how);
+  // The node may end again while it recovers. Flipped bits are left for the start that succeeds,
+  // which has to report them.
+  while (!has_flipped_bits() && chaos.chance(has_received_ ? 3 : 1, 4)) {
+    disk_->crash_at(disk_->operations() + chaos.below(40));
+    engine::AppliedState state(cluster_);
+    static_cast<void>(recover(state).ok());
+    go_down(chaos, how);
+  }
+}
+
+void NodeDisk::crash(Prng* chaos, std::optional<SimulatedDisk::Unsynced> unsynced) {
+  if (chaos != nullptr) return end(*chaos, {true, unsynced});
+  close();
+  Prng nothing_drawn(Seed{0});
+  disk_->power_loss(unsynced.value_or(SimulatedDisk::Unsynced::lost), nothing_drawn);
+}
+
+void NodeDisk::kill(Prng* chaos) {
+  if (chaos != nullptr) return end(*chaos, {});
+  close();
+  disk_->restart();
+}
+
+// --- looking ----------------------------------------------------------------------------------
+
+std::vector<ledger::Block> NodeDisk::read_blocks() const {
+  std::vector<ledger::Block> blocks;
+  const storage::BlockPlace place = block_place();
+  const storage::BlockConsumer consume = [&](const ledger::Block& block) -> Result<void> {
+    blocks.push_back(block);
+    return {};
+  };
+  storage::BlockStart start;
+  const auto first = storage::read_first_block(*disk_, place.directory);
+  if (first && *first > Height(1)) {
+    const std::string path = place.directory + "/" + storage::block_file_name(*first);
+    if (!*disk_->exists(path)) return {};
+    const auto header = storage::decode_block_file_header(disk_->content(path));
+    if (!header) return {};
+    start = {*first, storage::ChainHead{Height(first->value() - 1), header->previous}};
+  }
+  const auto found = storage::recover_blocks(*disk_, place, Height(0), consume, {}, 0, start);
+  return found ? blocks : std::vector<ledger::Block>();
+}
+
+std::size_t NodeDisk::block_count() const {
+  if (open()) return storage_->blocks->height().value() + unwritten_.size();
+  const std::vector<ledger::Block> blocks = read_blocks();
+  return (blocks.empty() ? snapshot_ : blocks.back().header.height).value();
+}
+
+std::vector<SharedBytes> NodeDisk::blocks() const {
+  std::vector<ledger::Block> blocks = read_blocks();
+  blocks.insert(blocks.end(), unwritten_.begin(), unwritten_.end());
+  std::vector<SharedBytes> encoded;
+  encoded.reserve(blocks.size());
+  for (const auto& block : blocks) encoded.emplace_back(ledger::encode_block(block));
+  return encoded;
+}
+
+}  // namespace paxledger::sim

@@ -1,0 +1,86 @@
+// The kind of run that a seed selects. Small limits, short timeouts and slow links are common,
+// because they find more.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/prng.hpp"
+#include "base/time.hpp"
+#include "sim/run/network.hpp"
+#include "sim/world/world.hpp"
+
+namespace paxledger::sim {
+
+inline std::uint64_t microseconds_of(Duration duration) {
+  return static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::microseconds>(duration).count());
+}
+
+// The kinds of faults in random runs. Each is drawn by the seed or chosen by name.
+struct FaultProfile {
+  std::uint64_t every_ms = 100;  // the longest time between two faults
+  bool crashes = false;
+  bool kills = false;
+  std::uint64_t interrupt_permille = 0;  // of background tasks that a crash may interrupt
+  bool partitions = false;
+  bool links = false;                  // single links lose, delay, duplicate and reorder messages
+  bool disks = false;                  // a minority of disks is lost or damaged
+  std::uint64_t sequences_in_ten = 2;  // with `disks`: how many of ten faults are sequences
+                                       // (random_fault_sequences.cpp)
+  bool pauses = false;
+  std::uint64_t pause_ms_max = 600;
+  bool slow_disks = false;
+  bool bit_flips = false;    // on a minority of disks
+  bool disk_errors = false;  // failed syncs and writes end a node
+  bool full_disks = false;   // for a while
+  bool forgery = false;      // at the end the blocks of a node are rewritten
+  bool clocks = false;       // wall clocks jump, and clocks run fast or slow
+  bool members = false;      // voters are added and removed, and leaders hand over
+  bool slow_links = false;   // links get a bandwidth, and at the end a large value crosses them
+  bool versions = false;     // nodes restart with newer and older programs; at the end, the newest
+  bool restores = false;     // at the end the disk of a node is put back, if the version has risen
+
+  [[nodiscard]] static FaultProfile none() { return {}; }
+  [[nodiscard]] static FaultProfile all();
+  // e.g. "crashes"; false if there is no such kind.
+  bool set(std::string_view kind, bool on);
+  // Precondition: there is such a kind.
+  [[nodiscard]] bool has(std::string_view kind) const;
+  [[nodiscard]] static const std::vector<std::string_view>& kinds();
+  [[nodiscard]] bool any() const;
+};
+
+// What the clients do.
+struct WorkProfile {
+  std::uint64_t clients = 1;
+  std::uint64_t pipeline = 1;         // commands of one client at once
+  std::uint64_t operations = 0;       // of one client
+  std::uint64_t think_us_max = 1000;  // between two turns of a client
+  std::uint64_t keys = 1;
+  std::uint64_t reads_percent = 40;
+  std::uint64_t proofs_permille = 0;  // of operations with a receipt, and a proof beside them
+  std::uint64_t session_ms = 0;
+  std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
+  std::uint64_t timeout_ms_max = 1000;
+};
+
+struct Profile {
+  Options options;
+  NetworkProfile network;
+  std::uint64_t disk_us_max = 1000;
+  std::uint64_t task_us_max = 1000;  // until a background task is done
+  FaultProfile faults;
+  WorkProfile work;
+  Duration safety_phase{0};
+
+  // As a seed draws it: hostile on purpose.
+  [[nodiscard]] static Profile draw(Prng& prng);
+  // As people would run it: the product's default timing, a local network, and no faults.
+  [[nodiscard]] static Profile usual();
+  [[nodiscard]] std::string describe() const;
+};
+
+}  // namespace paxledger::sim

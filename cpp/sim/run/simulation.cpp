@@ -1,0 +1,339 @@
+#include "sim/run/simulation.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/checks/broken_invariant.hpp"
+#include "sim/world/describe.hpp"
+
+namespace paxledger::sim {
+
+namespace {
+
+using std::chrono::microseconds;
+using std::chrono::milliseconds;
+
+constexpr std::uint64_t kTimerLagUsMax = 5000;  // the most that an event loop comes late
+constexpr std::uint64_t kCalmDiskUsMax = 300;
+constexpr auto kFullDiskRetryInterval = milliseconds(10);
+constexpr std::uint64_t kCalmThinkUsMax = 20'000;
+
+// Each part has its own random numbers, so that a change in one does not affect the others.
+Prng stream(std::uint64_t seed, std::uint64_t number) {
+  TraceHash hash;
+  hash.add(seed);
+  hash.add(number);
+  return Prng(Seed{hash.value()});
+}
+
+}  // namespace
+
+Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
+    : plan_(std::move(plan)),
+      watcher_(std::move(watcher)),
+      texts_(texts),
+      timing_(stream(plan_.seed, 1)),
+      disks_(stream(plan_.seed, 2)),
+      network_(plan_.profile.network, stream(plan_.seed, 3)),
+      clients_(plan_.profile.work, stream(plan_.seed, 4)) {
+  plan_.profile.options.seed = Seed{plan_.seed};
+  world_ = std::make_unique<World>(plan_.profile.options, listeners());
+  began_ = world_->now();
+  faults_ = std::make_unique<RandomFaults>(
+      *world_, stream(plan_.seed, 5), plan_.profile,
+      [this](Duration delay, std::function<void()> what) { after(delay, std::move(what)); },
+      [this](const Fault& fault) { apply(fault); });
+  for (const NodeId node : world_->nodes()) {
+    hosts_[node] = {};
+    world_->set_instant_disk(node, false);
+  }
+  for (std::size_t i = 0; i < clients_.count(); ++i) {
+    after(microseconds(timing_.between(1, plan_.profile.work.think_us_max)),
+          [this, i] { wake_client(i); });
+  }
+  for (const TimedFault& timed : plan_.script) at(timed.at - began_, timed.fault);
+  // Without random faults too, so that a script of all faults of a run gives the same run.
+  if (plan_.profile.faults.any()) {
+    after(milliseconds(timing_.between(1, 500)), [this] { inject_random_fault(); });
+  }
+}
+
+Simulation::~Simulation() = default;
+
+void Simulation::at(Duration when, Fault fault) {
+  at_time(std::max(time_of(when), world_->now()), [this, fault = std::move(fault)] {
+    if (!calm_) apply(fault);
+  });
+}
+
+void Simulation::inject_random_fault() {
+  if (calm_) return;
+  if (plan_.random_faults) faults_->inject();
+  after(milliseconds(timing_.between(1, plan_.profile.faults.every_ms)),
+        [this] { inject_random_fault(); });
+}
+
+Listeners Simulation::listeners() {
+  Listeners listeners;
+  listeners.event = watcher_;
+  listeners.texts = texts_;
+  listeners.sent = [this](InFlight& flight) { sent(flight); };
+  listeners.process_ended = [this](NodeId node) { process_ended(node); };
+  listeners.write_begun = [this](NodeId node) {
+    after(disk_time(), [this, node] { complete(node); });
+  };
+  listeners.load_asked = [this](NodeId node) {
+    after(disk_time(), [this, node] { serve_load(node); });
+  };
+  listeners.sync_asked = [this](NodeId node) {
+    after(disk_time(), [this, node] { serve_sync(node); });
+  };
+  listeners.task_added = [this](NodeId node, std::uint64_t task) {
+    const std::uint64_t most = calm_ ? kCalmDiskUsMax : plan_.profile.task_us_max;
+    after(microseconds(disks_.between(1, most)), [this, node, task] { run_task(node, task); });
+  };
+  listeners.answered = [this](const Answered& reply) { answered(reply); };
+  return listeners;
+}
+
+Duration Simulation::disk_time() {
+  return microseconds(disks_.between(1, calm_ ? kCalmDiskUsMax : plan_.profile.disk_us_max));
+}
+
+// --- network --------------------------------------------------------------------------------
+
+void Simulation::sent(InFlight& flight) {
+  if (const auto* heartbeat = std::get_if<paxos::Heartbeat>(&flight.message)) {
+    confirmed_[flight.from] = heartbeat->confirmed;
+  }
+  const std::uint64_t id = flight.id;
+  const Link link{flight.from, flight.to};
+  // Without a connection nothing is queued.
+  const bool is_refused = !world_->running(flight.to) && network_.bandwidth_of(link) > 0;
+  const auto fate =
+      is_refused ? Network::Fate() : network_.fate_of(link, flight.message, world_->now());
+  if (!fate.arrives_after) {
+    after(Duration::zero(), [this, id] { world_->drop(id); });
+    return;
+  }
+  if (writes_large_value_) check_not_resent(flight);
+  flight.due = world_->now() + *fate.arrives_after;
+  flight.delayed = fate.is_queued;
+  at_time(flight.due, [this, id] { arrive(id); });
+  if (!fate.copy_after) return;
+  const Duration later = *fate.copy_after;
+  after(Duration::zero(), [this, id, later] {
+    if (!world_->in_flight().contains(id)) return;
+    duplicated_ = true;
+    const std::uint64_t copy = world_->duplicate(id);
+    after(later, [this, copy] { arrive(copy); });
+  });
+}
+
+template <class What>
+bool Simulation::hold_while_paused(NodeId node, What what) {
+  if (!paused(node)) return false;
+  hosts_[node].held.emplace_back(std::move(what));
+  return true;
+}
+
+void Simulation::process_ended(NodeId node) {
+  if (!plan_.profile.network.closes) return;
+  for (const NodeId peer : world_->nodes()) {
+    if (peer == node || world_->is_cut(node, peer)) continue;
+    after(network_.latency(), [this, peer, node] { close_connection({peer, node}); });
+  }
+}
+
+void Simulation::close_connection(const Link& link) {
+  if (hold_while_paused(link.from, [this, link] { close_connection(link); })) return;
+  world_->close_connection(link.from, link.to);
+}
+
+void Simulation::report_busy_links(NodeId node) {
+  if (!network_.has_queues()) return;
+  for (const NodeId peer : world_->nodes()) {
+    const engine::LinkBusy busy{peer, network_.is_busy({node, peer}, world_->now()),
+                                network_.is_busy({peer, node}, world_->now())};
+    if (busy.sending || busy.receiving) world_->report_busy(node, busy);
+  }
+}
+
+void Simulation::arrive(std::uint64_t id) {
+  const auto flight = world_->in_flight().find(id);
+  if (flight == world_->in_flight().end()) return;
+  if (flight->second.delayed && flight->second.due > world_->now()) return;  // it comes later
+  const NodeId to = flight->second.to;
+  if (hold_while_paused(to, [this, id] { arrive(id); })) return;
+  std::vector<std::uint64_t> turn{id};
+  if (!plan_.profile.network.in_order && timing_.chance(1, 4)) {
+    // One turn of an event loop may take several messages, in any order.
+    for (const auto& [other, waiting] : world_->in_flight()) {
+      if (turn.size() >= 4) break;
+      if (other == id || waiting.to != to || waiting.delayed) continue;
+      if (timing_.chance(1, 3)) turn.push_back(other);
+    }
+  }
+  for (const std::uint64_t each : turn) {
+    const InFlight& message = world_->in_flight().at(each);
+    if (world_->running(message.from) &&
+        message.incarnation != world_->disk(message.from).identity().incarnation) {
+      old_incarnation_heard_at_ = world_->now();
+    }
+  }
+  report_busy_links(to);
+  world_->deliver_together(turn);
+}
+
+// --- disks ----------------------------------------------------------------------------------
+
+void Simulation::complete(NodeId node) {
+  const auto waits = [&] {
+    return world_->running(node) && (world_->disk(node).writing() || world_->disk(node).full());
+  };
+  if (!waits() || hold_while_paused(node, [this, node] { complete(node); })) return;
+  Host& host = hosts_[node];
+  if (host.disk_slow_until > world_->now()) {
+    at_time(host.disk_slow_until, [this, node] { complete(node); });
+    return;
+  }
+  world_->complete_writes(
+      node, disks_.between(1, std::max(world_->disk(node).pending_count(), std::size_t{1})));
+  // Writes may be left whose own event found nothing to do.
+  if (waits() && !world_->disk(node).full()) {
+    after(disk_time(), [this, node] { complete(node); });
+  } else if (waits() && !std::exchange(host.waits_for_room, true)) {
+    after(kFullDiskRetryInterval, [this, node] {
+      hosts_[node].waits_for_room = false;
+      complete(node);
+    });
+  }
+  if (world_->running(node) && disks_.chance(1, 50)) world_->sync_blocks(node);
+}
+
+void Simulation::serve_load(NodeId node) {
+  if (hold_while_paused(node, [this, node] { serve_load(node); })) return;
+  if (world_->running(node)) world_->serve_load(node);
+}
+
+void Simulation::serve_sync(NodeId node) {
+  if (hold_while_paused(node, [this, node] { serve_sync(node); })) return;
+  if (const Instant slow = hosts_[node].disk_slow_until; slow > world_->now()) {
+    at_time(slow, [this, node] { serve_sync(node); });
+  } else if (world_->running(node)) {
+    world_->serve_sync(node);
+  }
+}
+
+void Simulation::run_task(NodeId node, std::uint64_t task) {
+  if (hold_while_paused(node, [this, node, task] { run_task(node, task); })) return;
+  if (!world_->running(node)) return;
+  const bool interrupts = !calm_ && disks_.chance(plan_.profile.faults.interrupt_permille, 1000);
+  world_->run_task(node, task, interrupts ? &disks_ : nullptr);
+  if (!interrupts || world_->running(node)) return;
+  after(milliseconds(disks_.between(1, 100)), [this, node] {
+    if (!calm_) start_node(node);
+  });
+}
+
+// --- clients --------------------------------------------------------------------------------
+
+void Simulation::wake_client(std::size_t client) {
+  if (clients_stopped_) return;
+  clients_.wake(client, *world_);
+  const std::uint64_t most = calm_ ? kCalmThinkUsMax : plan_.profile.work.think_us_max;
+  after(microseconds(timing_.between(1, most)), [this, client] { wake_client(client); });
+}
+
+std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string key,
+                                std::string value, Duration timeout) {
+  return clients_.request(node, kind, std::move(key), std::move(value), timeout, *world_);
+}
+
+void Simulation::answered(const Answered& answered) {
+  const auto probe = probes_.extract(answered.request.key);
+  if (probe.empty()) {
+    clients_.answered(answered, *world_);
+    // Not now: the node is still busy with the step that brought this answer.
+    if (clients_.has_waiting()) after(Duration::zero(), [this] { clients_.send_waiting(*world_); });
+    return;
+  }
+  const auto* result = std::get_if<kv::CommandResult>(&answered.reply.what);
+  const bool serves =
+      result == nullptr || result->code == ErrorCode::ok || result->code == ErrorCode::not_found;
+  if (!serves) probed_.erase(probe.mapped());
+}
+
+// --- running --------------------------------------------------------------------------------
+
+void Simulation::advance_to(Instant time) {
+  world_->set_now(std::max(world_->now(), time));
+  world_->check_overdue(microseconds(kTimerLagUsMax));
+}
+
+bool Simulation::next_event(Instant end) {
+  NodeId ringing = kNobody;
+  Instant earliest = Instant::never();
+  for (const NodeId node : world_->nodes()) {
+    Instant due = world_->deadline(node);
+    if (due == Instant::never()) continue;
+    const Host& host = hosts_[node];
+    due = std::max(due + host.timer_lag, host.paused_until);
+    if (due < earliest) {
+      earliest = due;
+      ringing = node;
+    }
+  }
+  const Instant next = events_.next();
+  if (std::min(next, earliest) > end) return false;
+  if (next <= earliest) {
+    const auto what = events_.take();
+    advance_to(next);
+    what();
+  } else {
+    advance_to(earliest);
+    hosts_[ringing].timer_lag =
+        microseconds(timing_.chance(1, 10) ? timing_.below(kTimerLagUsMax) : timing_.below(50));
+    report_busy_links(ringing);
+    world_->fire(ringing);
+  }
+  return true;
+}
+
+void Simulation::leave_instant() {
+  while (!failed()) {
+    const Duration next = now() + Duration(1);
+    if (step(next)) continue;
+    run_until(next);
+    return;
+  }
+}
+
+bool Simulation::step(Duration end) {
+  if (failed() || !next_event(time_of(end))) return false;
+  check();
+  return !failed();
+}
+
+void Simulation::run_until(Duration end) {
+  while (check() && next_event(time_of(end))) {
+  }
+  if (!failed()) world_->set_now(std::max(world_->now(), time_of(end)));
+}
+
+void Simulation::fail(RunVerdict verdict, std::string text) {
+  if (failed()) return;
+  result_.verdict = verdict;
+  result_.failure = std::move(text);
+}
+
+bool Simulation::check() {
+  if (!world_->violations().empty()) {
+    fail(RunVerdict::correctness, world_->violations().front());
+  } else if (!clients_.violations().empty()) {
+    fail(RunVerdict::correctness, clients_.violations().front());
+  }
+  return !failed();
+}
+
+}  // namespace paxledger::sim

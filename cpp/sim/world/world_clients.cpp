@@ -1,0 +1,239 @@
+// Requests, replies, and the checks of replies.
+#include <algorithm>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "sim/world/describe.hpp"
+#include "sim/world/world_node.hpp"
+
+namespace paxledger::sim {
+
+Request& World::open_request(Node& n) {
+  const RequestKey key(++next_request_);
+  Request& request = open_[key];
+  request.key = key;
+  request.node = n.id;
+  request.start = n.starts;
+  request.invoked = now_;
+  request.deadline = Instant::never();
+  return request;
+}
+
+// The node has the request now. Its timeout starts.
+Instant World::begin_patience(Node& n, RequestKey key, Duration patience) {
+  Request& request = open_.at(key);
+  request.patience_ends = local_now(n) + patience;
+  request.deadline = n.to_world(request.patience_ends);
+  return request.patience_ends;
+}
+
+void World::hand_in(Node& n, std::function<engine::Input()> input) {
+  if (n.paused) {
+    n.waiting.push_back(std::move(input));
+  } else {
+    step(n, {input()});
+  }
+}
+
+void World::set_paused(NodeId id, bool paused) {
+  Node& n = node(id);
+  if (n.paused && !paused) n.resumed_at = now_;
+  n.paused = paused;
+  while (!n.paused && n.replica && !n.waiting.empty()) {
+    const auto input = std::move(n.waiting.front());
+    n.waiting.pop_front();
+    step(n, {input()});
+  }
+}
+
+RequestKey World::propose(NodeId id, const kv::Command& command, Duration patience) {
+  return propose(id, std::vector<kv::Command>{command}, patience).front();
+}
+
+std::vector<RequestKey> World::propose(NodeId id, const std::vector<kv::Command>& commands,
+                                       Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  std::vector<RequestKey> keys;
+  std::vector<SharedBytes> encoded;
+  for (const auto& command : commands) {
+    Request& request = open_request(n);
+    request.session = command.session;
+    request.sequence = command.sequence;
+    encoded.emplace_back(kv::encode_command(command));
+    keys.push_back(request.key);
+  }
+  hand_in(n, [this, &n, keys, encoded = std::move(encoded), patience]() -> engine::Input {
+    engine::CommandsReceived proposed;
+    proposed.wall = wall(n);
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      proposed.commands.push_back({keys[i], encoded[i], begin_patience(n, keys[i], patience)});
+    }
+    return proposed;
+  });
+  return keys;
+}
+
+RequestKey World::read(NodeId id, const std::string& key, kv::Consistency consistency,
+                       Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.read_key = key;
+  request.linearizable = consistency == kv::Consistency::linearizable;
+  hand_in(n, [this, &n, name, key, consistency, patience]() -> engine::Input {
+    const Instant ends = begin_patience(n, name, patience);
+    return engine::ReadsRequested{{{name, consistency, engine::Lookup{SharedBytes(key)}, ends}}};
+  });
+  return name;
+}
+
+RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& after,
+                       std::size_t count_max, kv::Consistency consistency, Duration patience,
+                       Height at) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.read_key = prefix;
+  request.scan = true;
+  request.scan_after = after;
+  request.scan_max = count_max;
+  request.linearizable = consistency == kv::Consistency::linearizable;
+  hand_in(n,
+          [this, &n, name, prefix, after, count_max, consistency, patience, at]() -> engine::Input {
+            const Instant ends = begin_patience(n, name, patience);
+            engine::Scan scan{SharedBytes(prefix), SharedBytes(after), count_max,
+                              std::size_t{1} << 20, at};
+            return engine::ReadsRequested{{{name, consistency, std::move(scan), ends}}};
+          });
+  return name;
+}
+
+RequestKey World::prove(NodeId id, const engine::Prove& what, Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.proof = what;
+  request.floor = history().height();
+  hand_in(n, [this, &n, name, what, patience]() -> engine::Input {
+    const Instant ends = begin_patience(n, name, patience);
+    return engine::ReadsRequested{{{name, kv::Consistency::linearizable, what, ends}}};
+  });
+  return name;
+}
+
+RequestKey World::change_voters(NodeId id, std::vector<NodeId> voters, Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.voters = true;
+  hand_in(n, [this, &n, name, voters = std::move(voters), patience]() -> engine::Input {
+    const Epoch epoch = n.replica->applied().membership().epoch();
+    return engine::VotersWanted{name, epoch, voters, begin_patience(n, name, patience)};
+  });
+  return name;
+}
+
+void World::hand_over(NodeId id) {
+  Node& n = node(id);
+  if (n.replica && !n.paused) step(n, {engine::HandOver{}});
+}
+
+void World::answer(Node& n, engine::Reply reply) {
+  auto taken = open_.extract(reply.request);
+  if (taken.empty() || taken.mapped().node != n.id || taken.mapped().start != n.starts) {
+    safety_.violated("reply", n.id,
+                     "answers request " + std::to_string(reply.request.value()) +
+                         " that is not open here: " + describe(reply));
+    return;
+  }
+  const Answered answered{std::move(taken.mapped()), std::move(reply)};
+  note({.kind = Event::Kind::reply, .node = n.id, .id = answered.request.key.value()}, [&] {
+    return name(n.id) + " answers #" + std::to_string(answered.request.key.value()) + ": " +
+           (answered.request.proof ? describe_proof(answered.reply) : describe(answered.reply));
+  });
+  if (n.forged) {
+    check_forged_reply(n, answered);
+  } else {
+    check_reply(answered);
+  }
+  if (listeners_.answered) listeners_.answered(answered);
+}
+
+void World::check_reply(const Answered& answered) {
+  const Request& request = answered.request;
+  const engine::Reply& reply = answered.reply;
+  const auto* result = std::get_if<kv::CommandResult>(&reply.what);
+  const auto* page = std::get_if<kv::ScanPage>(&reply.what);
+  if (request.voters) {
+    if (result != nullptr && result->code == ErrorCode::ok) check_change_is_safe(request.node);
+    return;
+  }
+  if (request.session) {
+    if (result == nullptr) {
+      safety_.violated("reply", request.node, "answers a command with a page");
+    } else {
+      safety_.result_given(request.node, *request.session, request.sequence, *result);
+    }
+    return;
+  }
+  if (request.proof) {
+    report_violation(node(request.node),
+                     checkpoints_.proves(*request.proof, request.floor, reply, history()));
+  } else if (page != nullptr && request.scan) {
+    safety_.scan_answered(request.node, request.read_key, request.scan_after, request.scan_max,
+                          reply.height, *page);
+  } else if (result != nullptr && !request.scan) {
+    safety_.read_answered(request.node, request.read_key, reply.height, *result);
+  } else if (result == nullptr || result->code == ErrorCode::ok) {
+    safety_.violated("reply", request.node, "answers a scan without a page, or a lookup with one");
+  }
+}
+
+// The operator may now destroy the nodes that vote no more.
+void World::check_change_is_safe(NodeId answered) {
+  const paxos::Membership& membership = replica(answered).membership();
+  const auto ignorant = std::count_if(
+      membership.voters().begin(), membership.voters().end(), [&](const paxos::Member& voter) {
+        // One that repairs may have known it before its disk was damaged.
+        return running(voter.node) && !status(voter.node).repairing &&
+               replica(voter.node).membership().epoch() < membership.epoch();
+      });
+  if (membership.voters().size() - static_cast<std::size_t>(ignorant) >= membership.quorum_size()) {
+    return;
+  }
+  safety_.violated("members", answered, "says that a change is done, which too few voters know");
+}
+
+// No peer can have confirmed a forged history. Reads are excused only until the node has heard of
+// another one.
+void World::check_forged_reply(const Node& n, const Answered& answered) {
+  const auto* result = std::get_if<kv::CommandResult>(&answered.reply.what);
+  const bool served =
+      result == nullptr || result->code == ErrorCode::ok || result->code == ErrorCode::not_found;
+  if (answered.request.session || answered.request.voters || !served) return;
+  const auto peers = n.replica->status(local_now(n)).peers;
+  for (const engine::PeerStatus& peer : peers) {
+    if (!peer.conflicting) continue;
+    safety_.violated("read", n.id,
+                     "serves a read though node " + name(peer.node) +
+                         " has another history and no peer confirms its own");
+    return;
+  }
+}
+
+void World::check_overdue(Duration slack) {
+  for (const auto& [key, request] : open_) {
+    const Node& n = node(request.node);
+    if (n.paused || now_ <= std::max(request.deadline, n.resumed_at) + slack) continue;
+    safety_.violated("reply", request.node,
+                     "has not answered request " + std::to_string(key.value()) +
+                         " though its deadline has passed");
+  }
+}
+
+}  // namespace paxledger::sim

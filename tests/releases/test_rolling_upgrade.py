@@ -1,0 +1,130 @@
+"""Nodes and clients of a7a69db, built from this repository's history, work with those of today."""
+
+import json
+import random
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cluster import DAEMON, ROOT, wait_log
+from load import Load, check_kept
+from plain_client import TOO_LARGE
+from waiting import scaled
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+
+LARGE = random.Random(1).randbytes(2 << 20)
+# Checkpoints compare the digests of old and new nodes, and a wiped node needs a snapshot.
+SHORT_HISTORY = (
+    "history: 1MiB\nlimits: {log_segment: 4MiB, block_file: 1MiB, checkpoint_bytes: 64KiB}\n"
+)
+
+
+@pytest.fixture(scope="module")
+def old():
+    built = subprocess.run(
+        [ROOT / "scripts/build-release", "a7a69db"], stdout=subprocess.PIPE, text=True, check=True
+    )
+    return Path(built.stdout.strip())
+
+
+def old_cluster(make_cluster, old, **options):
+    cluster = make_cluster(settings=SHORT_HISTORY, **options)
+    for node in cluster.nodes:
+        node.daemon = old / "paxledgerd"
+    return cluster.start()
+
+
+def restart(node, daemon, load, *, kill=False, wipe=False):
+    if kill:
+        node.kill()
+    else:
+        assert node.stop() == 0
+    if wipe:
+        node.wipe()
+    load.wait_progress()
+    node.daemon = daemon
+    node.start().wait_ready()
+    node.wait_status("votes", lambda status: not status["non_voting"])
+    load.wait_progress(500)
+
+
+def old_command(old, cluster, *arguments):
+    command = [old / "paxledger", *map(str, arguments), "-f", cluster.config]
+    return subprocess.run(command, capture_output=True, timeout=scaled(60), check=False)
+
+
+@pytest.mark.parametrize("with_keys", [False, True], ids=["plain", "keys"])
+def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
+    cluster = old_cluster(make_cluster, old, with_keys=with_keys)
+    one, two, three = cluster.nodes
+    with Load(cluster) as load:
+        restart(one, DAEMON, load)
+        restart(two, DAEMON, load, kill=True, wipe=True)
+        refused = cluster.client(one).put(b"large", LARGE)
+        assert refused.code == TOO_LARGE
+        assert refused.message.endswith("the cluster has 1: node 3 runs an older program")
+        status = cluster.command("status").stdout
+        assert "Cluster version 1 of 2: node 3 runs an older program." in status
+        assert [line.split()[-2] for line in status.splitlines()[1:4]].count("0.1.0") == 1
+        assert three.metric("malformed_messages_total") == 0
+
+        restart(two, old / "paxledgerd", load)
+        restart(one, old / "paxledgerd", load, kill=True)
+        restart(three, DAEMON, load, kill=True)
+        restart(one, old / "paxledgerd", load, wipe=True)
+        restart(one, DAEMON, load)
+        restart(two, DAEMON, load, kill=True)
+        for node in cluster.nodes:
+            node.wait_status("has version 2", lambda status: status["versions"]["cluster"] == 2)
+        restart(cluster.leader(), DAEMON, load, kill=True, wipe=True)
+    assert cluster.client().put(b"large", LARGE).ok
+    load.promise.values[b"large"] = LARGE
+    load.promise.changes += 1
+    check_kept(cluster, load.promise)
+    assert not any("another state" in node.log_text() for node in cluster.nodes)
+
+
+def test_the_old_program_cannot_come_back_once_the_version_has_risen(make_cluster, old):
+    cluster = make_cluster().start()
+    assert cluster.client().put(b"large", LARGE).ok
+    node = cluster.node(3)
+    node.stop()
+    node.daemon = old / "paxledgerd"
+    assert node.start().wait_exit() == 65
+    assert "format 4" in node.log_text()
+
+    shutil.rmtree(node.directory)  # with an empty disk it starts, but hears nothing
+    node.start()
+    wait_log(node, "protocol version 6")
+    wait_log(node, "(?s)protocol version 6.*protocol version 6")
+    assert node.status()["height"] == 0
+    assert "a program that is too old" in cluster.json("status")["summary"]
+    node.stop()
+    node.daemon = DAEMON
+    node.start()
+    cluster.wait_same_heads()
+
+
+def test_a_new_client_works_with_an_old_cluster(make_cluster, old):
+    cluster = old_cluster(make_cluster, old)
+    assert cluster.json("put", "k", "v")["revision"] == 1
+    assert cluster.json("get", "k", "--verify")["value"] == "v"
+    assert cluster.json("status")["cluster_version"] == 1
+    assert cluster.json("verify")["ok"]
+    refused = cluster.command("put", "large", "-", input_text="x" * (2 << 20))
+    assert refused.returncode != 0 and "the limit is" in refused.stderr
+
+
+def test_an_old_client_works_with_a_new_cluster(make_cluster, old):
+    cluster = make_cluster().start()
+    assert cluster.client().put(b"large", LARGE).ok
+    backup = cluster.root / "backup"
+    for arguments in (["put", "k", "v"], ["scan", "--verify"], ["status"], ["log"], ["verify"]):
+        done = old_command(old, cluster, *arguments)
+        assert done.returncode == 0, done
+    assert old_command(old, cluster, "get", "large", "--verify").stdout.startswith(LARGE)
+    assert json.loads(old_command(old, cluster, "get", "k", "-o", "json").stdout)["value"] == "v"
+    assert old_command(old, cluster, "backup", backup).returncode == 0
