@@ -1,5 +1,6 @@
 """Nodes and clients of a7a69db, built from this repository's history, work with those of today."""
 
+import base64
 import json
 import random
 import shutil
@@ -125,6 +126,7 @@ def test_an_old_client_works_with_a_new_cluster(make_cluster, old):
     for arguments in (["put", "k", "v"], ["scan", "--verify"], ["status"], ["log"], ["verify"]):
         done = old_command(old, cluster, *arguments)
         assert done.returncode == 0, done
-    assert old_command(old, cluster, "get", "large", "--verify").stdout.startswith(LARGE)
+    large = json.loads(old_command(old, cluster, "get", "large", "--verify", "-o", "json").stdout)
+    assert base64.b64decode(large["value_base64"]) == LARGE
     assert json.loads(old_command(old, cluster, "get", "k", "-o", "json").stdout)["value"] == "v"
     assert old_command(old, cluster, "backup", backup).returncode == 0
