@@ -136,7 +136,7 @@ TEST(InstalledClient, RefusesMistakes) {
   EXPECT_THROW(Client("cluster.yaml", {.cluster = "a b"}).close(), BadRequest);
   Client db("cluster.yaml");
   EXPECT_THROW(db.put("", "v"), BadRequest);
-  EXPECT_THROW(db.put("k", std::string((1 << 20) + 1, 'v')), paxledger::TooLarge);
+  EXPECT_THROW(db.put("k", std::string((2 << 20) + 1, 'v')), paxledger::TooLarge);
   EXPECT_THROW(db.get("k", {.timeout = -1s}), BadRequest);
   EXPECT_THROW(db.get("k", {.timeout = 1.0s * std::nan("")}), BadRequest);
   EXPECT_THROW(db.get("k", {.verify = true, .consistency = Consistency::local}), BadRequest);
