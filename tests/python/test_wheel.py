@@ -122,6 +122,7 @@ def test_the_first_minute(install: Install, way: str, tmp_path: Path) -> None:
             assert f"/lab/tree/{NOTEBOOKS[0]}" in page
             (file,) = home.rglob("jpserver-*.json")
             server = json.loads(file.read_text(encoding="utf-8"))
+            wait_until("Jupyter listens", lambda: ask_jupyter(server, "/api"), 120)
             for name in (*NOTEBOOKS, "paxledger-docs/guide/experiments.md"):
                 assert ask_jupyter(server, f"/api/contents/{name}")["content"]
             settings = "/lab/api/settings/@jupyterlab/apputils-extension:kernels-settings"
