@@ -422,7 +422,10 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
         "{} runs as process {}, but there is no room to record that: `paxledger down` may miss it",
         name(each.node), each.process.pid));
   }
-  if (served && problems.empty()) return record_running();
+  if (served && problems.empty()) {
+    if (need == Need::ready) wait_for_version();
+    return record_running();
+  }
   const ErrorCode code = problems.empty() ? served.error().code : ErrorCode::io;
   if (problems.empty() || nodes.size() > 1) {
     problems.push_back(served ? "the other nodes are ready" : served.error().message);
@@ -514,6 +517,24 @@ Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need,
       tell(missing.front());
       next_report += kReportInterval;
     }
+  }
+}
+
+void LocalCluster::wait_for_version() const {
+  constexpr auto kRiseTimeout = seconds(3);
+  const auto client = connect();
+  if (!client || configuration_.nodes_here().size() < configuration_.nodes.size()) return;
+  for (const auto until = Clock::now() + kRiseTimeout; Clock::now() < until;) {
+    std::uint32_t allowed = UINT32_MAX;
+    std::uint32_t reached = UINT32_MAX;
+    for (const NodeId node : configuration_.node_ids()) {
+      const auto answer = await((*client)->admin("status", {}, call_to(node)));
+      const auto status = nlohmann::json::parse(answer.value.view(), nullptr, false);
+      if (!status.is_object() || !status.contains("versions")) return;
+      allowed = std::min(allowed, status["versions"].value("allowed", 1U));
+      reached = std::min(reached, status["versions"].value("cluster", 1U));
+    }
+    if (reached >= allowed || !sleep()) return;
   }
 }
 

@@ -137,6 +137,9 @@ class LocalCluster {
   [[nodiscard]] Result<StartPlan> plan(const std::set<NodeId>& wanted, bool is_new) const;
   // Whether the cluster serves, and this node is not among its voters.
   [[nodiscard]] bool is_spare(client::Client& client, NodeId node) const;
+  // Waits briefly if the cluster version is about to rise. A node that the caller stops right after
+  // the start would otherwise hold it back.
+  void wait_for_version() const;
   // Whether a majority of the nodes, wherever they are, answers.
   [[nodiscard]] bool has_majority() const;
   // What a node that answers says against it; empty if nothing does.

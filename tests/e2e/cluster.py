@@ -149,6 +149,10 @@ class Node:
         status: Status = json.loads(body)
         return status
 
+    def version(self, which: str) -> int:
+        """One of the `versions` of its status; programs that report none have the first."""
+        return int(self.status().get("versions", {}).get(which, 1))
+
     def wait_ready(self, timeout: float = 20.0) -> None:
         """Waits until /readyz says ok.
 
@@ -272,6 +276,10 @@ class Cluster:
         for node in self.nodes:
             node.start(*([] if node.directory.exists() else ["--initialise"]))
         self.wait_serving()
+        # The block that raises the version would otherwise come at any moment of a test.
+        allowed = min(node.version("allowed") for node in self.nodes)
+        for node in self.nodes:
+            wait_until("the version rises", lambda node=node: node.version("cluster") >= allowed)
         return self
 
     def kill(self, nodes: Iterable[Node] | None = None) -> None:

@@ -134,9 +134,6 @@ def test_keys_and_values_have_limits(cluster: Cluster) -> None:
         (PUT, b"k", b"v" * (3 * MIB), TOO_LARGE),
         (99, b"k", b"v", BAD_REQUEST),
     ]
-    wait_until(
-        "version 2", lambda: all(n.status()["versions"]["cluster"] == 2 for n in cluster.nodes)
-    )
     leader = cluster.leader()
     for node in (leader, cluster.others(leader)[0]):
         client = node.client()

@@ -55,6 +55,12 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
     assert three.client().put(b"large", LARGE).ok
 
 
+def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):
+    cluster = make_cluster()
+    cluster.json("up")
+    assert [node.version("cluster") for node in cluster.nodes] == [2, 2, 2]
+
+
 def test_values_of_2_mib_pass_through_blocks_snapshots_proofs_and_backups(make_cluster):
     limits = "limits: {log_segment: 4MiB, block_file: 1MiB, checkpoint_bytes: 1MiB}\n"
     cluster = make_cluster(settings="history: 1MiB\n" + limits).start()
