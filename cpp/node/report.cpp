@@ -156,6 +156,7 @@ std::string status_json(const Report& report) {
   json["voters"] = Json::array();
   for (const NodeId voter : status.voters) json["voters"].push_back(voter.value());
   json["non_voting"] = status.non_voting;
+  json["awaits_peers"] = status.awaits_peers;
   json["repairing"] = status.repairing;
   json["repair_reason"] = status.repair_reason;
   json["damage"] = report.damage;

@@ -57,6 +57,9 @@ def test_recover_takes_the_data_of_any_node(make_cluster: MakeCluster, state: st
 def test_recover_starts_a_majority_instead_of_giving_it_up(cluster: Cluster) -> None:
     cluster.wait_same_heads()
     cluster.stop()
+    lines = [line for line in cluster.config.read_text().splitlines() if "timing:" not in line]
+    # They wait for node 1 longer than `recover` waits for them.
+    cluster.config.write_text("\n".join([*lines, "timing: {election_timeout: 2s}"]))
     cluster.node(1).wipe()
     refused = cluster.command("recover", "--yes")
     assert (

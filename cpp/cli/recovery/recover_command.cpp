@@ -35,7 +35,7 @@ struct Survivor {
   NodeId node;
   bool is_here = false;
   bool runs = false;
-  bool votes = false;  // if it does not run: as its blocks say
+  bool votes = false;  // or may soon; if it does not run: as its blocks say
   bool disk_full = false;
   std::uint64_t height = 0;
   Revision revision;
@@ -72,7 +72,7 @@ Result<engine::AppliedState> read_state(const config::Configuration& configurati
 Survivor running_survivor(NodeId node, const Json& status) {
   return {.node = node,
           .runs = true,
-          .votes = !get_or(status, "non_voting", true),
+          .votes = !get_or(status, "non_voting", true) || get_or(status, "awaits_peers", false),
           .disk_full = get_or(status, "disk_full", false),
           .height = get_or(status, "height", std::uint64_t{0}),
           .revision = Revision(get_or(status, "revision", std::uint64_t{0})),
