@@ -139,9 +139,9 @@ TEST(DataDirectory, RefusesAnotherFormat) {
       const auto opened = recover(disk, mode);
       ASSERT_FALSE(opened.ok());
       EXPECT_EQ(opened.error().code, ErrorCode::configuration);
-      EXPECT_NE(
-          opened.error().message.find("format " + version + ", and this program reads format "),
-          std::string::npos);
+      const char* const expected = version == "2" ? "format 2, and this program reads format 3"
+                                                  : "format 5, and this program reads format 4";
+      EXPECT_NE(opened.error().message.find(expected), std::string::npos);
     }
   }
 }
