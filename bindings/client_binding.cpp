@@ -13,11 +13,13 @@
 #include <thread>
 #include <utility>
 
+#include "client/block_reader.hpp"
 #include "client/receipt.hpp"
 #include "client/signer_keys.hpp"
 #include "config/configuration.hpp"
 #include "control/client_options.hpp"
 #include "errors.hpp"
+#include "transaction_binding.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
@@ -65,13 +67,6 @@ std::shared_ptr<Ending> end_aside(std::shared_ptr<client::Client> client) {
     end();
   }
   return ending;
-}
-
-CallOptions options_of(const ClientBinding::Call& call) {
-  CallOptions options;
-  if (call.timeout_s != -1) options.deadline = duration_of(call.timeout_s, "timeout");
-  if (call.endpoint >= 0) options.endpoint = static_cast<std::size_t>(call.endpoint);
-  return options;
 }
 
 }  // namespace
@@ -122,25 +117,17 @@ void ClientBinding::check_usable() const {
   if (client_ == nullptr) raise_named("ClosedError", "the client is closed");
 }
 
-template <class Start>
-ClientBinding::Started ClientBinding::begin(const Call& call, Start start) {
-  check_usable();
-  const CallOptions options = options_of(call);
-  if (call.queue) {
-    const std::uint64_t token = call.queue->next_token();
-    start(options, [queue = call.queue, token](auto result) {
-      queue->push(token, Completion(std::move(result)));
-    });
-    return Started(py::int_(token));
-  }
-  auto operation = std::make_shared<Operation>();
-  start(options, [operation](auto result) { operation->complete(Completion(std::move(result))); });
-  return Started(py::cast(operation));
-}
-
 ClientBinding::Started ClientBinding::execute(const kv::Operation& command, const Call& call) {
   return begin(call, [&](const CallOptions& options, auto done) {
     client_->execute(command, options, client::Client::Callback(std::move(done)));
+  });
+}
+
+ClientBinding::Started ClientBinding::put(const kv::Put& command, const Call& call) {
+  return begin(call, [&](const CallOptions& options, auto done) {
+    client_->execute(command, options, [done = std::move(done)](client::Outcome outcome) {
+      outcome.ok() ? done(outcome.revision) : done(std::move(outcome));
+    });
   });
 }
 
@@ -151,7 +138,7 @@ ClientBinding::Started ClientBinding::get(std::string_view key, kv::Consistency 
   });
 }
 
-ClientBinding::Started ClientBinding::put_with_receipt(const kv::Put& command,
+ClientBinding::Started ClientBinding::put_with_receipt(const kv::Operation& command,
                                                        const std::filesystem::path& file,
                                                        const Call& call) {
   return begin(call, [&](const CallOptions& options, const auto& done) {
@@ -190,9 +177,14 @@ std::pair<py::str, py::str> ClientBinding::trust() const {
   return {py::str(trust.keys ? ledger::to_text(*trust.keys) : ""), text_for_people(trust.note)};
 }
 
-ClientBinding::Started ClientBinding::chain(std::uint64_t first, const Call& call) {
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client_->chain(Height(first), options, client::Client::ChainCallback(std::move(done)));
+ClientBinding::Started ClientBinding::chain(std::uint64_t first, bool fresh, const Call& call) {
+  return begin(call, [&](const CallOptions& options, const auto& done) {
+    const auto ask = [client = client_.get(), first, done](const client::ChainSource& source) {
+      client->chain(Height(first), source.call, [source, done](Result<wire::ChainReply> page) {
+        done(ChainPage{std::move(page), source.is_fresh ? "" : source.is_fresh.error().message});
+      });
+    };
+    fresh ? client::find_chain_source(*client_, options, ask) : ask({options, {}});
   });
 }
 
@@ -261,20 +253,6 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                          trust_file.value_or(""));
 }
 
-using Queue = std::optional<std::shared_ptr<CompletionQueue>>;
-
-ClientBinding::Call call_of(double timeout_s, int endpoint, const Queue& queue) {
-  return {timeout_s, endpoint, queue.value_or(nullptr)};
-}
-
-// A number of the enumeration; the enumeration itself would be read by Python code, at each call.
-kv::Consistency mode_of(int number) {
-  if (number < 0 || number > static_cast<int>(kv::Consistency::ledger)) {
-    throw py::value_error("there is no ReadMode " + std::to_string(number));
-  }
-  return static_cast<kv::Consistency>(number);
-}
-
 std::string_view view_of(const py::bytes& bytes) {
   return std::string_view(bytes);
 }
@@ -288,6 +266,24 @@ kv::Put put_of(const py::bytes& key, const py::bytes& value,
 
 }  // namespace
 
+CallOptions ClientBinding::Call::options() const {
+  CallOptions options;
+  if (timeout_s != -1) options.deadline = duration_of(timeout_s, "timeout");
+  if (endpoint >= 0) options.endpoint = static_cast<std::size_t>(endpoint);
+  return options;
+}
+
+ClientBinding::Call call_of(double timeout_s, int endpoint, const Queue& queue) {
+  return {timeout_s, endpoint, queue.value_or(nullptr)};
+}
+
+kv::Consistency mode_of(int number) {
+  if (number < 0 || number > static_cast<int>(kv::Consistency::ledger)) {
+    throw py::value_error("there is no ReadMode " + std::to_string(number));
+  }
+  return static_cast<kv::Consistency>(number);
+}
+
 void define_client(py::module_& module) {
   py::native_enum<kv::Consistency>(module, "ReadMode", "enum.IntEnum", "How fresh a read must be.")
       .value("linearizable", kv::Consistency::linearizable)
@@ -296,22 +292,23 @@ void define_client(py::module_& module) {
       .finalize();
 
   define_completions(module);
+  define_transactions(module);
 
   const auto timeout = py::arg("timeout") = -1.0;
   const auto endpoint = py::arg("endpoint") = -1;
   const auto queue = py::arg("queue") = py::none();
 
-  py::class_<ClientBinding, std::shared_ptr<ClientBinding>>(module, "Client",
-                                                            "The client of the C++ library.")
+  ClientClass client(module, "Client", "The client of the C++ library.");
+  define_many_keys(client);
+  client
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
            py::arg("trust_file") = py::none())
       .def(
           "put",
           [](ClientBinding& self, const py::bytes& key, const py::bytes& value,
-             std::optional<std::uint64_t> revision, double t, int e, const Queue& q) {
-            return self.execute(put_of(key, value, revision), call_of(t, e, q));
-          },
+             std::optional<std::uint64_t> revision, double t, int e,
+             const Queue& q) { return self.put(put_of(key, value, revision), call_of(t, e, q)); },
           py::arg("key"), py::arg("value"), py::arg("revision"), timeout, endpoint, queue)
       .def(
           "remove",
@@ -340,15 +337,7 @@ void define_client(py::module_& module) {
             return self.get_verified(view_of(key), call_of(t, e, q));
           },
           py::arg("key"), timeout, endpoint, queue)
-      .def(
-          "scan",
-          [](ClientBinding& self, const py::bytes& prefix, int mode, std::size_t limit, bool verify,
-             double t, int e, const Queue& q) {
-            return self.scan({.prefix = prefix, .mode = mode_of(mode), .limit = limit}, verify,
-                             call_of(t, e, q));
-          },
-          py::arg("prefix"), py::arg("mode"), py::arg("limit"), py::arg("verify"), timeout,
-          endpoint, queue, "All pages of one state, as a Spool.")
+
       .def(
           "member_keys",
           [](ClientBinding& self, double t, const Queue& q) {
@@ -358,10 +347,9 @@ void define_client(py::module_& module) {
       .def("trust", &ClientBinding::trust, "The trusted keys and the newest checkpoint, as texts.")
       .def(
           "chain",
-          [](ClientBinding& self, std::uint64_t first, double t, int e, const Queue& q) {
-            return self.chain(first, call_of(t, e, q));
-          },
-          py::arg("first"), timeout, endpoint, queue)
+          [](ClientBinding& self, std::uint64_t first, bool fresh, double t, int e,
+             const Queue& q) { return self.chain(first, fresh, call_of(t, e, q)); },
+          py::arg("first"), py::arg("fresh"), timeout, endpoint, queue)
       .def(
           "admin",
           [](ClientBinding& self, const std::string& action, const std::string& argument, double t,

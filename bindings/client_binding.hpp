@@ -39,19 +39,23 @@ class ClientBinding {
     double timeout_s = -1;
     int endpoint = -1;
     std::shared_ptr<CompletionQueue> queue;  // null: the answer is an Operation to wait for
+
+    [[nodiscard]] client::CallOptions options() const;
   };
 
   // Each returns a token of the queue, or an Operation.
   using Started = pybind11::typing::Union<Operation, int>;
   Started execute(const kv::Operation& command, const Call& call);
+  Started put(const kv::Put& command, const Call& call);
   Started get(std::string_view key, kv::Consistency mode, const Call& call);
   // If only the receipt fails, the outcome is ok and has a message.
-  Started put_with_receipt(const kv::Put& command, const std::filesystem::path& file,
+  Started put_with_receipt(const kv::Operation& command, const std::filesystem::path& file,
                            const Call& call);
   Started get_verified(std::string_view key, const Call& call);
   Started scan(client::Query query, bool verify, const Call& call);
   Started member_keys(const Call& call);
-  Started chain(std::uint64_t first, const Call& call);
+  // With `fresh`, from a node that has all acknowledged writes; else the message says why not.
+  Started chain(std::uint64_t first, bool fresh, const Call& call);
   Started admin(std::string_view action, std::string_view argument, const Call& call);
 
   // The text of the keys and the newest signed checkpoint; empty where there are none yet.
@@ -69,11 +73,18 @@ class ClientBinding {
   [[nodiscard]] bool is_closed() const { return client_ == nullptr; }
   [[nodiscard]] bool is_forked() const { return generation_ != fork_generation; }
 
- private:
-  // Starts a call: `start(options, done)` with where its completion goes.
+  // Starts a call: `start(options, done)` with where its completion goes. Within `start`, client()
+  // may be used.
   template <class Start>
-  Started begin(const Call& call, Start start);
+  Started begin(const Call& call, Start start) {
+    check_usable();
+    return begin_unchecked(call, std::move(start));
+  }
+  template <class Start>
+  Started begin_unchecked(const Call& call, Start start);
+  [[nodiscard]] client::Client& client() const { return *client_; }
 
+ private:
   const unsigned generation_ = fork_generation;
   const pid_t owner_;                       // for messages
   std::unique_ptr<client::Client> client_;  // null after begin_close()
@@ -84,6 +95,29 @@ class ClientBinding {
   std::chrono::steady_clock::time_point closing_since_;
 };
 
+template <class Start>
+ClientBinding::Started ClientBinding::begin_unchecked(const Call& call, Start start) {
+  if (is_forked()) check_usable();
+  const client::CallOptions options = call.options();
+  if (call.queue) {
+    const std::uint64_t token = call.queue->next_token();
+    start(options, [queue = call.queue, token](auto result) {
+      queue->push(token, Completion(std::move(result)));
+    });
+    return Started(pybind11::int_(token));
+  }
+  auto operation = std::make_shared<Operation>();
+  start(options, [operation](auto result) { operation->complete(Completion(std::move(result))); });
+  return Started(pybind11::cast(operation));
+}
+
+using Queue = std::optional<std::shared_ptr<CompletionQueue>>;
+[[nodiscard]] ClientBinding::Call call_of(double timeout_s, int endpoint, const Queue& queue);
+// From a number of the enumeration, which itself would be read by Python code at each call.
+[[nodiscard]] kv::Consistency mode_of(int number);
+
+using ClientClass = pybind11::class_<ClientBinding, std::shared_ptr<ClientBinding>>;
+void define_many_keys(ClientClass& client);
 void define_client(pybind11::module_& module);
 
 }  // namespace paxledger::bindings

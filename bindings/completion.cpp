@@ -28,59 +28,88 @@ int code_of(ErrorCode code) {
   return static_cast<int>(code);
 }
 
-template <class... Parts>
-PythonOutcome make_outcome(Parts&&... parts) {
-  return PythonOutcome(py::make_tuple(std::forward<Parts>(parts)...));
+PythonOutcome make_outcome(const client::Outcome& outcome, py::object value) {
+  return PythonOutcome(py::make_tuple(
+      code_of(outcome.code), std::move(value), outcome.revision.value(), outcome.height.value(),
+      text_for_people(outcome.message), outcome.leader.value(), outcome.outcome_unknown,
+      py::make_tuple(outcome.created.value(), outcome.version, outcome.count)));
 }
 
-PythonOutcome from_outcome(const client::Outcome& outcome) {
-  return make_outcome(code_of(outcome.code), bytes_of(outcome.value), outcome.revision.value(),
-                      outcome.height.value(), text_for_people(outcome.message),
-                      outcome.leader.value(), outcome.outcome_unknown);
+py::tuple item_of(const kv::ScanItem& item) {
+  return py::make_tuple(bytes_of(item.key), bytes_of(item.value), item.revision.value(),
+                        item.created.value(), item.version);
 }
 
-PythonOutcome from_error(const Error& error) {
-  return make_outcome(code_of(error.code), py::list(), 0, 0, text_for_people(error.message), 0,
-                      false);
+py::list list_of(const std::vector<SharedBytes>& items) {
+  py::list list(items.size());
+  for (std::size_t at = 0; at < items.size(); ++at) list[at] = bytes_of(items[at]);
+  return list;
 }
 
-PythonOutcome from_scan(const Result<client::Scanned>& result) {
-  if (!result) return from_error(result.error());
-  return make_outcome(0, result->pages, 0, result->height.value(), "", 0, false);
+PythonOutcome convert(Revision revision) {
+  return PythonOutcome(py::int_(revision.value()));
 }
 
-using PythonPage = py::typing::List<py::typing::Tuple<py::bytes, py::bytes, int>>;
+PythonOutcome convert(const client::Outcome& outcome) {
+  return make_outcome(outcome, bytes_of(outcome.value));
+}
+
+PythonOutcome convert(const Error& error) {
+  return make_outcome({.code = error.code, .message = error.message}, py::none());
+}
+
+PythonOutcome convert(const client::Scanned& scan) {
+  return make_outcome({.revision = scan.revision, .height = scan.height}, py::cast(scan.pages));
+}
+
+PythonOutcome convert(const ChainPage& chain) {
+  if (!chain.page) return convert(chain.page.error());
+  const auto& [id, first, head, blocks, outcomes] = *chain.page;
+  return make_outcome({.revision = Revision(first.value()), .height = head, .message = chain.doubt},
+                      py::make_tuple(list_of(blocks), outcomes ? list_of(*outcomes) : py::list()));
+}
+
+PythonOutcome convert(const client::Entries& entries) {
+  py::list items;
+  for (const auto& item : entries.items)
+    items.append(item ? py::object(item_of(*item)) : py::none());
+  return make_outcome({.revision = entries.revision, .height = entries.height}, items);
+}
+
+PythonOutcome convert(const wire::HistoryReply& reply) {
+  py::list changes;
+  for (const kv::PastChange& change : reply.page.changes) {
+    changes.append(py::make_tuple(
+        bytes_of(change.key), change.value ? py::object(bytes_of(*change.value)) : py::none(),
+        change.revision.value(), change.time.microseconds(), text_for_people(change.user),
+        change.created.value(), change.version, change.height.value()));
+  }
+  py::object next = py::none();
+  if (const auto& place = reply.page.next)
+    next = py::make_tuple(place->revision.value(), py::bytes(place->key));
+  return make_outcome({.height = reply.height}, py::make_tuple(changes, next));
+}
+
+template <class Value>
+PythonOutcome convert(const Result<Value>& result) {
+  return result ? convert(*result) : convert(result.error());
+}
+
+using PythonPage = py::typing::List<py::typing::Tuple<py::bytes, py::bytes, int, int, int>>;
 
 std::optional<PythonPage> next_page(client::Spool& pages) {
+  if (!pages.is_ready()) throw py::value_error("the next page is still on its way");
   if (pages.empty()) return std::nullopt;
   const client::Page page = value_or_raise(pages.pop());
   PythonPage items(py::list(page.items.size()));
-  for (std::size_t at = 0; at < page.items.size(); ++at) {
-    const kv::ScanItem& item = page.items[at];
-    items[at] = py::make_tuple(bytes_of(item.key), bytes_of(item.value), item.revision.value());
-  }
+  for (std::size_t at = 0; at < page.items.size(); ++at) items[at] = item_of(page.items[at]);
   return items;
-}
-
-PythonOutcome from_chain(const Result<wire::ChainReply>& result) {
-  if (!result) return from_error(result.error());
-  py::list blocks(result->blocks.size());
-  for (std::size_t at = 0; at < result->blocks.size(); ++at) {
-    blocks[at] = bytes_of(result->blocks[at]);
-  }
-  return make_outcome(0, blocks, result->first.value(), result->head.value(), "", 0, false);
 }
 
 }  // namespace
 
 PythonOutcome to_python(const Completion& completion) {
-  if (const auto* outcome = std::get_if<client::Outcome>(&completion)) {
-    return from_outcome(*outcome);
-  }
-  if (const auto* scan = std::get_if<Result<client::Scanned>>(&completion)) {
-    return from_scan(*scan);
-  }
-  return from_chain(std::get<Result<wire::ChainReply>>(completion));
+  return std::visit([](const auto& each) { return convert(each); }, completion);
 }
 
 Operation::~Operation() {
@@ -191,7 +220,10 @@ void define_completions(py::module_& module) {
       .def("drain", &CompletionQueue::drain, "All (token, outcome) that have come in.");
 
   py::class_<client::Spool, std::shared_ptr<client::Spool>>(module, "Spool", "The pages of a scan.")
-      .def("pop", &next_page, "The next page as (key, value, revision); None after the last.");
+      .def("is_ready", &client::Spool::is_ready, py::arg("until_finished"),
+           "Whether pop() may be called; or whether all pages have arrived.")
+      .def("pop", &next_page,
+           "[(key, value, revision, created, version)]; None after the last page.");
 }
 
 }  // namespace paxledger::bindings

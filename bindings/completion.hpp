@@ -13,21 +13,30 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
 #include "base/result.hpp"
 #include "client/client.hpp"
+#include "client/reads.hpp"
 #include "client/scan.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
 
-using Completion = std::variant<client::Outcome, Result<client::Scanned>, Result<wire::ChainReply>>;
+struct ChainPage {
+  Result<wire::ChainReply> page;
+  std::string doubt;  // why it may lack acknowledged writes
+};
+// A revision alone is a put that succeeded.
+using Completion = std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
+                                Result<client::Entries>, Result<wire::HistoryReply>>;
 
-// The fields of `Outcome` in python/paxledger/operations.py, which describes them. Needs the GIL.
-using PythonOutcome =
-    pybind11::typing::Tuple<int, pybind11::object, int, int, pybind11::str, int, bool>;
+// A revision, or the fields of `Outcome` in python/paxledger/_calls.py. Needs the GIL.
+using PythonOutcome = pybind11::typing::Union<
+    int, pybind11::typing::Tuple<int, pybind11::object, int, int, pybind11::str, int, bool,
+                                 pybind11::typing::Tuple<int, int, int>>>;
 [[nodiscard]] PythonOutcome to_python(const Completion& completion);
 
 // One call that Python waits for. Shared by the Python object and the I/O thread's callback.

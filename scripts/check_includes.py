@@ -23,13 +23,14 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "engine": frozenset({"base", "ledger", "paxos", "kv"}),
     "wire": frozenset({"base", "paxos", "kv", "ledger"}),
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
+    "history": frozenset({"base", "ledger", "kv", "engine", "storage"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
     "client": frozenset({"base", "wire", "ledger", "net", "kv"}),
     "config": frozenset(
         {"base", "ledger", "net", "kv/user.hpp", "engine/settings.hpp", "client/client.hpp"}
     ),
     "node": frozenset(
-        {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "net", "config"}
+        {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "history", "net", "config"}
     ),
     "control": frozenset(
         {
@@ -42,7 +43,9 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "wire/peer_messages.hpp",
         }
     ),
-    "paxledger": frozenset({"base", "client", "ledger", "control/client_options.hpp", "config"}),
+    "paxledger": frozenset(
+        {"base", "kv", "client", "ledger", "control/client_options.hpp", "config"}
+    ),
     "console": frozenset(
         {"base", "client", "control", "ledger", "kv", "net/address.hpp", "config"}
     ),
@@ -57,6 +60,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "control",
             "sim",
             "ledger",
+            "engine/applied_state.hpp",
             "engine/snapshot.hpp",
             "kv",
             "net/address.hpp",

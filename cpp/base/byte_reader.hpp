@@ -16,16 +16,23 @@ inline void append_sized(std::string& out, std::string_view bytes) {
   out += bytes;
 }
 
+// Unsigned LEB128: seven bits per byte, the lowest first.
+inline void append_varint(std::string& out, std::uint64_t number) {
+  for (; number >= 128; number >>= 7) out += static_cast<char>(number | 128);
+  out += static_cast<char>(number);
+}
+inline void append_varint_sized(std::string& out, std::string_view bytes) {
+  append_varint(out, bytes.size());
+  out += bytes;
+}
+
 // After a read beyond the end, all reads give zero or nothing. So check failed() once, at the end.
 class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
 
   std::string_view bytes(std::size_t count) {
-    if (count > rest_.size()) {
-      failed_ = true;
-      rest_ = {};
-    }
+    if (count > rest_.size()) fail();
     const std::string_view taken = rest_.substr(0, count);
     rest_.remove_prefix(taken.size());
     return taken;
@@ -46,6 +53,25 @@ class ByteReader {
   // What append_sized() wrote.
   std::string_view sized() { return bytes(number<std::uint32_t>()); }
   std::string_view rest() { return bytes(rest_.size()); }
+
+  std::uint64_t varint() {
+    std::uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
+      const auto byte = static_cast<std::uint8_t>(rest_.front());
+      rest_.remove_prefix(1);
+      value |= std::uint64_t{byte & 127U} << shift;
+      if (byte < 128) return value;
+    }
+    fail();
+    return 0;
+  }
+  std::string_view varint_sized() { return bytes(varint()); }
+
+  // For a value that is not allowed.
+  void fail() {
+    failed_ = true;
+    rest_ = {};
+  }
 
   [[nodiscard]] bool empty() const { return rest_.empty(); }
   [[nodiscard]] bool failed() const { return failed_; }

@@ -65,7 +65,7 @@ void add_common_options(CommandLine& line, CommonOptions& common) {
   add_duration(app, "--timeout", common.timeout,
                "How long to wait for an answer [5s; status of a node: 1s]");
   app.add_option("-o,--output", common.output, "Output format")
-      ->check(CLI::IsMember({"table", "json"}));
+      ->check(CLI::IsMember({"table", "json", "jsonl"}));
 }
 
 // The `paxledger` of the Python package runs this command before it starts this program.
@@ -94,6 +94,10 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_backup_commands(line);
   add_user_commands(line);
   add_key_commands(line);
+  add_scan_command(line);
+  add_transaction_command(line);
+  add_import_command(line);
+  add_history_command(line);
   add_log_commands(line);
   add_lost_commands(line);
   add_verify_command(line);

@@ -58,9 +58,13 @@ void add_upgrade_command(CommandLine& line);
 void add_backup_commands(CommandLine& line);  // backup and restore
 void add_member_commands(CommandLine& line);  // member list, add, replace and remove
 void add_user_commands(CommandLine& line);    // keygen; user list, add and remove
-void add_key_commands(CommandLine& line);     // put, get, delete and scan
-void add_log_commands(CommandLine& line);     // log and export
-void add_lost_commands(CommandLine& line);    // lost show and dismiss
+void add_key_commands(CommandLine& line);     // put, get and delete
+void add_scan_command(CommandLine& line);
+void add_transaction_command(CommandLine& line);
+void add_import_command(CommandLine& line);
+void add_history_command(CommandLine& line);
+void add_log_commands(CommandLine& line);   // log and export
+void add_lost_commands(CommandLine& line);  // lost show and dismiss
 void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);

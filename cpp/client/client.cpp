@@ -92,6 +92,10 @@ Result<void> check_sizes(std::string_view key, std::string_view value) {
   return {};
 }
 
+bool is_too_old(const Error& error) {
+  return error.code == ErrorCode::bad_request && error.message.starts_with(kTooOld);
+}
+
 std::uint64_t protocol_version() {
   return wire::kClientProtocolVersion;
 }
@@ -133,9 +137,13 @@ bool Client::wait_closed(std::chrono::steady_clock::time_point until) {
 
 void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done) {
   Result<void> fits;
-  kv::for_each_access(operation, [&fits](const kv::KeyAccess& access) {
-    if (fits) fits = check_sizes(access.key, access.value);
-  });
+  if (const auto* const transaction = std::get_if<kv::Transaction>(&operation)) {
+    fits = transaction->check();
+  } else {
+    kv::for_each_access(operation, [&fits](const kv::KeyAccess& access) {
+      if (fits) fits = check_sizes(access.key, access.value);
+    });
+  }
   if (!fits) return done({.code = fits.error().code, .message = fits.error().message});
   loop_->submit(Write(operation), call, to_outcome(std::move(done)));
 }
@@ -152,6 +160,52 @@ void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& 
   request.consistency = mode;
   request.key = SharedBytes::copy_of(key);
   loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+}
+
+void Client::commit(std::string_view transaction, const CallOptions& call, Callback done) {
+  const kv::Transaction operation{transaction};
+  if (const auto checked = operation.check(); !checked) {
+    return done({.code = checked.error().code,
+                 .message = checked.error().message + "; nothing was written"});
+  }
+  if (kv::only_reads(operation)) {
+    return view({.transaction = SharedBytes::copy_of(transaction)}, call, std::move(done));
+  }
+  loop_->submit(Write(operation), call, to_outcome(std::move(done)));
+}
+
+void Client::view(wire::ViewRequest request, const CallOptions& call, Callback done) {
+  auto checked = kv::check_transaction(request.transaction.view());
+  if (request.consistency == kv::Consistency::ledger) {
+    checked = Error{ErrorCode::bad_request, "a read of several keys is linearizable or local"};
+  }
+  if (!checked) return done({.code = checked.error().code, .message = checked.error().message});
+  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+}
+
+void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done) {
+  const Revision named = std::max(query.after, query.from ? query.from->revision : Revision(0));
+  if (named.value() > wire::kPositionMax) {
+    return done(Error{ErrorCode::bad_request,
+                      "revision " + std::to_string(named.value()) + " is in the future"});
+  }
+  if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
+    return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
+  }
+  loop_->submit(wire::HistoryRequest{.query = std::move(query)}, call,
+                [done = std::move(done)](Ended ended) {
+                  auto* page = std::get_if<wire::HistoryReply>(&ended.reply);
+                  page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
+                });
+}
+
+void Client::catch_up(const CallOptions& call, Callback done) {
+  // Hardly a key that has a value.
+  get(std::string_view("\0", 1), kv::Consistency::linearizable, call,
+      [done = std::move(done)](Outcome outcome) {
+        if (outcome.code == ErrorCode::not_found) outcome.code = ErrorCode::ok;
+        done(std::move(outcome));
+      });
 }
 
 void Client::scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done) {
@@ -177,6 +231,7 @@ void Client::chain(Height first, const CallOptions& call, ChainCallback done) {
   wire::ChainRequest request;
   request.first = first;
   request.bytes_max = kChainBytesMax;
+  request.with_outcomes = true;
   loop_->submit(request, call, [done = std::move(done)](Ended ended) {
     auto* page = std::get_if<wire::ChainReply>(&ended.reply);
     if (page == nullptr) return done(page_error(ended.reply));
@@ -199,6 +254,16 @@ void Client::admin(std::string_view action, std::string_view argument, const Cal
 
 std::future<Outcome> Client::execute(const kv::Operation& operation, const CallOptions& call) {
   return as_future<Outcome>([&](Callback done) { execute(operation, call, std::move(done)); });
+}
+
+std::future<Outcome> Client::commit(std::string_view transaction, const CallOptions& call) {
+  return as_future<Outcome>([&](Callback done) { commit(transaction, call, std::move(done)); });
+}
+
+std::future<Result<wire::HistoryReply>> Client::history(kv::PastQuery query,
+                                                        const CallOptions& call) {
+  return as_future<Result<wire::HistoryReply>>(
+      [&](auto done) { history(std::move(query), call, std::move(done)); });
 }
 
 std::future<Outcome> Client::get(std::string_view key, kv::Consistency mode,

@@ -93,12 +93,19 @@ struct Outcome {
   // timeout if it was never sent.
   bool outcome_unknown = false;
   std::size_t endpoint = 0;  // that answered, if one did
+  // Only from client/reads.hpp.
+  Revision created;
+  std::uint64_t version = 0;
+  std::uint64_t count = 0;
 
   [[nodiscard]] bool ok() const { return code == ErrorCode::ok; }
   [[nodiscard]] Error error() const {
     return {code, message.empty() ? std::string(to_string(code)) : message};
   }
 };
+
+// Whether the request failed because no node that could be asked knows requests of its kind.
+[[nodiscard]] bool is_too_old(const Error& error);
 
 template <class Value>
 using Done = std::function<void(Result<Value>)>;
@@ -137,12 +144,22 @@ class Client {
   // Runs an operation through the log, in the session of this client.
   void execute(const kv::Operation& operation, const CallOptions& call, Callback done);
   void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
+  // Runs a transaction (kv/transaction.hpp); one without writes as a view. The value of the outcome
+  // is that of kv/transaction_results.hpp.
+  void commit(std::string_view transaction, const CallOptions& call, Callback done);
+  // Of these two, the client sets id and budget. If a node answers `pruned`, it asks the others.
+  void view(wire::ViewRequest request, const CallOptions& call, Callback done);
+  void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);
   // One page of keys; client/scan.hpp reads all pages. The client sets id and budget.
   void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
   // The value of the outcome is a proof that nobody has checked; client/verifier.hpp does.
   void prove(wire::ProveRequest request, const CallOptions& call, Callback done);
   // Some blocks (ledger/block.hpp) from height `first` (>= 1) on; none if the node's head is below.
+  // They come with their outcomes, unless the node is too old for that.
   void chain(Height first, const CallOptions& call, ChainCallback done);
+  // A linearizable read of nothing. The node of the outcome has all acknowledged writes up to its
+  // height. For users who may read the chain.
+  void catch_up(const CallOptions& call, Callback done);
   // Queries or controls one node (wire::AdminRequest); `argument` is a JSON text or empty. Sent
   // again only if the node refused it without effect.
   void admin(std::string_view action, std::string_view argument, const CallOptions& call,
@@ -150,6 +167,9 @@ class Client {
 
   // The same as futures, which are always fulfilled.
   std::future<Outcome> execute(const kv::Operation& operation, const CallOptions& call = {});
+  std::future<Outcome> commit(std::string_view transaction, const CallOptions& call = {});
+  std::future<Result<wire::HistoryReply>> history(kv::PastQuery query,
+                                                  const CallOptions& call = {});
   std::future<Outcome> get(std::string_view key,
                            kv::Consistency mode = kv::Consistency::linearizable,
                            const CallOptions& call = {});

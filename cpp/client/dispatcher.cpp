@@ -55,6 +55,12 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
   request.phase = Phase::queued;
   request.since = now;
+  for (std::size_t endpoint = 0; request.is_view_or_history() && endpoint < links_.size();
+       ++endpoint) {
+    if (!links_[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
+    request.unable.set(endpoint);
+    if (!request.inability) request.inability = too_old(endpoint);
+  }
   if (const auto endpoint = choose_endpoint(request, now)) {
     if (request.only_endpoint && links_[*endpoint].state == LinkState::down) {
       const bool is_refused = links_[*endpoint].refused;
@@ -67,7 +73,9 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   }
   const auto other = std::find_if(links_.begin(), links_.end(),
                                   [](const Link& link) { return !link.other_cluster.empty(); });
-  if (other != links_.end() && !request.is_unknown()) {
+  if (const auto inability = request.inability) {
+    fail(id, inability->code, inability->message, now);
+  } else if (other != links_.end() && !request.is_unknown()) {
     fail(id, ErrorCode::bad_request, other->other_cluster, now);
   } else if (closing_) {
     fail(id, ErrorCode::shutting_down, "no node can be reached", now);
@@ -80,12 +88,13 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
 // The first node from `next_endpoint` on that may answer; suspects only if there is no other.
 std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
                                                        Clock::time_point now) const {
-  if (request.only_endpoint) return request.only_endpoint;
+  if (request.only_endpoint) return request.unable.any() ? std::nullopt : request.only_endpoint;
   for (const bool suspects_too : {false, true}) {
     std::size_t endpoint = request.next_endpoint;
     for (std::size_t i = 0; i < links_.size(); ++i, endpoint = after(endpoint)) {
       const Link& link = links_[endpoint];
-      if (link.state == LinkState::down || !link.other_cluster.empty()) continue;
+      if (link.state == LinkState::down || !link.other_cluster.empty() || request.unable[endpoint])
+        continue;
       if (suspects_too || now >= link.suspect_until) return endpoint;
     }
   }
@@ -102,7 +111,7 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
     const auto found = requests_.find(id);
     const bool is_here = found != requests_.end() && found->second.phase == Phase::queued &&
                          found->second.endpoint == endpoint;
-    if (is_here && !packet.add(message_of(id, found->second, now))) return;
+    if (is_here && !packet.add(message_of(id, found->second, link, now))) return;
     link.queue.pop_front();
     if (!is_here) continue;
     Request& request = found->second;
@@ -120,7 +129,7 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
 }
 
 wire::ClientRequest Dispatcher::message_of(std::uint64_t id, const Request& request,
-                                           Clock::time_point now) const {
+                                           const Link& link, Clock::time_point now) const {
   // The node is told to give up a little earlier, so that its reason still arrives in time.
   const auto left = duration_cast<milliseconds>(request.deadline - now).count();
   const auto budget =
@@ -133,6 +142,7 @@ wire::ClientRequest Dispatcher::message_of(std::uint64_t id, const Request& requ
           auto message = body;
           message.id = id;
           message.budget_ms = budget;
+          if constexpr (requires { message.with_outcomes; }) message.with_outcomes &= !link.is_old;
           return message;
         }
       },
@@ -150,6 +160,8 @@ void Dispatcher::end_attempt(Request& request) {
 void Dispatcher::try_next_node(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
   request.next_endpoint = after(request.endpoint);
+  // A node that has answered for itself counts more than one that is silent.
+  if (request.inability && !request.is_write()) request.unable.set(request.endpoint);
   if (request.phase == Phase::sent) request.silent_endpoint = request.endpoint;
   end_attempt(request);
   dispatch(id, now);
@@ -205,6 +217,7 @@ void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
 void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   Link& link = links_[endpoint];
   link.state = LinkState::down;
+  link.is_old = false;
   link.other_cluster.clear();
   link.queue.clear();
   link.tcp.reset();

@@ -97,9 +97,10 @@ class Dispatcher {
   // The connection to an endpoint.
   struct Link {
     LinkState state = LinkState::untried;
-    bool accepted = false;            // the last TCP connection, perhaps by a paused process
-    bool refused = false;             // the last handshake, for want of a known key
-    std::string other_cluster;        // not empty: a node of another cluster, as this text says
+    bool accepted = false;      // the last TCP connection, perhaps by a paused process
+    bool is_old = false;        // this connection is to a node without views, history and outcomes
+    bool refused = false;       // the last handshake, for want of a known key
+    std::string other_cluster;  // not empty: a node of another cluster, as this text says
     std::deque<std::uint64_t> queue;  // may hold requests that have moved on
     std::size_t sent = 0;             // requests in Phase::sent
     std::size_t sent_bytes = 0;       // of their commands
@@ -123,7 +124,7 @@ class Dispatcher {
   [[nodiscard]] std::optional<std::size_t> choose_endpoint(const Request& request,
                                                            Clock::time_point now) const;
   [[nodiscard]] wire::ClientRequest message_of(std::uint64_t id, const Request& request,
-                                               Clock::time_point now) const;
+                                               const Link& link, Clock::time_point now) const;
   void end_attempt(Request& request);
   void try_next_node(std::uint64_t id, Clock::time_point now);
   void back_off(Request& request, Clock::time_point now);
@@ -142,6 +143,10 @@ class Dispatcher {
   // Replies and ends (dispatcher_replies.cpp).
   void on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
                 Clock::time_point now);
+  // Asks another node if this one cannot serve the request. Returns whether that is so.
+  bool pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
+               Clock::time_point now);
+  [[nodiscard]] Error too_old(std::size_t endpoint) const;
   void refused(std::uint64_t id, ErrorCode code, Clock::time_point now);
   void expire(std::uint64_t id, Clock::time_point now);
   void fail(std::uint64_t id, ErrorCode code, std::string message, Clock::time_point now);

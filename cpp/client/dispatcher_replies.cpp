@@ -49,6 +49,16 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   // A result ends the request, also if it answers an earlier attempt. Everything else is only about
   // the attempt that it answers.
   const bool is_current = request.phase == Phase::sent && request.endpoint == endpoint;
+  if (reply.code != ErrorCode::ok && pass_on(endpoint, id, reply, now)) return;
+  if (request.is_write() && reply.code == ErrorCode::pruned) {
+    request.lost = true;
+    return fail(id, ErrorCode::timeout, reply.message, now);
+  }
+  // A transaction that failed has the reason as its value. That is the result of all its copies.
+  if (request.is_write() && reply.code != ErrorCode::ok && !reply.value.empty()) {
+    reply.message += "; nothing was written";
+    return finish(id, std::move(reply), now);
+  }
   const bool is_refused = is_refusal(reply.code);
   // Final, but another copy may have been applied.
   const bool is_denied =
@@ -91,6 +101,38 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
     session_was_used(request, reply.code);
     finish(id, std::move(reply), now);
   }
+}
+
+Error Dispatcher::too_old(std::size_t endpoint) const {
+  return {ErrorCode::bad_request,
+          std::string(kTooOld) + "; upgrade the node at " + options_.endpoints[endpoint]};
+}
+
+bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
+                         Clock::time_point now) {
+  Request& request = requests_.at(id);
+  // What version 0.1 says to a request or a command that it does not know.
+  const auto says = [&reply](std::string_view text) {
+    return reply.message.find(text) != std::string::npos;
+  };
+  const bool is_old = reply.code == ErrorCode::bad_request && reply.value.empty() &&
+                      (says("a known kind of request") || says("command: unknown kind"));
+  const bool lacks_it =
+      request.is_view_or_history() && (reply.code == ErrorCode::pruned ||
+                                       (request.inability && reply.code == ErrorCode::no_quorum));
+  if (!is_old && !lacks_it) return false;
+  if (request.unanswered > 0) --request.unanswered;
+  if (is_old) links_[endpoint].is_old = true;
+  if (!std::holds_alternative<wire::ChainRequest>(request.body)) {
+    request.unable.set(endpoint);
+    if (reply.code == ErrorCode::pruned) request.inability = {reply.code, reply.message};
+    if (!request.inability) request.inability = too_old(endpoint);
+  }
+  if (request.phase == Phase::sent && request.endpoint == endpoint) {
+    end_attempt(request);
+    dispatch(id, now);
+  }
+  return true;
 }
 
 void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now) {

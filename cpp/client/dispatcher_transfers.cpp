@@ -38,7 +38,7 @@ void Dispatcher::probe_if_silent(const Request& request, Clock::time_point now) 
   if (!command) return;
   std::string key;
   kv::for_each_access(command->operation, [&key](const kv::KeyAccess& access) {
-    key = std::string(access.key.substr(0, kv::kKeyBytesMax - 1)) + '\0';
+    if (key.empty()) key = std::string(access.key.substr(0, kv::kKeyBytesMax - 1)) + '\0';
   });
   if (key.empty()) return;
   link.probe_id = ++last_id_;

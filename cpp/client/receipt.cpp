@@ -2,12 +2,14 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/byte_reader.hpp"
 #include "client/files.hpp"
 #include "client/request.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/transaction_results.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::client {
@@ -22,17 +24,24 @@ Result<void> check_writable(const std::filesystem::path& file) {
   return io_error("write " + file.string());
 }
 
-// A put whose receipt is wanted. begin() and finish() run on the client's file thread.
+bool changes_keys(const kv::StepResult& result) {
+  if (result.step.kind == kv::Step::Kind::remove) return result.count > 0;
+  return result.step.kind == kv::Step::Kind::put ||
+         std::ranges::any_of(result.results, changes_keys);
+}
+
+// A write whose receipt is wanted. begin() and finish() run on the client's file thread.
 struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
   std::shared_ptr<Verifier> verifier;
-  std::string key;
-  std::string value;
+  std::string key;    // empty for a transaction
+  std::string value;  // of a transaction: its bytes, and then its writes
+  std::optional<Revision> if_revision;
   std::optional<std::filesystem::path> file;
   CallOptions call;
   std::function<void(ReceiptOutcome)> done;
   Height known;  // of the newest checkpoint before the put
 
-  void begin(kv::Put command, const Budget& budget) {
+  void begin(const Budget& budget) {
     const auto writable = file ? check_writable(*file) : Result<void>();
     const auto height = writable ? verifier->remembered_height() : writable.error();
     if (!height) {
@@ -40,15 +49,19 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
       return done({{.code = error.code, .message = error.message + "; nothing was written"}, {}});
     }
     known = *height;
-    command.key = key;
-    command.value = value;
-    command.receipt = true;
-    verifier->client().execute(command, budget.left(),
+    const kv::Operation operation = key.empty() ? kv::Operation(kv::Transaction{value, true})
+                                                : kv::Put{key, value, if_revision, true};
+    verifier->client().execute(operation, budget.left(),
                                [self = shared_from_this()](const Outcome& put) { self->ask(put); });
   }
 
   void ask(const Outcome& put) {
     if (!put.ok()) return done({put, {}});
+    if (key.empty()) {
+      const auto results = kv::decode_results(value, put.value.view());
+      if (results && !changes_keys(*results)) return done({put, {}});
+      value = kv::writes_of(value, kv::choices_of(put.value.view()));
+    }
     verifier->get(kv::numbered_key(kv::kReceiptPrefix, put.revision.value()), call,
                   [self = shared_from_this(), put](const Result<Proven>& proven) {
                     self->verifier->client().on_file_thread(
@@ -60,7 +73,8 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
     auto saved = save(proven);
     if (saved) return done({put, {}, std::move(*saved)});
     done({put, Error{saved.error().code,
-                     "the value was written with revision " + std::to_string(put.revision.value()) +
+                     std::string(key.empty() ? "the transaction" : "the value") +
+                         " was written with revision " + std::to_string(put.revision.value()) +
                          ", but there is no receipt: " + saved.error().message}});
   }
 
@@ -71,7 +85,7 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
     }
     auto proof = *kv::decode_proof(proven->page.proof.view());
     proof.consistency = {};
-    std::string receipt(kReceiptMagic);
+    std::string receipt(key.empty() ? kTransactionReceiptMagic : kReceiptMagic);
     append_sized(receipt, value);
     receipt += kv::encode_proof(proof);
     const auto write = verify_receipt(receipt, *verifier->trust().keys);
@@ -92,7 +106,9 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
   const auto invalid = [](const std::string& why) {
     return Error{ErrorCode::unverified, "invalid receipt: " + why};
   };
-  if (!receipt.starts_with(kReceiptMagic)) return invalid("expected a file of `put --receipt`");
+  const bool is_transaction = receipt.starts_with(kTransactionReceiptMagic);
+  if (!is_transaction && !receipt.starts_with(kReceiptMagic))
+    return invalid("expected a file of `put --receipt`");
   ByteReader in(receipt.substr(kReceiptMagic.size()));
   const std::string_view value = in.sized();
   const auto proof = kv::decode_proof(in.rest());
@@ -105,26 +121,41 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
   const bool is_one_receipt = key.starts_with(kv::kReceiptPrefix) && entries->size() == 1 &&
                               proof->range.to == key + '\0' && proof->consistency.empty();
   const auto fields = is_one_receipt ? kv::parse_receipt(entries->front().value) : std::nullopt;
-  if (!fields) return invalid("it proves something else than a write");
+  if (!fields || fields->key.starts_with(kv::kTransactionReceiptKey) != is_transaction)
+    return invalid("it proves something else than a write");
   if (fields->value != ledger::sha256({value})) return invalid("another value was written");
-  return ProvenWrite{fields->key,    std::string(value), Revision(kv::number_of(key)),
-                     fields->height, fields->timestamp,  *checkpoint};
+  ByteReader writes(is_transaction ? value : "");
+  while (!writes.empty()) kv::read_step(writes);
+  if (writes.failed()) return invalid("its writes are malformed");
+  return ProvenWrite{is_transaction ? "" : fields->key,
+                     std::string(value),
+                     Revision(kv::number_of(key)),
+                     fields->height,
+                     fields->timestamp,
+                     *checkpoint};
 }
 
-void put_with_receipt(const std::shared_ptr<Verifier>& verifier, kv::Put command,
+void put_with_receipt(const std::shared_ptr<Verifier>& verifier, const kv::Operation& operation,
                       const std::optional<std::filesystem::path>& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done) {
   Client& client = verifier->client();
   const auto wanted = std::make_shared<WantedReceipt>();
   wanted->verifier = verifier;
-  wanted->key = command.key;
-  wanted->value = command.value;
+  if (const auto* const put = std::get_if<kv::Put>(&operation)) {
+    if (const auto fits = check_sizes(put->key, put->value); !fits) {
+      return done({{.code = fits.error().code, .message = fits.error().message}, {}});
+    }
+    wanted->key = put->key;
+    wanted->value = put->value;
+    wanted->if_revision = put->if_revision;
+  } else {
+    wanted->value = std::get<kv::Transaction>(operation).body;
+  }
   wanted->file = file;
   wanted->call = call;
   wanted->done = std::move(done);
-  client.on_file_thread([wanted, command, budget = Budget(client.options(), call)] {
-    wanted->begin(command, budget);
-  });
+  client.on_file_thread(
+      [wanted, budget = Budget(client.options(), call)] { wanted->begin(budget); });
 }
 
 }  // namespace paxledger::client

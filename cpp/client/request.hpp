@@ -34,6 +34,9 @@ class Budget {
   std::optional<std::size_t> endpoint_;
 };
 
+// How the message for is_too_old() begins.
+inline constexpr std::string_view kTooOld = "this request needs Paxledger 0.2 or later";
+
 // Errors: bad_request (empty key), too_large.
 [[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
 
@@ -62,8 +65,9 @@ struct Write {
 };
 
 // What is to be sent; ids and budgets of the messages are filled in when they are sent.
-using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
-                          wire::AdminRequest, wire::ProveRequest>;
+using Body =
+    std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
+                 wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest>;
 
 // Where a request stands.
 enum class Phase : std::uint8_t {
@@ -121,7 +125,15 @@ struct Request {
   std::uint32_t unanswered = 0;
   bool lost = false;  // a node said that it does not know the outcome
   Answers answers;
+  // Nodes that are not asked again, for they are too old or have pruned what it needs; and why.
+  std::bitset<kEndpointsMax> unable;
+  std::optional<Error> inability;
 
+  // Whether nodes of version 0.1 lack its kind, and another node may have what one has pruned.
+  [[nodiscard]] bool is_view_or_history() const {
+    return std::holds_alternative<wire::ViewRequest>(body) ||
+           std::holds_alternative<wire::HistoryRequest>(body);
+  }
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Write>(body); }
   [[nodiscard]] bool is_admin() const { return std::holds_alternative<wire::AdminRequest>(body); }
   [[nodiscard]] std::size_t command_bytes() const {

@@ -4,24 +4,25 @@
 #include <deque>
 #include <utility>
 
+#include "client/reads.hpp"
 #include "client/verifier.hpp"
-#include "kv/user.hpp"
+#include "kv/transaction_results.hpp"
 
 namespace paxledger::client {
 namespace {
 
 constexpr std::size_t kPageItemsMax = 1000;
+constexpr std::size_t kLaterPageItemsMax = 4096;
 constexpr int kRestartsMax = 3;
 
 std::deque<kv::KeyRange> ranges_of(const Query& query) {
   if (query.range) return {*query.range};
-  const auto all = kv::KeyRange::of_prefix(query.prefix);
-  if (kv::is_system_key(query.prefix) || !kv::kSystemPrefix.starts_with(query.prefix)) return {all};
-  const auto system = kv::KeyRange::of_prefix(kv::kSystemPrefix);
-  return {kv::KeyRange{all.from, system.from}, kv::KeyRange{system.to, all.to}};
+  const auto parts =
+      kv::KeyRange::of_prefix(query.prefix).intersection(query.bounds).visible_parts();
+  return {parts.begin(), parts.end()};
 }
 
-// One try to get all pages from one node. It has one request under way at a time.
+// One try to get all pages of one state. It has one request under way at a time.
 class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
  public:
   ScanAttempt(Client& client, Query query, const CallOptions& call, Done<Scanned> done,
@@ -33,6 +34,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
         restarts_(restarts) {}
 
   void ask() {
+    if (!query_.verifier && !is_old_) return ask_for_view();
     const CallOptions call{call_.deadline, endpoint_ ? endpoint_ : call_.endpoint};
     const auto self = shared_from_this();
     if (query_.verifier) {
@@ -53,6 +55,48 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
   }
 
  private:
+  void ask_for_view() {
+    const auto most = std::min(wanted_, endpoint_ ? kLaterPageItemsMax : kPageItemsMax);
+    const SharedBytes transaction(kv::TransactionWriter()
+                                      .then({.keys = kv::Keys::of(rest_),
+                                             .reverse = query_.reverse,
+                                             .keys_only = query_.keys_only,
+                                             .limit = static_cast<std::uint32_t>(most)})
+                                      .encode());
+    // A node that has applied the revision does not ask the others.
+    client_.view({.consistency = endpoint_ ? kv::Consistency::linearizable : query_.mode,
+                  .transaction = transaction,
+                  .revision = endpoint_ ? result_.revision : query_.revision,
+                  .is_page = true},
+                 call_, [self = shared_from_this(), transaction](const Outcome& outcome) {
+                   self->take_view(transaction, outcome);
+                 });
+  }
+
+  void take_view(const SharedBytes& transaction, const Outcome& outcome) {
+    if (is_too_old(outcome.error()) && !endpoint_ && !query_.reverse && !query_.revision &&
+        query_.bounds == kv::KeyRange()) {
+      is_old_ = true;
+      return ask();
+    }
+    const auto results = outcome.ok() ? kv::decode_results(transaction.view(), outcome.value.view())
+                                      : outcome.error();
+    if (!results) return fail(results.error());
+    const kv::StepResult& page = results->results.front();
+    std::vector<kv::ScanItem> items = items_of(page.entries, outcome.value);
+    if ((endpoint_ && outcome.revision != result_.revision) ||
+        (page.more && (items.empty() || !rest_.contains(items.back().key.view())))) {
+      return fail({ErrorCode::bad_request, "the node gave a page that does not follow the last"});
+    }
+    if (!std::exchange(endpoint_, outcome.endpoint)) {
+      result_.height = outcome.height;
+      result_.revision = outcome.revision;
+    }
+    if (page.more && query_.reverse) rest_.to = items.back().key.view();
+    if (page.more && !query_.reverse) rest_.from = std::string(items.back().key.view()) + '\0';
+    keep({std::move(items), {}}, page.more);
+  }
+
   void take_plain(Result<wire::ScanReply> page, std::size_t endpoint) {
     if (!page) return fail(page.error());
     if ((endpoint_ && page->height != result_.height) ||
@@ -80,7 +124,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
 
   // The first page fits into the spool's memory; later ones may go to its file.
   void keep(Page page, bool more) {
-    if (result_.pages->empty()) return spool(std::move(page), more);
+    if (!std::exchange(has_page_, true)) return spool(std::move(page), more);
     client_.on_file_thread([self = shared_from_this(), page = std::move(page), more]() mutable {
       self->spool(std::move(page), more);
     });
@@ -90,12 +134,28 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
     page.items.resize(std::min(page.items.size(), wanted_));
     wanted_ -= page.items.size();
     if (query_.progress) query_.progress(query_.limit - wanted_);
-    if (auto kept = result_.pages->push(std::move(page)); !kept) return done_(kept.error());
-    if (more && wanted_ > 0) return ask();
-    done_(std::move(result_));
+    if (query_.keys_only) {
+      for (kv::ScanItem& item : page.items) item.value = {};
+    }
+    const auto pages = pages_.lock();
+    if (!pages) return;
+    if (auto kept = pages->push(std::move(page)); !kept) return fail(kept.error());
+    if (!more || wanted_ == 0) return is_streaming() ? pages->finish() : done_(std::move(result_));
+    if (query_.streams && !is_streaming() && !query_.verifier && !is_old_) {
+      pages->keep_open();
+      std::exchange(done_, nullptr)(
+          Scanned{result_.height, result_.revision, {}, std::exchange(result_.pages, nullptr)});
+    }
+    ask();
   }
 
+  [[nodiscard]] bool is_streaming() const { return result_.pages == nullptr; }
+
   void fail(const Error& error) {
+    if (is_streaming()) {
+      if (const auto pages = pages_.lock()) pages->finish(error);
+      return;
+    }
     const bool is_gone = is_refusal(error.code) || error.code == ErrorCode::pruned ||
                          error.code == ErrorCode::timeout || error.code == ErrorCode::io;
     if (!endpoint_ || !is_gone || restarts_ == kRestartsMax) return done_(error);
@@ -105,14 +165,18 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
   Client& client_;
   const Query query_;
   const CallOptions call_;
-  const Done<Scanned> done_;
+  Done<Scanned> done_;  // dropped once it streams: it may keep the spool alive
   const int restarts_;
 
   Scanned result_{.pages = std::make_shared<Spool>()};
+  std::weak_ptr<Spool> pages_ = result_.pages;
+  bool has_page_ = false;
+  bool is_old_ = false;  // the nodes have no views
+  kv::KeyRange rest_ = kv::KeyRange::of_prefix(query_.prefix).intersection(query_.bounds);
   std::size_t wanted_ = query_.limit;
   std::optional<std::size_t> endpoint_;                  // that gave the first page
-  SharedBytes last_key_;                                 // without a verifier
-  std::deque<kv::KeyRange> ranges_ = ranges_of(query_);  // with one: what is left to prove
+  SharedBytes last_key_;                                 // of old nodes
+  std::deque<kv::KeyRange> ranges_ = ranges_of(query_);  // what is left to prove
 };
 
 }  // namespace
@@ -123,6 +187,16 @@ void scan(Client& client, Query query, const CallOptions& call, Done<Scanned> do
   }
   if (query.prefix.size() > kv::kKeyBytesMax) {
     return done(Error{ErrorCode::too_large, "the prefix is longer than any key"});
+  }
+  if (std::max(query.bounds.from.size(), query.bounds.to.size()) > kv::kKeyBytesMax + 1) {
+    return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
+  }
+  if (query.verifier && (query.reverse || query.revision)) {
+    return done(Error{ErrorCode::bad_request,
+                      "a verified scan is of the newest state, and not in reverse"});
+  }
+  if (query.verifier && ranges_of(query).empty()) {
+    return done(Error{ErrorCode::bad_request, "a verified scan needs a range that is not empty"});
   }
   std::make_shared<ScanAttempt>(client, std::move(query), call, std::move(done), 0)->ask();
 }

@@ -1,4 +1,4 @@
-// In the file:  page := proof:str {key:str value:str revision:u64}*
+// In the file:  page := proof:str {key:str value:str revision:u64 created:u64 version:u64}*
 #include "client/spool.hpp"
 
 #include <fcntl.h>
@@ -14,21 +14,80 @@
 
 namespace paxledger::client {
 
+namespace {
+
+std::size_t bytes_of(const Page& page) {
+  std::size_t size = page.proof.size();
+  for (const auto& item : page.items) size += sizeof item + item.key.size() + item.value.size();
+  return size;
+}
+
+}  // namespace
+
 Spool::~Spool() {
   if (file_ >= 0) ::close(file_);
 }
 
 Result<void> Spool::push(Page page) {
+  std::unique_lock lock(mutex_);
+  store(std::move(page));
+  notify(std::move(lock));
+  return {};
+}
+
+void Spool::keep_open() {
+  const std::lock_guard lock(mutex_);
+  is_open_ = true;
+}
+
+void Spool::finish(Result<void> end) {
+  std::unique_lock lock(mutex_);
+  is_open_ = false;
+  end_ = std::move(end);
+  notify(std::move(lock));
+}
+
+bool Spool::empty() const {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return has_pages() || !is_open_; });
+  return !has_pages() && end_.ok();
+}
+
+bool Spool::is_ready(bool until_finished) const {
+  const std::lock_guard lock(mutex_);
+  return !is_open_ || (!until_finished && has_pages());
+}
+
+void Spool::when_ready(bool until_finished, std::function<void()> ready) {
+  std::unique_lock lock(mutex_);
+  waiting_.emplace_back(until_finished, std::move(ready));
+  notify(std::move(lock));
+}
+
+void Spool::notify(std::unique_lock<std::mutex> lock) {
+  std::vector<std::function<void()>> due;
+  for (auto& [until_finished, ready] : std::exchange(waiting_, {})) {
+    if (!is_open_ || (!until_finished && has_pages())) {
+      due.push_back(std::move(ready));
+    } else {
+      waiting_.emplace_back(until_finished, std::move(ready));
+    }
+  }
+  lock.unlock();
+  changed_.notify_all();
+  for (const auto& ready : due) ready();
+}
+
+void Spool::store(Page page) {
   if (is_unwritable_) {
     after_file_.push_back(std::move(page));
-    return {};
+    return;
   }
-  std::size_t size = page.proof.size();
-  for (const auto& item : page.items) size += sizeof item + item.key.size() + item.value.size();
+  const std::size_t size = bytes_of(page);
   if (file_ < 0 && size <= room_) {
     room_ -= size;
     in_memory_.push_back(std::move(page));
-    return {};
+    return;
   }
   if (file_ < 0) {
     std::string name = net::temporary_folder() + "/paxledger-scan-XXXXXX";
@@ -42,23 +101,27 @@ Result<void> Spool::push(Page page) {
     append_sized(bytes, item.key.view());
     append_sized(bytes, item.value.view());
     append_le(bytes, item.revision.value());
+    append_le(bytes, item.created.value());
+    append_le(bytes, item.version);
   }
   if (file_ < 0 || !net::write_fully(file_, bytes)) {
     is_unwritable_ = true;
     after_file_.push_back(std::move(page));
-    return {};
+    return;
   }
   sizes_in_file_.push_back(bytes.size());
-  return {};
 }
 
 Result<Page> Spool::pop() {
-  invariant(!empty(), "a page is taken from a spool that has one");
+  const std::lock_guard lock(mutex_);
+  invariant(has_pages() || !end_, "a page is taken from a spool that has one");
+  if (!has_pages()) return std::exchange(end_, {}).error();
   Page page;
   if (!in_memory_.empty() || sizes_in_file_.empty()) {
     std::deque<Page>& pages = in_memory_.empty() ? after_file_ : in_memory_;
     page = std::move(pages.front());
     pages.pop_front();
+    room_ += bytes_of(page);
     return page;
   }
   std::string bytes(sizes_in_file_.front(), '\0');
@@ -72,7 +135,7 @@ Result<Page> Spool::pop() {
   page.proof = SharedBytes::copy_of(in.sized());
   while (!in.empty()) {
     page.items.push_back({SharedBytes::copy_of(in.sized()), SharedBytes::copy_of(in.sized()),
-                          Revision(in.number<std::uint64_t>())});
+                          in.id<Revision>(), in.id<Revision>(), in.number<std::uint64_t>()});
   }
   return page;
 }

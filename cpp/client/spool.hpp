@@ -1,9 +1,13 @@
 // The pages of one state, kept until the caller reads them.
 #pragma once
 
+#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <mutex>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.hpp"
@@ -18,8 +22,7 @@ struct Page {
 };
 
 // A queue of pages. The first ones stay in memory, the others go to a file without a name in
-// $TMPDIR, or in /var/tmp. Once that cannot be written, the rest stays in memory too. Not
-// thread-safe.
+// $TMPDIR, or in /var/tmp. Once that cannot be written, the rest stays in memory too. Thread-safe.
 class Spool {
  public:
   explicit Spool(std::size_t memory_bytes = std::size_t{16} << 20) : room_(memory_bytes) {}
@@ -28,13 +31,32 @@ class Spool {
   ~Spool();
 
   [[nodiscard]] Result<void> push(Page page);
-  // Precondition: !empty(). Errors: io.
+  // More pages will come, until finish(). Its error follows the last page.
+  void keep_open();
+  void finish(Result<void> end = {});
+
+  // Waits for the next page, or for the end. Not on a thread of the client while it is open.
+  [[nodiscard]] bool empty() const;
+  // Precondition: !empty(). Errors: io, that of finish().
   [[nodiscard]] Result<Page> pop();
-  [[nodiscard]] bool empty() const {
-    return in_memory_.empty() && sizes_in_file_.empty() && after_file_.empty();
-  }
+
+  // Whether empty() would not wait; or with `until_finished`, whether it never will.
+  [[nodiscard]] bool is_ready(bool until_finished = false) const;
+  // Calls `ready` once that holds, on any thread.
+  void when_ready(bool until_finished, std::function<void()> ready);
 
  private:
+  [[nodiscard]] bool has_pages() const {
+    return !in_memory_.empty() || !sizes_in_file_.empty() || !after_file_.empty();
+  }
+  void store(Page page);
+  void notify(std::unique_lock<std::mutex> lock);
+
+  mutable std::mutex mutex_;
+  mutable std::condition_variable changed_;
+  bool is_open_ = false;
+  Result<void> end_;
+  std::vector<std::pair<bool, std::function<void()>>> waiting_;
   std::size_t room_;
   std::deque<Page> in_memory_;
   int file_ = -1;

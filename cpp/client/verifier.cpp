@@ -41,8 +41,8 @@ Result<Proven> read_proof(const Client& client, const kv::KeyRange& asked, const
   Page page{.proof = answer.value};
   page.items.reserve(entries->size());
   for (const kv::Entry& entry : *entries) {
-    page.items.push_back(
-        {SharedBytes::copy_of(entry.key), SharedBytes::copy_of(entry.value), entry.revision});
+    page.items.push_back({SharedBytes::copy_of(entry.key), SharedBytes::copy_of(entry.value),
+                          entry.revision, entry.created, entry.version});
   }
   return Proven{*checkpoint, proof->note,     proof->consistency,
                 range,       std::move(page), answer.endpoint};
@@ -55,7 +55,11 @@ Outcome outcome_of(const Result<Proven>& proven) {
   const Height height = proven->checkpoint.height;
   if (proven->page.items.empty()) return {.code = ErrorCode::not_found, .height = height};
   const kv::ScanItem& item = proven->page.items.front();
-  return {.revision = item.revision, .height = height, .value = item.value};
+  return {.revision = item.revision,
+          .height = height,
+          .value = item.value,
+          .created = item.created,
+          .version = item.version};
 }
 
 struct Verifier::Call {

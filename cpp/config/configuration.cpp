@@ -19,6 +19,11 @@ const NodeEntry* Configuration::find(NodeId id) const {
   return find_node(nodes, id);
 }
 
+std::string Configuration::user_name(const std::string& user) const {
+  const NodeEntry* const node = user.empty() ? nullptr : find_key(user);
+  return node == nullptr ? user : "node " + std::to_string(node->id.value());
+}
+
 const NodeEntry* Configuration::find_key(std::string_view key) const {
   const auto entry = std::find_if(nodes.begin(), nodes.end(),
                                   [&](const NodeEntry& each) { return each.key == key; });

@@ -72,6 +72,8 @@ struct Configuration {
   [[nodiscard]] Address client_address(NodeId id) const;
   // Null if no node has this public key.
   [[nodiscard]] const NodeEntry* find_key(std::string_view key) const;
+  // "node 3" for the public key of that node; any other user of a kv::Outcome as it is.
+  [[nodiscard]] std::string user_name(const std::string& user) const;
   [[nodiscard]] std::filesystem::path node_directory(NodeId id) const;  // data_dir/node-ID
   // archive_dir/node-ID, or empty.
   [[nodiscard]] std::filesystem::path archive_directory(NodeId id) const;

@@ -14,10 +14,12 @@
 #include <vector>
 
 #include "client/block_reader.hpp"
+#include "client/reads.hpp"
 #include "client/verifier.hpp"
 #include "control/local_cluster.hpp"
 #include "kv/command.hpp"
 #include "kv/proof.hpp"
+#include "kv/transaction_results.hpp"
 #include "ledger/block.hpp"
 #include "ledger/merkle.hpp"
 
@@ -28,8 +30,8 @@ constexpr auto kHealTimeout = std::chrono::seconds(30);
 constexpr auto kVoteTimeout = std::chrono::seconds(5);
 constexpr std::size_t kValueBytesShown = 256;
 constexpr std::size_t kOperationBytesMax = std::size_t{1} << 20;
-constexpr std::uint64_t kHistoryBlocksAtOnce = 256;
-constexpr auto kHistoryTime = std::chrono::milliseconds(500);
+constexpr std::uint32_t kChangesAtOnce = 100;
+constexpr std::size_t kOperationsDescribed = 200;
 
 // What a command works with.
 struct Context {
@@ -152,8 +154,37 @@ Result<Json> remove(const Context& context) {
                kv::Remove{key, Revision(context.command.value("revision", std::uint64_t{0}))});
 }
 
+// Each write may name the revision that its key must have.
+Result<Json> commit(const Context& context) {
+  kv::TransactionWriter writer;
+  for (const Json& write : context.command.at("writes")) {
+    const std::string key = bytes_of(write, write.contains("prefix") ? "prefix" : "key");
+    const auto range = kv::KeyRange::of_prefix(key);
+    if (write.contains("revision"))
+      writer.when({.keys = {key}, .number = write.at("revision").get<std::uint64_t>()});
+    if (write.contains("value")) {
+      writer.then({kv::Step::Kind::put, {key}, bytes_of(write, "value")});
+    } else {
+      writer.then(
+          {kv::Step::Kind::remove, write.contains("prefix") ? kv::Keys::of(range) : kv::Keys{key}});
+    }
+  }
+  const client::Outcome outcome = context.db.commit(writer.encode()).get();
+  if (!outcome.ok()) return outcome.error();
+  return Json{{"succeeded", kv::choices_of(outcome.value.view()).empty()},
+              {"revision", outcome.revision.value()}};
+}
+
 Result<Json> get(const Context& context) {
-  const client::Outcome outcome = context.db.get(bytes_of(context.command, "key")).get();
+  const std::string key = bytes_of(context.command, "key");
+  const auto outcome =
+      client::as_future<client::Outcome>([&](auto done) {
+        if (!context.command.contains("revision"))
+          return context.db.get(key, kv::Consistency::linearizable, {}, done);
+        client::read_entry_at(context.db, key,
+                              {Revision(context.command.at("revision").get<std::uint64_t>()), {}},
+                              {}, done);
+      }).get();
   if (outcome.code == ErrorCode::not_found) return Json::object();
   if (!outcome.ok()) return outcome.error();
   return Json{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
@@ -172,7 +203,6 @@ Result<Json> verify(const Context& context) {
               {"tree", to_hex(proof->tree)}};
 }
 
-// Counts only the keys of the pages that it reads anyway.
 Result<Json> scan(const Context& context) {
   const auto limit = context.command.value("limit", std::size_t{20});
   const std::string prefix = bytes_of(context.command, "prefix");
@@ -196,64 +226,72 @@ Result<Json> scan(const Context& context) {
   }
   Json answer{{"entries", std::move(entries)}, {"more", count > limit}};
   if (context.command.value("count", false)) {
-    answer["count"] = count;
-    answer["counted_all"] = !has_unread;
+    // Nodes of version 0.1 cannot count.
+    const auto rest = kv::KeyRange::of_prefix(prefix).intersection({after + '\0', {}});
+    const auto unread = !has_unread ? client::Outcome()
+                                    : client::as_future<client::Outcome>([&](auto done) {
+                                        client::count(context.db, rest,
+                                                      kv::Consistency::linearizable, {}, {}, done);
+                                      }).get();
+    answer["count"] = count + unread.count;
+    answer["counted_all"] = unread.ok();
   }
   return answer;
 }
 
-// The changes of a key in a block, the newest first.
-void add_changes(const ledger::Block& block, const std::string& key, std::vector<Json>& changes) {
-  const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
-  for (const std::string_view bytes : commands) {
-    const auto command = kv::parse_command(bytes);
-    if (!command) continue;
-    kv::for_each_access(command->operation, [&](const kv::KeyAccess& access) {
-      if (access.kind == kv::KeyAccess::Kind::read || access.key != key) return;
-      changes.push_back({{"height", block.header.height.value()},
-                         {"time", block.header.proposal.timestamp.microseconds() / 1000},
-                         {"kind", access.kind == kv::KeyAccess::Kind::remove ? "delete" : "put"},
-                         {"value", to_hex(access.value.substr(0, kValueBytesShown))}});
-      if (access.if_revision) changes.back()["if_revision"] = access.if_revision->value();
-    });
-  }
+Result<Json> history(const Context& context) {
+  kv::PastQuery query{.range = kv::KeyRange::of_key(bytes_of(context.command, "key")),
+                      .count_max = kChangesAtOnce + 1};
+  const auto below = context.command.value("below", std::uint64_t{0});
+  if (context.command.contains("revision"))
+    query.from = {Revision(context.command.at("revision").get<std::uint64_t>()), {}};
+  Json changes = Json::array();
+
+  do {
+    auto reply = context.db.history(query).get();
+    if (!reply && (changes.empty() || reply.error().code != ErrorCode::pruned))
+      return reply.error();
+    if (!reply) return Json{{"changes", changes}, {"below", changes.back()["height"]}};
+    for (const kv::PastChange& change : reply->page.changes) {
+      if (below != 0 && change.height.value() >= below) continue;
+      // A block is given whole, for `below` could not name its rest.
+      if (changes.size() >= kChangesAtOnce && changes.back()["height"] != change.height.value()) {
+        return Json{{"changes", changes}, {"below", changes.back()["height"]}};
+      }
+      const std::string_view value = change.value ? change.value->view() : "";
+      changes.push_back({{"height", change.height.value()},
+                         {"time", change.time.microseconds() / 1000},
+                         {"kind", change.value ? "put" : "delete"},
+                         {"value", to_hex(value.substr(0, kValueBytesShown))},
+                         {"value_bytes", value.size()},
+                         {"revision", change.revision.value()},
+                         {"version", change.version},
+                         {"user", printable(change.user)}});
+    }
+    query.from = std::move(reply->page.next);
+  } while (query.from);
+  return Json{{"changes", changes}, {"below", 1}};
 }
 
-// Searches older and older blocks until something is found or the time is over.
-Result<Json> history(const Context& context) {
-  const std::string key = bytes_of(context.command, "key");
-  const auto until = std::chrono::steady_clock::now() + kHistoryTime;
-  auto below = context.command.value("below", std::uint64_t{0});
-  if (below == 0) {
-    const client::Outcome newest = context.db.get(key).get();  // sees all acknowledged writes
-    if (!newest.ok() && newest.code != ErrorCode::not_found) return newest.error();
-    below = newest.height.value() + 1;
+Json describe(std::string_view bytes, const kv::Outcome& outcome, const Context& context) {
+  Json json{
+      {"text", outcome.text()},
+      {"user", printable(context.configuration.user_name(outcome.user))},
+      {"is_refused", outcome.code != ErrorCode::ok || outcome.repeated || !outcome.succeeded()}};
+  // The page has no parser for transactions.
+  if (const auto command = kv::parse_command(bytes);
+      command && command->as<kv::Transaction>() != nullptr) {
+    json["transaction"] = kv::text_of(
+        *command, [](std::string_view part) { return printable(part); }, 8);
   }
-  std::vector<Json> found;
-  std::uint64_t blocks = kHistoryBlocksAtOnce;
-  while (below > 1 && found.empty() && std::chrono::steady_clock::now() < until) {
-    const std::uint64_t first = below - std::min(below - 1, blocks);
-    const auto add = [&](const ledger::Block& block) -> Result<void> {
-      add_changes(block, key, found);
-      return {};
-    };
-    const auto read = client::read_blocks(context.db, {}, Height(first), Height(below - 1), add);
-    if (!read && read.error().code == ErrorCode::pruned && blocks > 1) {
-      blocks /= 2;  // the newer ones may be left
-      found.clear();
-      continue;
-    }
-    if (!read) return read.error();
-    below = first;
-  }
-  std::reverse(found.begin(), found.end());
-  return Json{{"changes", found}, {"below", below}};
+  return json;
 }
 
 Result<Json> block(const Context& context) {
   const Height height(context.command.at("height").get<std::uint64_t>());
   Json answer;
-  const auto add = [&](const ledger::Block& block) -> Result<void> {
+  const auto add = [&](const ledger::Block& block,
+                       const client::Outcomes& outcomes) -> Result<void> {
     answer = {{"header", to_hex(ledger::encode_header(block.header))},
               {"hash", block.hash.hex()},
               {"operations", Json::array()}};
@@ -261,6 +299,9 @@ Result<Json> block(const Context& context) {
     const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
     for (const std::string_view command : commands) {
       bytes += command.size();
+      const std::size_t index = answer["operations"].size();
+      if (outcomes && index < kOperationsDescribed)
+        answer["outcomes"].push_back(describe(command, (*outcomes)[index], context));
       answer["operations"].push_back(bytes <= kOperationBytesMax
                                          ? Json(to_hex(command))
                                          : Json{{"leaf", ledger::merkle_leaf(command).hex()}});
@@ -294,6 +335,7 @@ const std::map<std::string, Action>& actions() {
       {"workload", {switch_workload}},
       {"put", {put}},
       {"delete", {remove}},
+      {"commit", {commit}},
       {"get", {get, true}},
       {"verify", {verify, true}},
       {"scan", {scan, true}},

@@ -1,6 +1,7 @@
 #include "engine/admission.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
@@ -25,10 +26,21 @@ std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
   std::uint64_t growth = 0;
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
     const std::uint64_t needed = memory_needed(access);
+    if (needed == 0) return;
     const auto old = tree.find(access.key);
     growth += needed - std::min(needed, old ? kv::Tree::memory_of(*old) : 0);
   });
   return growth;
+}
+
+// What it costs to walk to the bounds of a range, and to copy or compare entries.
+std::uint64_t steps_to_read(const kv::Tree& tree, const kv::KeyAccess& access) {
+  constexpr std::uint64_t kBytesPerStep = 256;
+  if (!access.to) return tree.find(access.key).value_or(kv::Entry()).value.size() / kBytesPerStep;
+  const std::uint64_t steps = 4 * (tree.seek(access.key).steps() + tree.seek(*access.to).steps());
+  const auto [keys, bytes] = tree.totals(access.keys().range());
+  const std::uint64_t read = std::min<std::uint64_t>(keys, access.reads_max);
+  return read == 0 ? steps : steps + read + read * (bytes / keys) / kBytesPerStep;
 }
 
 }  // namespace
@@ -67,12 +79,19 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   Load& total = cutting.total;
   const bool has_steps_left = total.steps < kStepsMax;
   bool is_measured = false;
+  bool is_first = true;
   std::uint64_t growth = 0;
   kv::for_each_access(request.operation, [&](const kv::KeyAccess& access) {
     growth += memory_needed(access);
-    if (access.key.size() <= kUnmeasuredKeyBytesMax) return;
-    is_measured = true;
-    if (has_steps_left)
+    // The number of commands in flight is limited, but one may have many keys.
+    const bool is_further = !std::exchange(is_first, false);
+    const bool reads = access.to || access.reads_max > 0;
+    const bool is_long = access.key.size() > kUnmeasuredKeyBytesMax;
+    is_measured = is_measured || is_further || reads || is_long;
+    if (!has_steps_left || total.steps >= kStepsMax) return;
+    if (is_further) ++total.steps;
+    if (reads) total.steps += steps_to_read(*cutting.situation.tree, access);
+    if (is_long)
       total.steps += cutting.situation.tree->deep_steps_to(access.key, cutting.shortcuts);
   });
   if (is_measured && !has_steps_left) return Verdict::wait;

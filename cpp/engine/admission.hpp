@@ -17,7 +17,8 @@ namespace paxledger::engine {
 // Invariants:
 //  1. A command that grows the data is proposed only if it fits beside all that are in flight.
 //     Other commands, and those for system keys, are never refused.
-//  2. The commands in flight pass about kStepsMax deep nodes of the tree, and one path more. This
+//  2. The commands in flight pass about kStepsMax deep nodes and entries, and one command more.
+//  This
 //     holds at every node, whichever shortcuts its tree has.
 //  3. After a refusal, other copies of the command are refused until the refused one would have
 //     expired, even if there is room again: its client was told that it had no effect.

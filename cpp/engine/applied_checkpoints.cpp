@@ -57,6 +57,7 @@ Result<AppliedState> AppliedState::restore(StateCopy copy) {
     return Error{ErrorCode::damaged, "the state in the snapshot does not match its checkpoint"};
   }
   state.store_ = std::move(*store);
+  state.recent_changes_ = kv::RecentChanges(state.store_.revision());
   state.recent_ = {state.chain_.hash()};
   state.recent_first_ = state.changed_at_ = checkpoint.height;
   state.checkpoint_time_ = state.clock_.now();

@@ -32,8 +32,10 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
                                         const std::vector<std::string_view>& encoded) {
   Applied applied{std::move(block)};
   applied.commands.reserve(encoded.size());
-  for (const std::string_view bytes : encoded) {
-    if (const auto command = kv::parse_command(bytes)) applied.commands.push_back(*command);
+  std::vector<ErrorCode> flaws(encoded.size());
+  for (std::size_t i = 0; i < encoded.size(); ++i) {
+    const auto command = kv::parse_command(encoded[i]);
+    command ? applied.commands.push_back(*command) : void(flaws[i] = command.error().code);
   }
   history_.append(applied.block.hash);
   history_bytes_ += ledger::kHeaderBytes + applied.block.ops.size();
@@ -41,25 +43,40 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   store_.advance_time(clock_.advance(proposal), height(), proposal.timestamp);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
+  BlockRecorder recorder(applied.block, store_);
   applied.results.reserve(applied.commands.size());
-  for (const kv::Command& command : applied.commands) {
-    store_.prefetch(applied.commands, applied.results.size());
-    kv::CommandResult& result = applied.results.emplace_back();
-    if (auto next = apply_change(membership_.epoch(), command)) {
-      begin_epoch(std::move(*next));
-    } else if (command.as<kv::BeginCheckpoint>() != nullptr) {
-      begins_checkpoint = true;
-    } else if (const auto* const checkpoint = command.as<kv::LogCheckpoint>()) {
-      log_checkpoint(*checkpoint);
-    } else {
-      result = store_.apply(command).result;
-      last_client_block_ = height();
+  for (const ErrorCode flaw : flaws) {
+    if (flaw != ErrorCode::ok) {
+      recorder.add(flaw);
+      continue;
     }
+    const kv::Command& command = applied.commands[applied.results.size()];
+    store_.prefetch(applied.commands, applied.results.size());
+    begins_checkpoint = begins_checkpoint || command.as<kv::BeginCheckpoint>() != nullptr;
+    applied.results.push_back(run(command, recorder));
   }
+  applied.record = recorder.finish();
+  recent_changes_.trim(recent_bytes_max_, clock_.now(), applied.released);
   if (store_.revision() != before) changed_at_ = height();
   if (begins_checkpoint) begin_checkpoint();
   remember_head();
   return applied;
+}
+
+kv::CommandResult AppliedState::run(const kv::Command& command, BlockRecorder& recorder) {
+  if (auto next = apply_change(membership_.epoch(), command)) {
+    begin_epoch(std::move(*next));
+  } else if (const auto* const checkpoint = command.as<kv::LogCheckpoint>()) {
+    log_checkpoint(*checkpoint);
+  } else if (command.as<kv::BeginCheckpoint>() == nullptr) {
+    kv::Effect effect = store_.apply(command);
+    last_client_block_ = height();
+    recorder.add(command, effect);
+    for (kv::Change& change : effect.changes) recent_changes_.add(std::move(change), clock_.now());
+    return std::move(effect.result);
+  }
+  recorder.add(ErrorCode::ok);
+  return {};
 }
 
 void AppliedState::begin_epoch(paxos::Membership membership) {

@@ -10,7 +10,10 @@
 #include "base/result.hpp"
 #include "base/state_hasher.hpp"
 #include "engine/batch.hpp"
+#include "engine/block_record.hpp"
+#include "engine/settings.hpp"
 #include "engine/state_copy.hpp"
+#include "kv/recent_changes.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
@@ -39,6 +42,8 @@ class AppliedState {
     ledger::Block block;
     std::vector<kv::Command> commands;       // those that are well-formed; views into block.ops
     std::vector<kv::CommandResult> results;  // one for each of them
+    BlockRecord record;
+    std::vector<kv::Tree> released;  // as in Output
   };
 
   // Applies the value that was chosen at slot height() + 1.
@@ -52,6 +57,8 @@ class AppliedState {
   [[nodiscard]] paxos::Head head() const { return {chain_.height(), chain_.hash()}; }
   [[nodiscard]] std::optional<Digest> hash_at(Height height) const;
   [[nodiscard]] const kv::StateMachine& store() const { return store_; }
+  [[nodiscard]] const kv::RecentChanges& recent_changes() const { return recent_changes_; }
+  void keep_recent_changes(std::size_t bytes_max) { recent_bytes_max_ = bytes_max; }
   // Of epoch 0 before the first block.
   [[nodiscard]] const paxos::Membership& membership() const { return membership_; }
   // The block that began this epoch; 0 in the first one.
@@ -95,6 +102,7 @@ class AppliedState {
 
  private:
   Applied run(ledger::Block block, const std::vector<std::string_view>& encoded);
+  kv::CommandResult run(const kv::Command& command, BlockRecorder& recorder);
   void begin_epoch(paxos::Membership membership);
   void remember_head();
   void begin_checkpoint();
@@ -105,6 +113,8 @@ class AppliedState {
   ledger::HistoryTree history_;
   ledger::ClusterClock clock_;
   kv::StateMachine store_;
+  kv::RecentChanges recent_changes_;
+  std::size_t recent_bytes_max_ = Limits().recent_bytes_max;
   paxos::Membership membership_{Epoch(0), {}};
   Height epoch_began_;
   std::deque<Digest> recent_;  // hashes of heights recent_first_ … height()

@@ -11,6 +11,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "engine/block_record.hpp"
 #include "engine/state_copy.hpp"
 #include "kv/consistency.hpp"
 #include "kv/proof.hpp"
@@ -48,10 +49,17 @@ struct Prove {
   std::size_t bytes_max = 0;
   std::string prefix;  // of all keys that the user may see
 };
+
+// The reply is as that of a kv::Transaction, with the revision of the state that was read.
+struct View {
+  SharedBytes transaction;           // well-formed, and without writes
+  std::optional<Revision> revision;  // nothing: the newest
+  std::size_t page_bytes = 0;        // as in kv/evaluation.hpp
+};
 struct ClientRead {
   RequestKey request;
   kv::Consistency consistency = kv::Consistency::linearizable;
-  std::variant<Lookup, Scan, Prove> what;
+  std::variant<Lookup, Scan, Prove, View> what;
   Instant deadline;
 };
 
@@ -220,6 +228,7 @@ struct Output {
   // Blocks that were applied, whether this node derived or fetched them. Append them to the block
   // files, in this order.
   std::vector<ledger::Block> new_blocks;
+  std::vector<BlockRecord> records;  // one for each of them
   std::vector<Reply> replies;
   std::vector<LoadBlocks> loads;
   // Make all blocks so far durable now, then pass BlocksSynced.

@@ -3,6 +3,8 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "engine/state_copy.hpp"
@@ -29,14 +31,18 @@ class PagedStates {
 
   // Null if the state is not kept.
   [[nodiscard]] const StateCopy* find(Height height) const;
+  [[nodiscard]] const StateCopy* find(Revision revision) const;
   enum class Page : std::uint8_t { first, middle, last };
-  // A page of this state was read. Invalidates the results of find().
-  void keep(const StateCopy& copy, Page page, Instant now, std::vector<kv::Tree>& released);
+  // A page of this state was read. Invalidates the results of find(). With `revision`, the tree is
+  // that of this revision, was made at the height of `copy`, and is found by the revision alone.
+  void keep(const StateCopy& copy, Page page, Instant now, std::vector<kv::Tree>& released,
+            std::optional<Revision> revision = std::nullopt);
   void expire(Instant now, std::vector<kv::Tree>& released);
 
   void hash_into(StateHasher& hasher) const;
 
  private:
+  using Key = std::pair<Height, std::optional<Revision>>;
   struct Kept {
     StateCopy copy;
     Instant used_at;
@@ -45,7 +51,7 @@ class PagedStates {
   [[nodiscard]] bool needs_too_much_memory() const;
 
   std::uint64_t data_bytes_max_;
-  std::map<Height, Kept> states_;
+  std::map<Key, Kept> states_;
 };
 
 }  // namespace paxledger::engine

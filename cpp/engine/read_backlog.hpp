@@ -36,6 +36,11 @@ class ReadBacklog {
     no_expiry_before_ = std::min(no_expiry_before_, waiting.expires);
     waiting_.push_back(std::move(waiting));
   }
+  // For a read that spent the budget and is not done: it is the next one.
+  void put_back(Waiting waiting) {
+    no_expiry_before_ = std::min(no_expiry_before_, waiting.expires);
+    waiting_.push_front(std::move(waiting));
+  }
   void charge(std::uint64_t work, Instant now) {
     work_ = (now == worked_at_ ? work_ : 0) + work;
     worked_at_ = now;

@@ -19,6 +19,10 @@ void hash_into(StateHasher& hasher, const Scan& scan) {
   hasher.add(prefix, after, count_max, bytes_max, at);
 }
 
+void hash_into(StateHasher& hasher, const View& view) {
+  hasher.add(view.transaction, view.revision, view.page_bytes);
+}
+
 void hash_into(StateHasher& hasher, const Prove& prove) {
   const auto& [range, known, at, bytes_max, prefix] = prove;
   hasher.add(range.from, range.to, known, at, bytes_max, prefix);
@@ -137,6 +141,8 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
     item.stage = QueuedItem::Stage::read;
     if (const auto* lookup = std::get_if<Lookup>(&read->what)) {
       item.what = "get " + printable(lookup->key.view());
+    } else if (std::holds_alternative<View>(read->what)) {
+      item.what = "view";
     } else if (const auto* prove = std::get_if<Prove>(&read->what)) {
       item.what = "prove " + printable(prove->range.from);
     } else {

@@ -34,10 +34,13 @@ void Replay::apply_below(Height end) {
   std::vector<ledger::Block> blocks(waiting_.begin(), rest);
   waiting_.erase(waiting_.begin(), rest);
   for (const ledger::Block& block : blocks) waiting_bytes_ -= sizeof(block) + block.ops.size();
-  run_([&state = state_, logged = logged_, blocks = std::move(blocks)] {
+  run_([&state = state_, sink = sink_, recent_bytes_max = recent_bytes_max_, logged = logged_,
+        blocks = std::move(blocks)] {
+    state.keep_recent_changes(recent_bytes_max);
     for (const ledger::Block& block : blocks) {
-      const bool links = state.apply_block(block).ok();
-      invariant(links, "storage has checked that its blocks are a chain");
+      auto applied = state.apply_block(block);
+      invariant(applied.ok(), "storage has checked that its blocks are a chain");
+      if (sink) sink(block, std::move(applied->record));
       state.drop_trees_below(logged);
     }
   });

@@ -19,9 +19,16 @@ class Replay {
   // Runs tasks one after the other, in any thread.
   using Run = std::function<void(std::function<void()> task)>;
 
+  // Gets the record of each block, in the thread of the task.
+  using Sink = std::function<void(const ledger::Block&, BlockRecord)>;
+
   // Waiting blocks take the memory that is for pending requests once the node runs.
-  Replay(AppliedState& state, Run run, const Limits& limits = {})
-      : state_(state), run_(std::move(run)), waiting_bytes_max_(limits.pending_bytes_max / 2) {}
+  Replay(AppliedState& state, Run run, const Limits& limits = {}, Sink sink = {})
+      : state_(state),
+        run_(std::move(run)),
+        sink_(std::move(sink)),
+        recent_bytes_max_(limits.recent_bytes_max),
+        waiting_bytes_max_(limits.pending_bytes_max / 2) {}
 
   // Precondition: the block is from ledger::decode_block, and links to the one before.
   void add(const ledger::Block& block);
@@ -33,6 +40,8 @@ class Replay {
 
   AppliedState& state_;
   Run run_;
+  Sink sink_;
+  std::size_t recent_bytes_max_;
   std::size_t waiting_bytes_max_;  // as many more are being applied
   std::vector<ledger::Block> waiting_;
   std::size_t waiting_bytes_ = 0;

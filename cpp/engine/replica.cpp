@@ -126,6 +126,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       retry_at_(now),
       now_(now) {
   invariant(first_.contains(settings_.self), "a replica is one of the nodes that it knows");
+  applied_.keep_recent_changes(settings.limits.recent_bytes_max);
   acceptor_ = paxos::Acceptor(std::move(recovered.durable));
   acceptor_.forget_through(applied_slot());
   acceptor_.begin_epoch(membership().epoch());
@@ -260,6 +261,7 @@ void Replica::Impl::on(TimerFired& input) {
     tell_leader_of_checkpoint();
     watch_data_limit();
     paged_states_.expire(now_, out_->released);
+    if (backlog_.size() == 0) stop_rewinding();
   }
   watch_election();
   expire();

@@ -16,10 +16,10 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
              batch_wait_max.count());
   const auto& [batch_bytes_max, batch_commands_max, window_slots, window_bytes, queue_commands_max,
                queue_bytes_max, pending_requests_max, pending_bytes_max, catch_up_bytes,
-               checkpoint_bytes, data_bytes_max] = limits;
+               checkpoint_bytes, data_bytes_max, recent_bytes_max] = limits;
   hasher.add(batch_bytes_max, batch_commands_max, window_slots, window_bytes, queue_commands_max,
              queue_bytes_max, pending_requests_max, pending_bytes_max, catch_up_bytes,
-             checkpoint_bytes, data_bytes_max);
+             checkpoint_bytes, data_bytes_max, recent_bytes_max);
 }
 
 }  // namespace
@@ -31,8 +31,8 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
                refused_at, diverged, checkpoints, snapshots, transfer, gate, version_proposed,
                sightings, requests, admission, data_limit, batch_wait, batch_leaves_at, reads,
                read_wait, round_begins_at, ask_again_at, waiting_proofs, backlog, paged_states,
-               heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
-  // Links are never busy in an exploration.
+               rewinding, heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+  // In an exploration, links are never busy and nothing is rewound.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, candidate, leader, runs_next, applied, synced,
              sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,

@@ -47,6 +47,8 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
     watch_versions();
   }
   out_->new_blocks.push_back(std::move(applied.block));
+  out_->records.push_back(std::move(applied.record));
+  std::ranges::move(applied.released, std::back_inserter(out_->released));
   if (membership().epoch() > election_.epoch()) begin_epoch();
   // Reads at the followers may wait for this block.
   if (leader_ && applied_slot() == checkpoints_.proposed()) send_to_peers(own_heartbeat());

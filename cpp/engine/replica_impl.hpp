@@ -8,6 +8,7 @@
 //   replica_members.cpp      membership changes
 //   replica_requests.cpp     commands and reads of clients and peers
 //   replica_answers.cpp      values, pages and proofs for reads
+//   replica_views.cpp        transactions without writes, also at recent revisions
 //   replica_checkpoints.cpp  checkpoints and snapshots
 //   replica_versions.cpp     the cluster version, outdated directories
 //   replica_fingerprint.cpp  hash_into()
@@ -241,6 +242,14 @@ class Replica::Impl {
   // Those that expire by `until`.
   void refuse_waiting_proofs(Instant until, ErrorCode code, std::string_view message);
 
+  // --- views (replica_views.cpp) ---
+  void answer_read(const ClientRead& read, const View& view);
+  // Continues `rewinding_` within the budget of backlog_. Returns whether it has arrived.
+  [[nodiscard]] bool rewind_to(std::uint64_t position);
+  void stop_rewinding();
+  // Returns whether the client may ask for another page.
+  bool answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision);
+
   // --- checkpoints and snapshots (replica_checkpoints.cpp) ---
   void on(StateHashed& input);
   void on(NodeId from, const paxos::CheckpointWanted& message);
@@ -360,6 +369,7 @@ class Replica::Impl {
   std::multimap<Instant, WaitingProof> waiting_proofs_;  // by expiry
   ReadBacklog backlog_;
   PagedStates paged_states_{settings_.limits.data_bytes_max};
+  std::optional<kv::RecentChanges::Rewinding> rewinding_;  // for the first read of backlog_
 
   Instant heartbeat_at_;
   Instant retry_at_;

@@ -26,6 +26,8 @@ std::string explain(ErrorCode code) {
              "acknowledge results and send the command again later";
     case ErrorCode::bad_request:
       return "the session has already acknowledged the result of this command or of a later one";
+    case ErrorCode::pruned:
+      return "the transaction ran, but what it read is no longer kept for a repeated request";
     default:
       return {};
   }
@@ -126,7 +128,7 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
     requests_.mark_refused(message.id);  // `from` does not lead: wait for the next leader
     return;
   }
-  if (message.code == ErrorCode::too_large) {
+  if (message.code == ErrorCode::too_large && message.value.empty()) {
     return refuse_growth(requests_.take(message.id)->origin, definite);
   }
   kv::CommandResult result{message.code, message.revision, message.value};
@@ -231,7 +233,9 @@ void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result
     send(remote->node, paxos::ForwardReply{remote->id, result.code, result.revision, result.value});
     return;
   }
-  if (message.empty()) message = explain(result.code);
+  // The value of a failure is the reason.
+  const bool has_reason = result.code != ErrorCode::ok && !result.value.empty();
+  if (message.empty()) message = has_reason ? result.value.view() : explain(result.code);
   out_->replies.push_back(
       {std::get<RequestKey>(origin), result, applied_.height(), std::move(message)});
 }
@@ -239,13 +243,18 @@ void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result
 // --- reads -----------------------------------------------------------------------------------
 
 void Replica::Impl::on(ReadsRequested& input) {
+  // The state at an applied revision is the same at every node, so no majority must confirm it.
+  const auto is_of_the_past = [this](const ClientRead& read) {
+    const auto* const view = std::get_if<View>(&read.what);
+    return view != nullptr && view->revision && *view->revision <= applied_.store().revision();
+  };
   for (auto& read : input.reads) {
     const Instant expires = expiry(read.deadline);
     Reader reader{std::move(read), expires};
     const auto& wanted = std::get<ClientRead>(reader.who);
     if (is_incomplete()) {
       refuse_read(reader, ErrorCode::repairing, repair_reason());
-    } else if (wanted.consistency == kv::Consistency::local) {
+    } else if (wanted.consistency == kv::Consistency::local || is_of_the_past(wanted)) {
       answer_read(wanted);
     } else if (reads_.is_full()) {
       refuse_read(reader, ErrorCode::overloaded, "too many reads wait at this node");

@@ -190,6 +190,7 @@ void Requests::describe(std::vector<QueuedItem>& items, std::size_t count_max) c
     item.sequence = request.key.sequence;
     item.what = kv::name_of(request.operation);
     kv::for_each_access(request.operation, [&item](const kv::KeyAccess& access) {
+      if (item.what.size() > 200) return;
       item.what +=
           " " + printable(access.key) + " (" + std::to_string(access.value.size()) + " bytes)";
     });

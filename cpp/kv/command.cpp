@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/state_keys.hpp"
+#include "kv/user.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -29,7 +30,7 @@ std::string_view flaw_of_encoding(const Layout& found, const Layout& canonical) 
   if (found.key.size() != canonical.key.size()) return "unexpected key";
   if (found.value.size() != canonical.value.size()) return "unexpected value";
   if (found.argument != canonical.argument) return "unexpected argument";
-  return found.receipt == canonical.receipt ? "" : "only a put has a receipt";
+  return found.receipt == canonical.receipt ? "" : "this kind has no receipt";
 }
 
 template <class Kind>
@@ -38,8 +39,9 @@ std::string_view flaw_of_values([[maybe_unused]] const Kind& operation) {
   if constexpr (requires { operation.flaw(); }) flaw = operation.flaw();
   if constexpr (RunsInSession<Kind>) {
     const auto check = [&flaw](const KeyAccess& access) {
-      if (access.key.empty()) flaw = "key must not be empty";
+      if (access.key.empty() && !access.to) flaw = "key must not be empty";
       if (access.key.starts_with(kStatePrefix)) flaw = "this key is reserved for the nodes";
+      if (access.to && is_system_key(access.key)) flaw = "a range cannot have system keys";
     };
     operation.accesses(check);
   }
@@ -56,6 +58,9 @@ Result<Command> command_from(const Layout& layout) {
     const auto is_its = [&layout](const KindName& each) { return each.kind == layout.kind; };
     if (std::ranges::none_of(Kind::kKinds, is_its)) return command_from<index + 1>(layout);
     const Kind operation = Kind::from(layout);
+    if constexpr (requires { operation.check(); }) {
+      if (auto checked = operation.check(); !checked) return checked.error();
+    }
     std::string_view flaw = flaw_of_session(layout, Kind::kSender);
     if (flaw.empty()) flaw = flaw_of_encoding(layout, operation.layout());
     if (flaw.empty()) flaw = flaw_of_values(operation);
@@ -117,8 +122,21 @@ bool only_reads(const Operation& operation) {
   return reads;
 }
 
-std::string text_of(const Command& command, std::function<std::string(std::string_view)> show) {
-  const TextContext context{command.session, std::move(show)};
+void for_each_put(const Operation& operation, Choices choices,
+                  const std::function<void(std::string_view, std::string_view)>& visit) {
+  if (const auto* const transaction = std::get_if<Transaction>(&operation)) {
+    return for_each_step(transaction->body, choices, [&visit](const Step& step) {
+      if (step.kind == Step::Kind::put) visit(step.keys.from, step.value);
+    });
+  }
+  for_each_access(operation, [&visit](const KeyAccess& access) {
+    if (access.kind == KeyAccess::Kind::put) visit(access.key, access.value);
+  });
+}
+
+std::string text_of(const Command& command, std::function<std::string(std::string_view)> show,
+                    std::size_t items_max) {
+  const TextContext context{command.session, std::move(show), items_max};
   return std::visit([&context](const auto& each) { return each.text(context); }, command.operation);
 }
 

@@ -60,7 +60,7 @@ struct Command {
 // Whether it can change nothing, so that sessions need not keep its result.
 [[nodiscard]] bool only_reads(const Operation& operation);
 
-// Calls visit(KeyAccess) for each key that the operation may touch.
+// Calls visit(KeyAccess) for each key or range that the operation may touch.
 template <class Visit>
 void for_each_access(const Operation& operation, Visit visit) {
   std::visit(
@@ -70,9 +70,14 @@ void for_each_access(const Operation& operation, Visit visit) {
       operation);
 }
 
-// E.g. `put alice "555-0100"`. `show` makes a key or a value printable.
+// Calls visit(key, value) for each put of an operation that took effect. `choices`: of its outcome.
+void for_each_put(const Operation& operation, Choices choices,
+                  const std::function<void(std::string_view, std::string_view)>& visit);
+
+// E.g. `put alice "555-0100"`. `show` and `items_max` are those of TextContext.
 [[nodiscard]] std::string text_of(const Command& command,
-                                  std::function<std::string(std::string_view)> show);
+                                  std::function<std::string(std::string_view)> show,
+                                  std::size_t items_max = SIZE_MAX);
 // The members of the command in JSON (docs/reference/export-format.md).
 [[nodiscard]] Fields fields_of(const Command& command);
 

@@ -31,6 +31,9 @@ struct ScanItem {
   SharedBytes key;
   SharedBytes value;
   Revision revision;
+  // Both 0 if the node has a program that does not tell them.
+  Revision created;
+  std::uint64_t version = 0;
 };
 
 inline void append_entry_head(std::string& out, const Entry& entry) {

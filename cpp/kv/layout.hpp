@@ -35,6 +35,7 @@ enum class CommandKind : std::uint8_t {
   checkpoint = 9,
   raise_revision = 10,
   raise_version = 11,
+  transaction = 12,
 };
 
 // Does not own its bytes.

@@ -99,7 +99,7 @@ CommandResult Put::run(WriteTransaction& transaction) const {
     if (current != *if_revision) return {ErrorCode::compare_failed, current, {}};
   }
   const Revision revision = transaction.put(key, value);
-  if (receipt) transaction.keep_receipt();
+  if (receipt) transaction.keep_receipt(key, value);
   return {ErrorCode::ok, revision, {}};
 }
 
@@ -122,7 +122,7 @@ CommandResult Remove::run(WriteTransaction& transaction) const {
   if (if_revision != Revision(0) && entry->revision != if_revision) {
     return {ErrorCode::compare_failed, entry->revision, {}};
   }
-  transaction.remove(key);
+  transaction.remove({key});
   return {};
 }
 

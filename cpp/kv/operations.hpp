@@ -9,7 +9,8 @@
 //   accesses()       the keys that it touches: for access checks, limits and histories
 //   need()           the cluster version that it needs
 //   run()            its effect
-// It may have flaw(), which says what is wrong with its values, or is empty.
+// It may have flaw(), which says what is wrong with its values, or is empty; or check(), on which
+// all its other members rely.
 //
 // Operations do not own their bytes.
 #pragma once
@@ -28,6 +29,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "kv/layout.hpp"
+#include "kv/transaction.hpp"
 #include "kv/write_transaction.hpp"
 
 namespace paxledger::kv {
@@ -57,6 +59,10 @@ struct KeyAccess {
   std::string_view value;
   std::optional<Revision> if_revision;
   bool receipt = false;
+  std::optional<std::string_view> to;  // of a range that begins at `key`
+  std::uint32_t reads_max = 0;         // entries that it may copy or compare
+
+  [[nodiscard]] Keys keys() const { return {key, to}; }
 };
 
 // Below `version`, `feature` is refused with `code`.
@@ -70,6 +76,7 @@ struct Need {
 struct TextContext {
   SessionId session;
   std::function<std::string(std::string_view)> show;  // makes a key or a value printable
+  std::size_t items_max = SIZE_MAX;                   // of a list; further ones are only counted
 };
 
 // A member of the operation in JSON. A string_view has any bytes, a string is text.
@@ -78,7 +85,8 @@ struct Field {
   Field(std::string_view its_name, Value its_value) : name(its_name), value(std::move(its_value)) {}
 
   std::string_view name;
-  std::variant<std::uint64_t, bool, std::string_view, std::string, std::vector<std::uint32_t>>
+  std::variant<std::uint64_t, bool, std::string_view, std::string, std::vector<std::uint32_t>,
+               std::vector<std::vector<Field>>>
       value;
 };
 using Fields = std::vector<Field>;
@@ -175,6 +183,26 @@ struct Read {
   CommandResult run(WriteTransaction& transaction) const { return transaction.read(key); }
 };
 
+// Several conditions, writes and reads at one revision (kv/transaction.hpp, kv/evaluation.hpp).
+struct Transaction {
+  std::string_view body;
+  bool receipt = false;  // record its writes for a proof
+
+  static constexpr Sender kSender = Sender::writer;
+  static constexpr std::array kKinds = {KindName{CommandKind::transaction, "transaction"}};
+  static Transaction from(const Layout& layout) { return {layout.value, layout.receipt}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::transaction, .value = body, .receipt = receipt};
+  }
+  [[nodiscard]] Result<void> check() const { return check_transaction(body); }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+  // Those of all branches.
+  void accesses(const std::function<void(const KeyAccess&)>& visit) const;
+  [[nodiscard]] static Need need() { return {Version(2), "a transaction"}; }
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
 // Later changes get higher revisions. For restoring a backup.
 struct RaiseRevision {
   Revision revision;
@@ -258,8 +286,9 @@ struct RaiseVersion {
   [[nodiscard]] Fields fields() const { return {{"version", std::uint64_t{version.value()}}}; }
 };
 
-using Operation = std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision,
-                               ChangeMembers, BeginCheckpoint, LogCheckpoint, RaiseVersion>;
+using Operation =
+    std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
+                 BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction>;
 
 template <class Kind>
 concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;

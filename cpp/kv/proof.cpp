@@ -119,16 +119,6 @@ Error refused(const char* reason) {
 
 }  // namespace
 
-KeyRange KeyRange::of_key(std::string_view key) {
-  return {std::string(key), std::string(key) + '\0'};
-}
-
-KeyRange KeyRange::of_prefix(std::string_view prefix) {
-  std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
-  if (!end.empty()) ++end.back();
-  return {std::string(prefix), std::move(end)};
-}
-
 std::string encode_proof(const Proof& proof) {
   std::string bytes;
   for (const std::string* field :

@@ -13,22 +13,10 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "kv/key_range.hpp"
 #include "kv/tree.hpp"
 
 namespace paxledger::kv {
-
-// The keys in [from, to). An empty `to` is above all keys.
-struct KeyRange {
-  std::string from;
-  std::string to;
-
-  static KeyRange of_key(std::string_view key);
-  static KeyRange of_prefix(std::string_view prefix);
-
-  [[nodiscard]] bool ends_after(std::string_view key) const { return to.empty() || key < to; }
-  [[nodiscard]] bool contains(std::string_view key) const { return key >= from && ends_after(key); }
-  bool operator==(const KeyRange&) const = default;
-};
 
 // The answer of a node.
 struct Proof {

@@ -31,27 +31,33 @@ class SessionResults {
     return sequence > acknowledged_ && sequence.value() - acknowledged_.value() <= kSessionWindow;
   }
 
-  // Only the code and revision of a result are kept, so the returned one has no value.
-  [[nodiscard]] std::optional<CommandResult> find(Sequence sequence) const {
+  struct Kept {
+    ErrorCode code = ErrorCode::ok;
+    bool has_value = false;  // in KeptValues, unless it was displaced there
+    Revision revision;
+  };
+  // Null if there is none.
+  [[nodiscard]] const Kept* find(Sequence sequence) const {
     const auto found = kept_.find(sequence);
-    if (found == kept_.end()) return std::nullopt;
-    return CommandResult{found->second.code, found->second.revision, {}};
+    return found == kept_.end() ? nullptr : &found->second;
   }
 
-  // Precondition: fits(sequence), it has no result yet, and the new one has no value.
+  // Precondition: fits(sequence), and it has no result yet.
   void keep(Sequence sequence, const CommandResult& result) {
     invariant(fits(sequence), "a result is kept within the session's window");
-    invariant(result.value.empty(), "no value is kept for a session");
-    const bool is_new = kept_.try_emplace(sequence, Kept{result.code, result.revision}).second;
+    const bool is_new =
+        kept_.try_emplace(sequence, Kept{result.code, !result.value.empty(), result.revision})
+            .second;
     invariant(is_new, "one result per sequence");
   }
 
   // results := acknowledged:u64 { sequence:u64 code:u8 revision:u64 }*
+  // 128 is added to the code of a result with a value.
   void append_to(std::string& out) const {
     append_le(out, acknowledged_.value());
     for (const auto& [sequence, result] : kept_) {
       append_le(out, sequence.value());
-      append_le(out, static_cast<std::uint8_t>(result.code));
+      out += static_cast<char>(static_cast<unsigned>(result.code) + (result.has_value ? 128 : 0));
       append_le(out, result.revision.value());
     }
   }
@@ -60,18 +66,14 @@ class SessionResults {
     results.acknowledged_ = in.id<Sequence>();
     while (!in.empty()) {
       const auto sequence = in.id<Sequence>();
-      results.kept_[sequence] = {static_cast<ErrorCode>(in.number<std::uint8_t>()),
+      const auto code = in.number<std::uint8_t>();
+      results.kept_[sequence] = {static_cast<ErrorCode>(code % 128), code >= 128,
                                  in.id<Revision>()};
     }
     return results;
   }
 
  private:
-  struct Kept {
-    ErrorCode code = ErrorCode::ok;
-    Revision revision;
-  };
-
   Sequence acknowledged_;
   std::map<Sequence, Kept> kept_;
 };

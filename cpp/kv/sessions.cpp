@@ -27,7 +27,11 @@ Session read_session(ByteReader& in) {
 }  // namespace
 
 Sessions::Sessions(const Sessions& other)
-    : now_(other.now_), last_(other.last_), commands_(other.commands_), saved_(other.saved_) {
+    : now_(other.now_),
+      last_(other.last_),
+      commands_(other.commands_),
+      values_(other.values_),
+      saved_(other.saved_) {
   for (const auto& ids : other.queues_) {
     for (const SessionId id : ids) add(id, other.sessions_.at(id));
   }
@@ -80,6 +84,7 @@ void Sessions::close(SessionId id) {
   queue(session->is_heavy).erase(session->place);
   results_ -= session->results.count();
   sessions_.erase(id);
+  values_.forget(id);
   if (id <= saved_.last) saved_.closed.push_back(id);
 }
 
@@ -91,18 +96,21 @@ Session* Sessions::on_command(const Command& command) {
   session.last_command = ++commands_;
   results_ -= session.results.count();
   session.results.acknowledge(command.acknowledged);
+  values_.forget(command.session, command.acknowledged);
   results_ += session.results.count();
   requeue(session);
   return &session;
 }
 
-void Sessions::keep(Session& session, Sequence sequence, const CommandResult& result) {
+void Sessions::keep(Session& session, const Command& command, const CommandResult& result) {
   if (results_ >= kResultsMax) {
     // One session cannot keep so many results, and this one is last in its queue.
     invariant(queue(true).size() > 1, "too many results are those of several sessions");
     close(queue(true).front());
   }
-  session.results.keep(sequence, result);
+  session.results.keep(command.sequence, result);
+  if (!result.value.empty())
+    values_.keep(command.session, command.sequence, commands_, result.value);
   ++results_;
   requeue(session);
 }
@@ -111,6 +119,17 @@ void Sessions::requeue(Session& session) {
   const bool is_heavy = session.results.count() > kResultsLight;
   queue(is_heavy).splice(queue(is_heavy).end(), queue(session.is_heavy), session.place);
   session.is_heavy = is_heavy;
+}
+
+std::optional<CommandResult> Sessions::result_of(SessionId id, const Session& session,
+                                                 Sequence sequence) const {
+  const auto* const kept = session.results.find(sequence);
+  if (kept == nullptr) return std::nullopt;
+  if (!kept->has_value) return CommandResult{kept->code, kept->revision, {}};
+  const auto value = values_.find(id, sequence);
+  const bool is_lost = !value && kept->code == ErrorCode::ok;
+  return CommandResult{is_lost ? ErrorCode::pruned : kept->code, kept->revision,
+                       value.value_or(SharedBytes())};
 }
 
 const Session* Sessions::find(SessionId id) const {
@@ -127,6 +146,7 @@ void Sessions::save(Tree& tree, std::string& counters) {
       tree.put({numbered_key(kSessionPrefix, id->value()), encode_session(session)});
     }
   }
+  values_.save(tree);
   saved_ = {last_, commands_, {}};
   append_le(counters, now_.value());
   append_le(counters, last_.value());
@@ -151,11 +171,12 @@ bool Sessions::load(const Tree& tree, ByteReader& counters) {
     by_last_command.try_emplace(last_command, id, std::move(session));
   }
   for (auto& [last_command, open] : by_last_command) add(open.first, std::move(open.second));
-  return !counters.failed();
+  return values_.load(tree) && !counters.failed();
 }
 
 void Sessions::hash_into(StateHasher& hasher) const {
-  const auto& [now, last, commands, results, sessions, queues, expiry, saved] = *this;
+  const auto& [now, last, commands, results, sessions, queues, expiry, values, saved] = *this;
+  values.hash_into(hasher);
   hasher.add(now, last, commands, sessions.size());
   for (const auto& ids : queues) {
     for (const SessionId id : ids) hasher.add(id, encode_session(sessions.at(id)));

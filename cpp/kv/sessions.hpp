@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "kv/kept_values.hpp"
 #include "kv/session_results.hpp"
 #include "kv/tree.hpp"
 
@@ -34,7 +35,7 @@ struct Session {
 //  1. At most kSessionsMax sessions are open. Ids are never reused, so a late copy of a command
 //     cannot reach another session.
 //  2. A session keeps the results of at most kSessionWindow sequences above its acknowledged one,
-//     all sessions together at most kResultsMax. No kept result has a value. This bounds memory.
+//     all sessions together at most kResultsMax. With KeptValues this bounds memory.
 //  3. One session too many ends the one that was silent longest. One result too many ends the one
 //     that was silent longest of those that keep more than kResultsLight.
 class Sessions {
@@ -52,8 +53,12 @@ class Sessions {
   // Notes that the session of this command is alive, and deletes the results that the command
   // acknowledges. Null if the session is not open.
   Session* on_command(const Command& command);
-  void keep(Session& session, Sequence sequence, const CommandResult& result);
+  // Precondition: `session` is that of the last on_command(), for this command.
+  void keep(Session& session, const Command& command, const CommandResult& result);
 
+  // The kept result of a command of this session. If its value was displaced, the code is `pruned`.
+  [[nodiscard]] std::optional<CommandResult> result_of(SessionId id, const Session& session,
+                                                       Sequence sequence) const;
   [[nodiscard]] const Session* find(SessionId id) const;
   [[nodiscard]] SessionId last() const { return last_; }
   [[nodiscard]] ClusterTime time() const { return now_; }
@@ -86,6 +91,8 @@ class Sessions {
   // When to check whether a session has expired. A command extends the deadline of its session but
   // leaves this entry as it is; a check that comes too early schedules the next one.
   std::set<std::pair<ClusterTime, SessionId>> expiry_;
+
+  KeptValues values_;
 
   struct Saved {
     SessionId last;

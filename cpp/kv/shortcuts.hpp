@@ -18,8 +18,8 @@ namespace paxledger::kv {
 // Invariants:
 //  1. The node of a prefix has exactly the keys with this prefix below it, and its position is in
 //     the byte that follows the prefix.
-//  2. The node of an *open* shortcut and all nodes above it are not shared, and need hashing. So a
-//     change may begin there.
+//  2. The node of an *open* shortcut and all nodes above it are not shared, and need hashing and
+//     counting. So a change may begin there.
 class Shortcuts {
  public:
   // Steps between two shortcuts. Ordinary keys are less deep.

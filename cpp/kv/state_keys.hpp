@@ -24,6 +24,9 @@ inline constexpr std::string_view kReceiptPrefix = "\xffpaxledger/state/receipt/
 inline constexpr std::string_view kSessionPrefix = "\xffpaxledger/state/session/";
 inline constexpr std::string_view kSignerPrefix = "\xffpaxledger/state/signer/";
 
+// A session and a sequence follow (kv/kept_values.hpp).
+inline constexpr std::string_view kResultPrefix = "\xffpaxledger/state/result/";
+
 // The prefix and 8 bytes, big-endian, so that keys sort as their numbers do.
 [[nodiscard]] std::string numbered_key(std::string_view prefix, std::uint64_t number);
 [[nodiscard]] std::uint64_t number_of(std::string_view key);
@@ -32,12 +35,16 @@ inline constexpr std::string_view kSignerPrefix = "\xffpaxledger/state/signer/";
 // have another value.
 //
 //   receipt := timestamp:u64 height:u64 SHA-256(value) key
+//
+// For a transaction, `value` is its writes (kv/transaction_results.hpp). `key` is
+// kTransactionReceiptKey, which no put can have, and a prefix of all keys that it wrote.
 struct Receipt {
   Timestamp timestamp;  // of the block
   Height height;
   Digest value;
   std::string key;
 };
+inline constexpr std::string_view kTransactionReceiptKey = "\xffpaxledger/state/transaction/";
 // One more removes the oldest.
 inline constexpr std::size_t kReceiptsMax = 16'384;
 

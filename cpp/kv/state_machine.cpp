@@ -32,8 +32,8 @@ ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
     bytes += entry->key.size() + entry->value.size();
     page.more = !page.items.empty() && (page.items.size() >= count_max || bytes > bytes_max);
     if (page.more) break;
-    page.items.push_back(
-        {SharedBytes::copy_of(entry->key), tree.share_value(*entry), entry->revision});
+    page.items.push_back({SharedBytes::copy_of(entry->key), tree.share_value(*entry),
+                          entry->revision, entry->created, entry->version});
   }
   page.steps += cursor.steps();
   return page;
@@ -66,6 +66,7 @@ void StateMachine::advance_time(ClusterTime now, Height height, Timestamp timest
   sessions_.advance_time(now);
   space_.height = height;
   space_.timestamp = timestamp;
+  space_.work = {};
 }
 
 template <class Kind>
@@ -78,12 +79,15 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
   Session* const found = sessions_.on_command(command);
   if (found == nullptr) return failure(ErrorCode::session_expired);
   Session& session = *found;
+  if (!session.owner.empty()) owner_ = session.owner;
+  repeated_ = true;
   // The client has this command's result already.
   if (command.sequence <= session.results.acknowledged()) return failure(ErrorCode::bad_request);
-  if (const auto first = session.results.find(command.sequence)) return *first;
+  if (auto first = sessions_.result_of(command.session, session, command.sequence)) return *first;
+  repeated_ = false;
   if (!session.results.fits(command.sequence)) return failure(ErrorCode::overloaded);
   CommandResult result = execute();
-  if (!only_reads(command.operation)) sessions_.keep(session, command.sequence, result);
+  if (!only_reads(command.operation)) sessions_.keep(session, command, result);
   return result;
 }
 
@@ -93,9 +97,11 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
   if constexpr (RunsInSession<Kind>) {
     return run_in_session(command, operation);
   } else if constexpr (std::is_same_v<Kind, OpenSession>) {
+    owner_ = operation.owner;
     const SessionId id = sessions_.open(operation.owner, operation.silence_ms_max);
     return {ErrorCode::ok, {}, encode_session_id(id)};
   } else if constexpr (std::is_same_v<Kind, CloseSession>) {
+    if (const std::string* const owner = owner_of(command.session)) owner_ = *owner;
     sessions_.close(command.session);
     return {};
   } else if constexpr (std::is_same_v<Kind, RaiseVersion>) {
@@ -108,8 +114,10 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
 
 Effect StateMachine::apply(const Command& command) {
   changes_.clear();
+  owner_.clear();
+  repeated_ = false;
   return {std::visit([&](const auto& each) { return run(command, each); }, command.operation),
-          changes_};
+          changes_, owner_, repeated_};
 }
 
 void StateMachine::raise_version(Version version) {
@@ -129,14 +137,16 @@ void StateMachine::prefetch(std::span<const Command> commands, std::size_t next)
   keys.reserve(kKeysAtOnce);
   for (const auto& command :
        commands.subspan(next, std::min(kKeysAtOnce, commands.size() - next))) {
-    for_each_access(command.operation, [&](const KeyAccess& each) { keys.push_back(each.key); });
+    for_each_access(command.operation, [&](const KeyAccess& each) {
+      if (keys.size() < 4 * kKeysAtOnce) keys.push_back(each.key);
+    });
   }
   space_.tree.prefetch(keys);
 }
 
 std::optional<CommandResult> StateMachine::known_result(SessionId id, Sequence sequence) const {
   const Session* const session = sessions_.find(id);
-  return session == nullptr ? std::nullopt : session->results.find(sequence);
+  return session == nullptr ? std::nullopt : sessions_.result_of(id, *session, sequence);
 }
 
 const std::string* StateMachine::owner_of(SessionId id) const {
@@ -146,8 +156,8 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 
 void StateMachine::hash_into(StateHasher& hasher) const {
   // The version is in the tree.
-  const auto& [space, sessions, version, changes] = *this;
-  const auto& [tree, revision, keys, receipts, height, timestamp] = space;
+  const auto& [space, sessions, version, changes, owner, repeated] = *this;
+  const auto& [tree, revision, keys, receipts, height, timestamp, work] = space;
   hasher.add(tree.size(), sessions, revision, receipts);
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version);

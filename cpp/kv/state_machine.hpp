@@ -30,10 +30,12 @@ struct ScanPage {
 [[nodiscard]] ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
                             std::size_t count_max, std::size_t bytes_max);
 
-// What a command came to. The changes are valid until the next command.
+// What a command came to. The views are valid until the next command.
 struct Effect {
   CommandResult result;
-  std::span<const Change> changes;
+  std::span<Change> changes;  // the caller may move them
+  std::string_view owner;     // of its session
+  bool repeated = false;      // an earlier copy has run, so this one did not
 };
 
 // Invariants:
@@ -97,7 +99,10 @@ class StateMachine {
   Keyspace space_;
   Sessions sessions_;
   Version version_ = kFirstVersion;
-  std::vector<Change> changes_;  // of the last command
+  // Of the last command.
+  std::vector<Change> changes_;
+  std::string owner_;
+  bool repeated_ = false;
 };
 
 }  // namespace paxledger::kv

@@ -14,7 +14,7 @@ static_assert((kKeyBytesMax + 1) * kBitsPerKeyByte < TreeNode::kLeaf);
 
 constexpr std::size_t kCopiedValueBytesMax = 1024;
 // How much is loaded ahead: an inner node without its digest, and a typical leaf.
-constexpr std::size_t kLinkBytes = 24;
+constexpr std::size_t kLinkBytes = 32;
 constexpr std::size_t kLeafBytes = 320;
 constexpr std::ptrdiff_t kNodesAtOnce = 64;
 
@@ -168,7 +168,7 @@ Tree::Place Tree::place_of(std::string_view key) {
   return {at->get(), at};
 }
 
-void Tree::put_at(Place place, NodePointer leaf) {
+NodePointer Tree::put_at(Place place, NodePointer leaf) {
   const Entry entry = leaf->entry();
   invariant(entry.key.size() <= kKeyBytesMax, "the positions of a key fit into 16 bits");
   encoded_bytes_ += entry.encoded_size();
@@ -176,14 +176,13 @@ void Tree::put_at(Place place, NodePointer leaf) {
   if (place.closest == nullptr) {
     size_ = 1;
     root_ = std::move(leaf);
-    return;
+    return {};
   }
   const std::size_t difference = first_difference(entry.key, place.closest->entry().key);
   if (difference == kNoDifference) {
     encoded_bytes_ -= place.closest->entry().encoded_size();
     NodePointer& link = place.link != nullptr ? *place.link : edit_path(entry.key, TreeNode::kLeaf);
-    link = std::move(leaf);
-    return;
+    return std::exchange(link, std::move(leaf));
   }
   ++size_;
   const auto position = static_cast<std::uint16_t>(difference);
@@ -193,6 +192,7 @@ void Tree::put_at(Place place, NodePointer leaf) {
   } else {
     sibling = TreeNode::make_inner(position, sibling, std::move(leaf));
   }
+  return {};
 }
 
 void Tree::put(const Entry& entry) {
@@ -209,7 +209,8 @@ void Tree::put_all(std::span<const Entry> entries) {
   }
 }
 
-bool Tree::write(std::string_view key, std::string_view value, Revision revision) {
+std::pair<NodePointer, NodePointer> Tree::write(std::string_view key, std::string_view value,
+                                                Revision revision) {
   const Place place = place_of(key);
   Entry entry{key, value, revision, revision, 1};
   const bool is_new = place.closest == nullptr || place.closest->entry().key != key;
@@ -217,23 +218,23 @@ bool Tree::write(std::string_view key, std::string_view value, Revision revision
     entry.created = place.closest->entry().created;
     entry.version += place.closest->entry().version;
   }
-  put_at(place, TreeNode::make_leaf(entry));
-  return is_new;
+  NodePointer leaf = TreeNode::make_leaf(entry);
+  NodePointer replaced = put_at(place, leaf);
+  return {std::move(replaced), std::move(leaf)};
 }
 
-void Tree::remove(std::string_view key) {
-  if (root() == nullptr) return;
+NodePointer Tree::remove(std::string_view key) {
+  if (root() == nullptr) return {};
   const Closest closest = find_closest(key, shortcuts_);
   const Entry entry = (*closest.leaf)->entry();
-  if (entry.key != key) return;
+  if (entry.key != key) return {};
   --size_;
   encoded_bytes_ -= entry.encoded_size();
-  if (root_->is_leaf()) {
-    root_ = {};
-    return;
-  }
+  if (root_->is_leaf()) return std::exchange(root_, {});
+  NodePointer leaf = *closest.leaf;
   NodePointer& parent = edit_path(key, closest.parent);
   parent = parent->child(1 - bit_of(key, closest.parent));
+  return leaf;
 }
 
 Tree::Cursor Tree::seek(std::string_view from) const {
@@ -262,10 +263,15 @@ std::optional<Entry> Tree::Cursor::next() {
   if (subtrees_.empty()) return std::nullopt;
   const TreeNode* at = subtrees_.back();
   subtrees_.pop_back();
-  for (; !at->is_leaf(); at = at->child(0).get()) {
-    subtrees_.push_back(at->child(1).get());
+  for (; !at->is_leaf(); at = at->child(first_side_).get()) {
+    subtrees_.push_back(at->child(1 - first_side_).get());
     subtrees_.back()->prefetch();
     ++steps_;
+  }
+  // What was prefetched some steps ago has arrived, and names what to load next.
+  if (const TreeNode* later = subtrees_.size() < 2 ? at : subtrees_.end()[-2]; !later->is_leaf()) {
+    later->child(0)->prefetch();
+    later->child(1)->prefetch();
   }
   return at->entry();
 }

@@ -5,10 +5,12 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.hpp"
 #include "kv/entry.hpp"
+#include "kv/key_range.hpp"
 #include "kv/shortcuts.hpp"
 #include "kv/tree_node.hpp"
 
@@ -16,7 +18,7 @@ namespace paxledger::kv {
 
 // Invariants:
 //  1. The shape depends on the keys alone, so equal entries give equal digests.
-//  2. A node that two trees share does not change, except that digest() stores its digest.
+//  2. A node that two trees share does not change, except that its digest and totals are stored.
 //  3. A key of n bytes is at most 9 n + 1 nodes deep. Nothing recurses along a path.
 //  4. Finding or changing a key takes about 2 Shortcuts::kStride steps, however deep it is. Only
 //     the first walk along a path, and its first change after a copy, pass all its nodes.
@@ -26,14 +28,21 @@ namespace paxledger::kv {
 // Entries and cursors are valid until their tree changes.
 class Tree {
  public:
+  Tree() = default;
+  // Of the result of cut().
+  explicit Tree(NodePointer top);
+
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::uint64_t encoded_bytes() const { return encoded_bytes_; }  // of all entries
   [[nodiscard]] const TreeNode* root() const { return root_.get(); }            // null if empty
   // An estimate, for a tree that shares nothing.
   [[nodiscard]] std::uint64_t memory_bytes() const { return encoded_bytes_ + size_ * kKeyBytes; }
-  // What one entry adds to that: its key, its value and 128 bytes.
+  // What one entry adds to that: its key, its value and 144 bytes.
   [[nodiscard]] static std::uint64_t memory_of(const Entry& entry) {
     return entry.encoded_size() + kKeyBytes;
+  }
+  [[nodiscard]] static std::uint64_t memory_of(TreeNode::Totals totals) {
+    return totals.bytes + totals.keys * kKeyBytes;
   }
   // Only grows: by at least the memory that each change takes while a copy shares the nodes.
   [[nodiscard]] std::uint64_t changed_bytes() const { return changed_bytes_; }
@@ -53,9 +62,18 @@ class Tree {
   // Precondition of all three: a key has at most kKeyBytesMax bytes.
   void put(const Entry& entry);
   void put_all(std::span<const Entry> entries);
-  // Puts the next version of a key. Returns whether the key is new.
-  bool write(std::string_view key, std::string_view value, Revision revision);
-  void remove(std::string_view key);
+  // Puts the next version of a key. Returns its leaves; the first is null if the key is new.
+  std::pair<NodePointer, NodePointer> write(std::string_view key, std::string_view value,
+                                            Revision revision);
+  // Returns the leaf; null if there was none.
+  NodePointer remove(std::string_view key);
+
+  // These three take as long as the paths to the bounds, and TreeNode::totals() of the range.
+  [[nodiscard]] TreeNode::Totals totals(const KeyRange& range) const;
+  // Removes the keys of the range, and returns them; null if there are none.
+  NodePointer cut(const KeyRange& range);
+  // Puts a leaf; or the result of cut(), whose range must have no keys.
+  void graft(NodePointer top);
 
   // Gives entries in the order of their keys.
   class Cursor {
@@ -66,11 +84,18 @@ class Tree {
 
    private:
     friend class Tree;
+    Cursor() = default;
+    Cursor(NodePointer top, bool reverse);
+
+    NodePointer top_;  // of walk()
+    std::size_t first_side_ = 0;
     std::size_t steps_ = 0;
     std::vector<const TreeNode*> subtrees_;  // the next one last
   };
   // Starts at the first key that is not below `from`.
   [[nodiscard]] Cursor seek(std::string_view from) const;
+  // Gives the keys of the range, and no others. Destroy it before the tree changes.
+  [[nodiscard]] Cursor walk(const KeyRange& range, bool reverse = false) const;
 
   // Called several times per millisecond, so that a background thread can let others run.
   using Pause = std::function<void()>;
@@ -99,7 +124,7 @@ class Tree {
   };
 
  private:
-  static constexpr std::size_t kNodeBytes = 64;  // of an inner node, in malloc
+  static constexpr std::size_t kNodeBytes = 80;  // of an inner node, in malloc
 
   // That, and what a leaf takes in malloc beyond its encoded size.
   static constexpr std::size_t kKeyBytes = kNodeBytes + 32;
@@ -119,7 +144,8 @@ class Tree {
     NodePointer* link;        // to `closest`, ready to be replaced; null if it is deep
   };
   Place place_of(std::string_view key);
-  void put_at(Place place, NodePointer leaf);
+  // Returns the leaf that it replaces, or null.
+  NodePointer put_at(Place place, NodePointer leaf);
   // Follows `key` to the first node with `position` or a higher one, in order to replace that.
   // Precondition: a key of the tree equals `key` before `position`.
   NodePointer& edit_path(std::string_view key, unsigned position);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <new>
+#include <vector>
 
 #include "ledger/sha256.hpp"
 
@@ -68,7 +69,7 @@ NodePointer TreeNode::make_leaf(const Entry& entry) {
 }
 
 NodePointer TreeNode::make_inner(std::uint16_t position, NodePointer left, NodePointer right) {
-  return NodePointer(new Inner{{position, true}, {std::move(left), std::move(right)}, {}});
+  return NodePointer(new Inner{{position, true}, {std::move(left), std::move(right)}, 0, 0, {}});
 }
 
 // Without recursion, because clients choose the depth. Tree::clear() leaves null children.
@@ -100,6 +101,40 @@ Entry TreeNode::entry() const {
           leaf.version};
 }
 
+TreeNode::Totals TreeNode::stored_totals() const {
+  if (is_leaf()) return {1, entry().encoded_size()};
+  const auto& inner = *static_cast<const Inner*>(this);
+  return {inner.keys.load(std::memory_order_acquire),
+          inner.key_bytes.load(std::memory_order_relaxed)};
+}
+
+// Threads that share the node store the same numbers.
+void TreeNode::store_totals() const {
+  const Totals left = child(0)->stored_totals();
+  const Totals right = child(1)->stored_totals();
+  const auto& inner = *static_cast<const Inner*>(this);
+  inner.key_bytes.store(left.bytes + right.bytes, std::memory_order_relaxed);
+  inner.keys.store(left.keys + right.keys, std::memory_order_release);
+}
+
+TreeNode::Totals TreeNode::totals() const {
+  const auto is_counted = [](const TreeNode* node) { return node->stored_totals().keys != 0; };
+  if (is_counted(this)) return stored_totals();
+  for (std::vector path{this}; !path.empty();) {
+    const TreeNode* const node = path.back();
+    node->child(1)->prefetch(32);
+    if (!is_counted(node->child(0).get())) {
+      path.push_back(node->child(0).get());
+    } else if (!is_counted(node->child(1).get())) {
+      path.push_back(node->child(1).get());
+    } else {
+      node->store_totals();
+      path.pop_back();
+    }
+  }
+  return stored_totals();
+}
+
 Digest& TreeNode::stored_digest() const {
   if (!is_leaf()) return static_cast<const Inner*>(this)->stored;
   const auto& leaf = *static_cast<const Leaf*>(this);
@@ -118,6 +153,7 @@ Digest TreeNode::compute_digest() const {
 
 void TreeNode::store_digest() const {
   stored_digest() = compute_digest();
+  if (!is_leaf()) store_totals();
   needs_hashing_ = false;
 }
 

@@ -47,7 +47,7 @@ class TreeNode {
   // The children of an inner node, to change them. Replaces the node by a copy first if another
   // tree refers to it. Precondition: this was done for all nodes above it.
   static std::array<NodePointer, 2>& edit(NodePointer& inner);
-  // Precondition: edit() was called for this node, and it was not shared or hashed since.
+  // Precondition: edit() was called for this node, and it was not shared, hashed or counted since.
   [[nodiscard]] std::array<NodePointer, 2>& edit_again() const;
 
   [[nodiscard]] bool is_shared() const { return references_.load(std::memory_order_acquire) != 1; }
@@ -56,14 +56,23 @@ class TreeNode {
   [[nodiscard]] std::uint16_t position() const { return position_; }
   [[nodiscard]] const NodePointer& child(std::size_t side) const;
   [[nodiscard]] Entry entry() const;
-  // Starts to load the first bytes of the node into the cache. An inner node has 56.
-  void prefetch(std::size_t bytes = 56) const {
+  // Starts to load the first bytes of the node into the cache. An inner node has 72.
+  void prefetch(std::size_t bytes = 72) const {
     const auto* const first = reinterpret_cast<const char*>(this);
     for (std::size_t at = 0; at < bytes; at += 64) __builtin_prefetch(first + at);
     __builtin_prefetch(first + bytes - 1);
     asm volatile("");  // GCC removes calls of functions that only prefetch
   }
   void prefetch_digest() const;
+
+  // Of the leaves below a node.
+  struct Totals {
+    std::uint64_t keys = 0;
+    std::uint64_t bytes = 0;  // encoded
+  };
+  // Inner nodes store them, so this visits only the nodes that changed since they were counted or
+  // hashed. Thread-safe.
+  [[nodiscard]] Totals totals() const;
 
   // Inner nodes store their digest, and so do leaves with a large key or value.
   [[nodiscard]] bool stores_digest() const { return stores_digest_; }
@@ -82,6 +91,8 @@ class TreeNode {
   TreeNode(std::uint16_t position, bool stores_digest)
       : position_(position), stores_digest_(stores_digest), needs_hashing_(stores_digest) {}
   static void release(TreeNode* node);
+  [[nodiscard]] Totals stored_totals() const;  // no keys: unknown
+  void store_totals() const;
   [[nodiscard]] Digest compute_digest() const;
   [[nodiscard]] Digest& stored_digest() const;
 
@@ -119,6 +130,8 @@ class NodePointer {
 
 struct TreeNode::Inner : TreeNode {
   std::array<NodePointer, 2> children;
+  mutable std::atomic<std::uint64_t> keys;  // 0: not counted since the last change
+  mutable std::atomic<std::uint64_t> key_bytes;
   mutable Digest stored;
 };
 
@@ -131,6 +144,7 @@ inline std::array<NodePointer, 2>& TreeNode::edit(NodePointer& inner) {
     inner = make_inner(inner->position_, inner->child(0), inner->child(1));
   }
   inner->needs_hashing_ = true;
+  static_cast<Inner*>(inner.node_)->keys.store(0, std::memory_order_relaxed);
   return static_cast<Inner*>(inner.node_)->children;
 }
 

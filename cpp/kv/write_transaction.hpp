@@ -15,23 +15,34 @@
 
 namespace paxledger::kv {
 
-// Sessions keep only `code` and `revision`. A command whose result has a value runs again if it is
-// repeated.
 struct CommandResult {
   ErrorCode code = ErrorCode::ok;
-  Revision revision;  // of the key after the command, where it has one
-  SharedBytes value;  // of a Read: the value; of an OpenSession: the id
+  Revision revision;  // after the command: of its key, or of all keys for a transaction
+  SharedBytes value;  // of a Read: the value; OpenSession: the id; Transaction: kv/evaluation.hpp
 
   bool operator==(const CommandResult&) const = default;
 };
 
-// What a command did to one key. The views are into the command.
+// What a command did to one key, or to all keys of a range that it deleted.
 struct Change {
-  std::string_view key;
-  std::optional<std::string_view> value;  // nothing: the key was removed
+  NodePointer before;  // a leaf, or the keys of the range; null: the key is new
+  NodePointer after;   // a leaf; null: deleted
   Revision revision;
 
-  bool operator==(const Change&) const = default;
+  [[nodiscard]] bool is_of_range() const { return before.get() != nullptr && !before->is_leaf(); }
+  // Precondition: `tree` is as this change left it.
+  void undo(Tree& tree) const;
+};
+
+// What reading has cost.
+struct ReadWork {
+  std::uint64_t keys = 0;   // returned, or compared in a range
+  std::uint64_t bytes = 0;  // of these
+  std::uint64_t steps = 0;  // through the tree; no result depends on them
+
+  ReadWork& operator+=(const ReadWork& other) {
+    return *this = {keys + other.keys, bytes + other.bytes, steps + other.steps};
+  }
 };
 
 // The tree, and what is counted about it.
@@ -43,6 +54,7 @@ struct Keyspace {
   // Of the current block.
   Height height;
   Timestamp timestamp;
+  ReadWork work;
 
   // The value and its revision, or not_found.
   [[nodiscard]] CommandResult read(std::string_view key) const;
@@ -50,7 +62,7 @@ struct Keyspace {
   void remove_oldest(std::string_view prefix);
 };
 
-// Changes take effect at once, so an operation checks its conditions before its first one.
+// Changes take effect at once, so an operation that fails after its first one rolls back.
 //
 // Invariants:
 //  1. All changes share one revision, above all earlier ones. Without a change it takes none.
@@ -58,7 +70,7 @@ struct Keyspace {
 class WriteTransaction {
  public:
   WriteTransaction(Keyspace& space, std::vector<Change>& changes)
-      : space_(&space), changes_(&changes) {
+      : space_(&space), changes_(&changes), began_at_(space.revision), keys_(space.keys) {
     changes.clear();
   }
 
@@ -68,20 +80,29 @@ class WriteTransaction {
   }
   [[nodiscard]] CommandResult read(std::string_view key) const { return space_->read(key); }
 
+  [[nodiscard]] const Tree& tree() const { return space_->tree; }
+  [[nodiscard]] Revision revision() const { return space_->revision; }
+  [[nodiscard]] bool has_changes() const { return !changes_->empty(); }
+  [[nodiscard]] ReadWork& block_work() { return space_->work; }
+
   // Returns the revision.
   Revision put(std::string_view key, std::string_view value);
-  // Precondition: the key exists.
-  void remove(std::string_view key);
-  // Records the last put for a proof (kv/state_keys.hpp).
-  void keep_receipt();
+  // Returns how many there were.
+  std::uint64_t remove(const Keys& keys);
+  void roll_back();
+  // Records this revision for a proof (kv/state_keys.hpp). Precondition: has_changes().
+  void keep_receipt(std::string_view key, std::string_view value);
   // Later transactions get revisions above this one. Returns the revision of the keyspace.
   Revision skip_to(Revision revision);
 
  private:
-  Revision record(std::string_view key, std::optional<std::string_view> value);
+  Revision take_revision();
+  std::uint64_t record_removal(NodePointer removed);
 
   Keyspace* space_;
   std::vector<Change>* changes_;
+  Revision began_at_;
+  std::uint64_t keys_;  // at that time
 };
 
 }  // namespace paxledger::kv

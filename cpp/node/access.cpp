@@ -11,9 +11,7 @@ namespace {
 
 // Whether every key of the range begins with `prefix`.
 bool is_within(const wire::ProveRequest& range, std::string_view prefix) {
-  const std::string end = kv::KeyRange::of_prefix(prefix).to;
-  return range.from.view().starts_with(prefix) &&
-         (end.empty() || (!range.to.empty() && range.to.view() <= end));
+  return kv::Keys{range.from.view(), range.to.view()}.range().is_within(prefix);
 }
 
 // Errors of one user.
@@ -40,11 +38,13 @@ class Access {
       return Error{ErrorCode::no_quorum, "this node does not know the session yet"};
     }
     if (owner != nullptr && *owner != key_) return refused("use the session of another user");
-    Result<void> allowed;
-    kv::for_each_access(command->operation, [&](const kv::KeyAccess& access) {
-      if (allowed) allowed = to_keys(kv::Role::write, access.key);
-    });
-    return allowed;
+    return to_all_keys(kv::Role::write, command->operation);
+  }
+  Result<void> operator()(const wire::ViewRequest& request) const {
+    return to_all_keys(kv::Role::read, kv::Transaction{request.transaction.view()});
+  }
+  Result<void> operator()(const wire::HistoryRequest& request) const {
+    return to_range(kv::Role::read, request.query.range);
   }
   Result<void> operator()(const wire::GetRequest& request) const {
     return to_keys(kv::Role::read, request.key.view());
@@ -83,6 +83,21 @@ class Access {
     if (key.starts_with(user_.prefix)) return {};
     return refused("use keys that do not begin with \"" + printable(user_.prefix) + "\"");
   }
+  // A range has system keys only if it begins with one.
+  [[nodiscard]] Result<void> to_range(kv::Role least, const kv::KeyRange& range) const {
+    if (least == kv::Role::read && range.is_within(kv::kSignerPrefix)) return {};
+    const bool is_inside = range.is_within(user_.prefix) || kv::is_system_key(range.from);
+    return to_keys(least, is_inside ? range.from : "");
+  }
+  // Those of every branch, whichever will run.
+  [[nodiscard]] Result<void> to_all_keys(kv::Role least, const kv::Operation& operation) const {
+    Result<void> allowed;
+    kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
+      if (!allowed) return;
+      allowed = access.to ? to_range(least, access.keys().range()) : to_keys(least, access.key);
+    });
+    return allowed;
+  }
   // A receipt names a key, and is for the users who may read that key.
   [[nodiscard]] Result<void> to_receipt(std::string_view key) const {
     if (Revision(kv::number_of(key)) > state_.revision()) {
@@ -91,7 +106,9 @@ class Access {
     const auto entry = state_.find(key);
     const auto receipt = entry ? kv::parse_receipt(entry->value) : std::nullopt;
     if (!receipt) return refused("read a receipt that the cluster does not keep");
-    return to_keys(kv::Role::read, receipt->key);
+    const bool is_transaction = receipt->key.starts_with(kv::kTransactionReceiptKey);
+    return to_keys(kv::Role::read,
+                   receipt->key.substr(is_transaction ? kv::kTransactionReceiptKey.size() : 0));
   }
   [[nodiscard]] Error refused(const std::string& what) const {
     return {ErrorCode::unauthorized, "the user " + printable(user_.name) + " may not " + what};

@@ -17,12 +17,12 @@ void BlockReads::end_for_peer() {
 
 void BlockReads::add_for_client(ClientBlockRead read) {
   invariant(has_room_for_client(), "a client's read is taken only where there is room");
-  waiting_.push_back(read);
+  waiting_.push_back(std::move(read));
 }
 
 std::optional<ClientBlockRead> BlockReads::next_for_client() {
   if (waiting_.empty() || clients_under_way_ >= kClientsAtOnce) return std::nullopt;
-  const ClientBlockRead read = waiting_.front();
+  ClientBlockRead read = std::move(waiting_.front());
   waiting_.pop_front();
   ++clients_under_way_;
   return read;

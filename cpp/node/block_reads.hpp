@@ -6,14 +6,25 @@
 #include <optional>
 
 #include "base/ids.hpp"
+#include "kv/past.hpp"
 
 namespace paxledger::node {
 
-// A client's request for blocks.
+// A client's request for the history, with the state that a linearizable read found.
+struct HistoryRead {
+  kv::PastQuery query;
+  Height height;
+  Revision revision;
+  SharedBytes entry;  // of a lookup: its key, if that exists (kv/entry.hpp)
+};
+
+// A client's request for blocks, or for the history.
 struct ClientBlockRead {
   RequestKey request;
   Height first;
   std::size_t bytes_max = 0;
+  bool with_outcomes = false;
+  std::optional<HistoryRead> history;  // instead of the three fields before
 };
 
 // The block thread reads in the order of its requests. Peers and clients have separate limits, and

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "kv/evaluation.hpp"
+#include "kv/transaction_results.hpp"
 #include "node/access.hpp"
 #include "wire/client_codec.hpp"
 
@@ -18,9 +20,24 @@ constexpr std::size_t kStepBytes = 128;    // a step through the tree counts as 
 
 constexpr const char* kUnread = "the client does not read its replies";
 
+// As cost_in().
+std::size_t cost_of_view(const kv::Tree& tree, const engine::View& view) {
+  constexpr std::size_t kEntryBytes = 256;  // a guess for those of a range
+  const std::size_t most = view.page_bytes != 0 ? view.page_bytes : kv::kTransactionWorkMax.bytes;
+  std::size_t cost = view.transaction.size();
+  kv::Transaction{view.transaction.view()}.accesses([&](const kv::KeyAccess& access) {
+    if (cost >= most || access.reads_max == 0) return;
+    // One value may fill a page.
+    if (access.to) cost += std::max(kScanBytesMax, access.reads_max * kEntryBytes);
+    if (!access.to) cost += kReplyBytes + tree.find(access.key).value_or(kv::Entry()).value.size();
+  });
+  return std::min(cost, most);
+}
+
 // What the keys add to the cost of a read. An estimate: they may change before it is answered. It
 // is made when the read has its turn, because the search may take as long as the read.
 std::size_t cost_in(const kv::Tree& tree, const engine::ClientRead& read) {
+  if (const auto* view = std::get_if<engine::View>(&read.what)) return cost_of_view(tree, *view);
   std::size_t steps = 0;
   std::optional<kv::Entry> entry;
   if (const auto* lookup = std::get_if<engine::Lookup>(&read.what)) {
@@ -81,6 +98,10 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
     take(connection, *scan, moment.now);
   } else if (auto* prove = std::get_if<wire::ProveRequest>(&request)) {
     take(connection, *prove, key, moment.now);
+  } else if (auto* view = std::get_if<wire::ViewRequest>(&request)) {
+    take(connection, *view, moment.now);
+  } else if (auto* history = std::get_if<wire::HistoryRequest>(&request)) {
+    take(connection, *history, moment.now);
   } else {
     const bool is_admin = std::holds_alternative<wire::AdminRequest>(request);
     ++(is_admin ? counters_->admin_requests : counters_->chain_requests);
@@ -138,6 +159,28 @@ void ClientService::take(net::ConnectionId connection, wire::ProveRequest& reque
            {{}, consistency, std::move(prove), deadline_of(request.budget_ms, now)}, now);
 }
 
+void ClientService::take(net::ConnectionId connection, wire::ViewRequest& request, Instant now) {
+  count_read(request.consistency);
+  engine::View view{std::move(request.transaction), request.revision,
+                    request.is_page ? kScanBytesMax : 0};
+  add_read(connection, request.id, kReplyBytes,
+           {{}, request.consistency, std::move(view), deadline_of(request.budget_ms, now)}, now);
+}
+
+// First a linearizable read finds the newest revision, and for a lookup the present entry.
+void ClientService::take(net::ConnectionId connection, wire::HistoryRequest& request, Instant now) {
+  count_read(kv::Consistency::linearizable);
+  kv::TransactionWriter read;
+  if (request.query.is_lookup) read.then({.keys = {request.query.range.from}});
+  const auto key = add_read(connection, request.id, kReplyBytes,
+                            {{},
+                             kv::Consistency::linearizable,
+                             engine::View{SharedBytes(read.encode())},
+                             deadline_of(request.budget_ms, now)},
+                            now);
+  if (key) past_queries_.emplace(*key, std::move(request.query));
+}
+
 std::vector<engine::ClientCommand> ClientService::take_commands() {
   std::vector<engine::ClientCommand> commands = std::exchange(commands_, {});
   commands_.reserve(commands.size());  // the next ones are probably as many
@@ -151,11 +194,12 @@ void ClientService::count_read(kv::Consistency consistency) {
                                            : counters_->reads_linearizable);
 }
 
-void ClientService::add_read(net::ConnectionId connection, std::uint64_t id, std::size_t cost,
-                             engine::ClientRead read, Instant now) {
-  if (refuse_unread(connection, id)) return;
-  const auto key = add_pending({connection, id, false});
-  if (!key) return;
+std::optional<RequestKey> ClientService::add_read(net::ConnectionId connection, std::uint64_t id,
+                                                  std::size_t cost, engine::ClientRead read,
+                                                  Instant now) {
+  const auto key =
+      refuse_unread(connection, id) ? std::nullopt : add_pending({connection, id, false});
+  if (!key) return std::nullopt;
   read.request = *key;
   // Keep some time for the reply to arrive, as the replica does.
   const Duration left = std::max(read.deadline - now, Duration::zero());
@@ -164,6 +208,7 @@ void ClientService::add_read(net::ConnectionId connection, std::uint64_t id, std
   ReadQueue& queue =
       read.consistency == kv::Consistency::local ? local_reads_ : linearizable_reads_;
   queue.add({connection, cost, expires, std::move(read)});
+  return key;
 }
 
 std::vector<engine::ClientRead> ClientService::take_reads(Instant now) {
@@ -176,6 +221,7 @@ std::vector<engine::ClientRead> ClientService::take_reads(Instant now) {
 void ClientService::begin_reads(ReadQueue& queue, Instant now,
                                 std::vector<engine::ClientRead>& reads) {
   for (const RequestKey late : queue.take_expired(now)) {
+    past_queries_.erase(late);
     if (const auto request = pending_.take(late)) {
       refuse(request->connection, request->id,
              {ErrorCode::overloaded, "the node was busy with other reads"});
@@ -188,6 +234,7 @@ void ClientService::begin_reads(ReadQueue& queue, Instant now,
       continue;
     }
     queue.end(next->read.request);
+    past_queries_.erase(next->read.request);
     if (const auto request = pending_.take(next->read.request)) {
       refuse(request->connection, request->id, {ErrorCode::overloaded, kUnread});
     }
@@ -211,6 +258,16 @@ std::optional<RequestKey> ClientService::add_pending(const PendingRequests::Requ
 void ClientService::answer(engine::Reply reply) {
   local_reads_.end(reply.request);
   linearizable_reads_.end(reply.request);
+  if (auto query = past_queries_.empty() ? decltype(past_queries_)::node_type()
+                                         : past_queries_.extract(reply.request)) {
+    const auto& [code, revision, results] = std::get<kv::CommandResult>(reply.what);
+    if (code == ErrorCode::ok) {
+      history_reads_.push_back({.request = reply.request,
+                                .history = {{std::move(query.mapped()), reply.height, revision,
+                                             kv::first_entries(results)}}});
+      return;
+    }
+  }
   if (const auto request = pending_.take(reply.request)) {
     sink_->reply(request->connection, to_client_reply(request->id, std::move(reply)));
   }
@@ -218,6 +275,8 @@ void ClientService::answer(engine::Reply reply) {
 
 void ClientService::fail_all(ErrorCode writes, ErrorCode reads, const std::string& message) {
   commands_.clear();
+  past_queries_.clear();
+  history_reads_.clear();
   local_reads_ = ReadQueue(kLocalReadBytes);
   linearizable_reads_ = ReadQueue(kLinearizableReadBytes);
   for (const auto& request : pending_.take_all()) {

@@ -7,11 +7,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "config/configuration.hpp"
 #include "engine/replica.hpp"
 #include "net/connection_id.hpp"
+#include "node/block_reads.hpp"
 #include "node/counters.hpp"
 #include "node/pending_requests.hpp"
 #include "node/read_queue.hpp"
@@ -55,6 +58,10 @@ class ClientService {
   // When take_reads() has something to do.
   [[nodiscard]] Instant next_deadline(Instant now) const;
   void answer(engine::Reply reply);
+  // Requests for the history whose state is known now. The caller serves them.
+  [[nodiscard]] std::vector<ClientBlockRead> take_history_reads() {
+    return std::exchange(history_reads_, {});
+  }
   // Ends all requests that wait.
   void fail_all(ErrorCode writes, ErrorCode reads, const std::string& message);
 
@@ -86,10 +93,12 @@ class ClientService {
   void take(net::ConnectionId connection, wire::ScanRequest& request, Instant now);
   void take(net::ConnectionId connection, wire::ProveRequest& request, std::string_view key,
             Instant now);
+  void take(net::ConnectionId connection, wire::ViewRequest& request, Instant now);
+  void take(net::ConnectionId connection, wire::HistoryRequest& request, Instant now);
   void count_read(kv::Consistency consistency);
-  // `read` gets its key here. `cost`: the estimated bytes of the reply.
-  void add_read(net::ConnectionId connection, std::uint64_t id, std::size_t cost,
-                engine::ClientRead read, Instant now);
+  // `read` gets its key here. `cost`: the estimated bytes of the reply. Nothing if it was refused.
+  std::optional<RequestKey> add_read(net::ConnectionId connection, std::uint64_t id,
+                                     std::size_t cost, engine::ClientRead read, Instant now);
   void begin_reads(ReadQueue& queue, Instant now, std::vector<engine::ClientRead>& reads);
 
   const config::Configuration* configuration_;
@@ -98,6 +107,8 @@ class ClientService {
   ReplySink* sink_;
   PendingRequests pending_;
   std::vector<engine::ClientCommand> commands_;
+  std::unordered_map<RequestKey, kv::PastQuery> past_queries_;  // whose read is under way
+  std::vector<ClientBlockRead> history_reads_;
   ReadQueue local_reads_{kLocalReadBytes};
   ReadQueue linearizable_reads_{kLinearizableReadBytes};
 };

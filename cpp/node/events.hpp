@@ -10,6 +10,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "engine/io.hpp"
+#include "kv/past.hpp"
 #include "net/wakeup.hpp"
 #include "node/report.hpp"
 #include "storage/snapshot_store.hpp"
@@ -24,6 +25,14 @@ struct BlocksRead {
   RequestKey request;
   Height first;
   Result<std::vector<SharedBytes>> blocks;
+  std::optional<std::vector<SharedBytes>> outcomes;  // as in wire::ChainReply
+};
+
+// The history was read, for the client request `request`.
+struct HistoryAnswered {
+  RequestKey request;
+  Height height;
+  Result<kv::PastPage> page;
 };
 
 // The blocks up to this height are on disk.
@@ -81,8 +90,9 @@ struct ReportWanted {
   std::promise<Report> answer;
 };
 
-using Event = std::variant<BlocksRead, BlocksDurable, engine::DirectoryRaised, ChainVerified,
-                           SnapshotEvent, StateSigned, LostWritesChanged, ReportWanted>;
+using Event =
+    std::variant<BlocksRead, HistoryAnswered, BlocksDurable, engine::DirectoryRaised, ChainVerified,
+                 SnapshotEvent, StateSigned, LostWritesChanged, ReportWanted>;
 using EventMailbox = net::Mailbox<Event>;
 
 }  // namespace paxledger::node

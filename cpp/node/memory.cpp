@@ -129,6 +129,7 @@ engine::Limits fit_into(std::uint64_t memory_bytes, engine::Limits limits,
   lower(&engine::Limits::window_bytes, quarter / 16);  // the log and the blocks queue four each
   lower(&engine::Limits::queue_bytes_max, quarter / 4);
   lower(&engine::Limits::checkpoint_bytes, quarter / 4);
+  lower(&engine::Limits::recent_bytes_max, quarter / 16);
   lower(&engine::Limits::pending_bytes_max,
         std::max<std::uint64_t>(quarter / 2, limits.queue_bytes_max));
   return limits;

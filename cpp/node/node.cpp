@@ -290,10 +290,12 @@ void Node::carry_out(engine::Output& out) {
     for (const ledger::Block& block : out.new_blocks) {
       counters_.commands_applied += block.header.op_count;
     }
-    storage_->append(std::move(out.new_blocks));
+    storage_->append(std::move(out.new_blocks), std::move(out.records));
     applied_at_ = now_;
     update_nodes();
   }
+  // After the blocks that they must see.
+  for (ClientBlockRead& read : service_->take_history_reads()) read_from_disk(std::move(read));
   if (out.hash) sign(std::move(*out.hash));
   signer_->release(std::move(out.released));
   if (out.sync_blocks) storage_->sync_blocks(height() >= replica_->status(now_).repair_through);

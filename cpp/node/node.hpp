@@ -156,6 +156,7 @@ class Node {
   // node_events.cpp: events of other threads
   void take_events(engine::Output& out);
   void take(BlocksRead& event, engine::Output& out);
+  void take(HistoryAnswered& event);
   void take(ChainVerified& event);
   void take(ReportWanted& event);
   void log_disk_error(std::string_view what, const Error& error);
@@ -166,6 +167,8 @@ class Node {
   // node_clients.cpp: requests of clients
   void drain_clients(engine::Output& out);
   void begin_client_reads();
+  // Precondition: the request is pending. Refuses it if too many wait.
+  void read_from_disk(ClientBlockRead read);
   void begin_reads(engine::Output& out);
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);
   void serve(net::ConnectionId connection, const wire::AdminRequest& request);

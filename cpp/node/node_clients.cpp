@@ -50,25 +50,29 @@ void Node::begin_reads(engine::Output& out) {
 }
 
 void Node::serve(net::ConnectionId connection, const wire::ChainRequest& request) {
-  if (!block_reads_.has_room_for_client()) {
-    service_->refuse(
-        connection, request.id,
-        Error{ErrorCode::overloaded, "the node has " + std::to_string(BlockReads::kClientsMax) +
-                                         " unanswered requests for blocks"});
-    return;
-  }
   if (const auto request_id = service_->add_pending({connection, request.id, false})) {
     const std::uint32_t bytes = request.bytes_max == 0 ? kChainBytesDefault : request.bytes_max;
-    block_reads_.add_for_client(
-        {*request_id, request.first, std::min<std::size_t>(bytes, wire::kChainReplyBytesMax)});
-    begin_client_reads();
+    read_from_disk({*request_id, request.first,
+                    std::min<std::size_t>(bytes, wire::kChainReplyBytesMax),
+                    request.with_outcomes});
+  }
+}
+
+void Node::read_from_disk(ClientBlockRead read) {
+  if (block_reads_.has_room_for_client()) {
+    block_reads_.add_for_client(std::move(read));
+    return begin_client_reads();
+  }
+  if (const auto request = service_->take_pending(read.request)) {
+    service_->refuse(
+        request->connection, request->id,
+        Error{ErrorCode::overloaded, "the node has " + std::to_string(BlockReads::kClientsMax) +
+                                         " unanswered requests for blocks"});
   }
 }
 
 void Node::begin_client_reads() {
-  while (const auto read = block_reads_.next_for_client()) {
-    storage_->read_for_client(read->request, read->first, read->bytes_max);
-  }
+  while (auto read = block_reads_.next_for_client()) storage_->read_for_client(std::move(*read));
 }
 
 void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request) {

@@ -32,6 +32,8 @@ void Node::take_events(engine::Output& out) {
   for (Event& event : events_->take_all()) {
     if (auto* read = std::get_if<BlocksRead>(&event)) {
       take(*read, out);
+    } else if (auto* answered = std::get_if<HistoryAnswered>(&event)) {
+      take(*answered);
     } else if (const auto* synced = std::get_if<BlocksDurable>(&event)) {
       replica_->step(engine::BlocksSynced{synced->through}, now_, out);
     } else if (const auto* raised = std::get_if<engine::DirectoryRaised>(&event)) {
@@ -84,8 +86,29 @@ void Node::take(BlocksRead& event, engine::Output& out) {
                    out);
   } else if (request && !service_->refuse_unread(request->connection, request->id)) {
     clients_->reply(request->connection,
-                    wire::ChainReply{request->id, event.first, height(), std::move(*event.blocks)});
+                    wire::ChainReply{request->id, event.first, height(), std::move(*event.blocks),
+                                     std::move(event.outcomes)});
   }
+}
+
+void Node::take(HistoryAnswered& event) {
+  block_reads_.end_for_client();
+  begin_client_reads();
+  if (!event.page && event.page.error().code == ErrorCode::damaged) {
+    repair_wanted_ = {std::nullopt, event.page.error().message, {}};
+  }
+  const auto request = service_->take_pending(event.request);
+  if (!request || service_->refuse_unread(request->connection, request->id)) return;
+  if (!event.page) {
+    Error error = event.page.error();
+    if (error.code > ErrorCode::pruned) error.code = ErrorCode::repairing;
+    return service_->refuse(request->connection, request->id, error);
+  }
+  for (kv::PastChange& change : event.page->changes) {
+    change.user = configuration_.user_name(change.user);
+  }
+  clients_->reply(request->connection,
+                  wire::HistoryReply{request->id, event.height, std::move(*event.page)});
 }
 
 void Node::take(ChainVerified& event) {

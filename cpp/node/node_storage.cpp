@@ -88,11 +88,29 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
   return {load, [cluster, &state] { state = engine::AppliedState(cluster); }};
 }
 
+// Cuts the history back to the snapshot that a start uses, and adds the blocks after it.
+struct HistoryRecovery {
+  storage::Disk& disk;
+  std::string directory;
+  std::optional<Result<history::Store>> store;
+
+  void open(const history::Store::Head& head) {
+    if (!store) store = history::Store::open(disk, directory, head);
+  }
+  void add(const ledger::Block& block, engine::BlockRecord record) {
+    open({Height(record.height.value() - 1), block.header.previous,
+          kv::revision_before(record.outcomes)});
+    if (!*store) return;
+    const auto added = (*store)->add(std::move(record));
+    if (!added && added.error().code != ErrorCode::disk_full) store = added.error();
+  }
+};
+
 // This thread reads and verifies blocks while another one applies them.
 Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                           const storage::StorageOptions& options,
-                                          engine::AppliedState& state,
-                                          const engine::Limits& limits) {
+                                          engine::AppliedState& state, const engine::Limits& limits,
+                                          HistoryRecovery& history) {
   std::future<void> applying;
   engine::Replay replay(
       state,
@@ -100,7 +118,7 @@ Result<storage::RecoveredStorage> recover(storage::Disk& disk,
         if (applying.valid()) applying.get();
         applying = std::async(kInThreadIfPossible, task);
       },
-      limits);
+      limits, std::bind_front(&HistoryRecovery::add, &history));
   const auto add = [&replay](const ledger::Block& block) -> Result<void> {
     replay.add(block);
     return {};
@@ -109,6 +127,9 @@ Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                         snapshot_consumer(options.cluster, state));
   replay.flush();
   applying.get();
+  if (!found) return found;
+  history.open({state.height(), state.head().hash, state.store().revision()});
+  if (!*history.store) return history.store->error();
   return found;
 }
 
@@ -151,7 +172,8 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   options.checks_all_blocks = checks_all_blocks;
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
-  auto found = recover(disk, options, recovered.applied, configuration.limits);
+  HistoryRecovery history{disk, storage::DirectoryPaths{options.directory}.history(), {}};
+  auto found = recover(disk, options, recovered.applied, configuration.limits, history);
   if (!found.ok()) return start_failure(found.error());
   recovered.snapshot = found->snapshots->newest();
   spdlog::info(
@@ -170,6 +192,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   std::unique_ptr<NodeStorage> opened(new NodeStorage(disk, std::move(found->directory),
                                                       log_durable_event,
                                                       events));  // NOLINT: private constructor
+  opened->history_ = std::make_unique<HistoryKeeper>(std::move(**history.store), options.cluster);
   opened->logged_ =
       LoggedBlocks(recovered.applied.head(), recovered.durable,
                    std::max(configuration.limits.window_slots, engine::Limits().window_slots));
@@ -200,11 +223,14 @@ void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
   log_ = std::make_unique<storage::LogThread>(disk_, std::move(found.log),
                                               storage::LogThreadOptions{}, durable, end_the_node);
   blocks_ = std::make_unique<storage::BlockThread>(
-      disk_, std::move(found.blocks), storage::BlockThreadOptions{},
+      disk_, std::move(found.blocks),
+      storage::BlockThreadOptions{.appended =
+                                      std::bind_front(&HistoryKeeper::follow, history_.get())},
       [this](Height synced) { log_->trim(synced); }, end_the_node);
-  snapshots_ =
-      std::make_unique<SnapshotTasks>(disk_, directory_.paths(), std::move(archive),
-                                      std::move(found.snapshots), *blocks_, extent, events_);
+  history_->start(*blocks_);
+  snapshots_ = std::make_unique<SnapshotTasks>(disk_, directory_.paths(), std::move(archive),
+                                               std::move(found.snapshots), *blocks_, *history_,
+                                               extent, events_);
 }
 
 void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> records) {
@@ -235,7 +261,9 @@ void NodeStorage::store_sightings(std::map<NodeId, paxos::Sighting> sightings) {
   });
 }
 
-void NodeStorage::append(std::vector<ledger::Block> blocks) {
+void NodeStorage::append(std::vector<ledger::Block> blocks,
+                         std::vector<engine::BlockRecord> records) {
+  history_->submit(std::move(records));
   keep_as_lost(logged_.replaced_by(blocks));
   snapshots_->count(blocks);
   blocks_->append(std::move(blocks));
@@ -263,11 +291,24 @@ void NodeStorage::read_for_peer(const engine::LoadBlocks& wanted) {
                 });
 }
 
-void NodeStorage::read_for_client(RequestKey request, Height first, std::size_t bytes_max) {
-  blocks_->call([this, request, first, bytes_max](storage::BlockStore& blocks) -> Result<void> {
-    const Height from = first == Height(0) ? blocks.first() : first;
-    const bool taken =
-        events_.push(BlocksRead{kNobody, request, from, blocks.read(from, bytes_max)});
+void NodeStorage::read_for_client(ClientBlockRead read) {
+  const auto answer = [this, read = std::move(read)](storage::BlockStore& blocks) -> Event {
+    if (read.history) {
+      history::Present present{read.history->revision, {}};
+      if (ByteReader in(read.history->entry.view()); !in.empty())
+        present.entry = kv::read_entry(in);
+      return HistoryAnswered{read.request, read.history->height,
+                             history_->answer(blocks, read.history->query, present)};
+    }
+    const Height from = read.first == Height(0) ? blocks.first() : read.first;
+    BlocksRead event{kNobody, read.request, from, blocks.read(from, read.bytes_max)};
+    if (event.blocks && read.with_outcomes) {
+      event.outcomes = history_->outcomes(blocks, from, event.blocks->size());
+    }
+    return event;
+  };
+  blocks_->call([this, answer](storage::BlockStore& blocks) -> Result<void> {
+    const bool taken = events_.push(answer(blocks));
     invariant(taken, "the event loop bounds the reads that it asks for");
     return {};
   });
@@ -338,6 +379,7 @@ void NodeStorage::start_over() {
 
 void NodeStorage::stop() {
   if (snapshots_) snapshots_->stop();
+  if (history_) history_->stop();
   if (blocks_) blocks_->stop();
   if (log_) log_->stop();
 }

@@ -19,7 +19,9 @@
 #include "engine/replica.hpp"
 #include "engine/settings.hpp"
 #include "net/wakeup.hpp"
+#include "node/block_reads.hpp"
 #include "node/events.hpp"
+#include "node/history_keeper.hpp"
 #include "node/logged_blocks.hpp"
 #include "node/snapshot_tasks.hpp"
 #include "storage/block_thread.hpp"
@@ -83,15 +85,15 @@ class NodeStorage {
   // A failure is ignored (storage/sightings_file.hpp).
   void store_sightings(std::map<NodeId, paxos::Sighting> sightings);
 
-  void append(std::vector<ledger::Block> blocks);
+  void append(std::vector<ledger::Block> blocks, std::vector<engine::BlockRecord> records);
   [[nodiscard]] engine::DiskChanged disk_state() const;
   // Answers by a BlocksDurable event. If no blocks are missing, also cleans the quarantine.
   void sync_blocks(bool has_all_blocks);
 
-  // Each answers by a BlocksRead or ChainVerified event.
+  // Each answers by a BlocksRead, HistoryAnswered or ChainVerified event.
   void read_for_peer(const engine::LoadBlocks& wanted);
   // From the first block on disk if `first` is 0.
-  void read_for_client(RequestKey request, Height first, std::size_t bytes_max);
+  void read_for_client(ClientBlockRead read);
   // `while_repairing` comes back in the event.
   void verify(RequestKey request, bool while_repairing);
 
@@ -133,6 +135,7 @@ class NodeStorage {
   LoggedBlocks logged_;
   std::size_t queued_block_bytes_max_ = 0;
   std::unique_ptr<storage::LogThread> log_;  // outlives blocks_, whose thread trims it
+  std::unique_ptr<HistoryKeeper> history_;   // the same
   std::unique_ptr<storage::BlockThread> blocks_;
   std::unique_ptr<SnapshotTasks> snapshots_;
 };

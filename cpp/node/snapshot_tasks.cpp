@@ -17,13 +17,14 @@ namespace paxledger::node {
 
 SnapshotTasks::SnapshotTasks(storage::Disk& disk, storage::DirectoryPaths paths,
                              std::string archive, std::unique_ptr<storage::SnapshotStore> store,
-                             storage::BlockThread& blocks,
+                             storage::BlockThread& blocks, HistoryKeeper& history,
                              const storage::BlockStore::Extent& extent, EventMailbox& events)
     : disk_(disk),
       paths_(std::move(paths)),
       archive_(std::move(archive)),
       store_(std::move(store)),
       blocks_(blocks),
+      history_(history),
       events_(events),
       first_block_(extent.first),
       history_bytes_(extent.bytes) {}
@@ -39,6 +40,7 @@ void SnapshotTasks::report_loss(Height newest_before) {
 
 void SnapshotTasks::write(engine::StateCopy copy, bool is_repairing) {
   const auto shared = std::make_shared<engine::StateCopy>(std::move(copy));
+  blocks_.write([this](storage::BlockStore& /*blocks*/) { return history_.save(); });
   blocks_.sync([this, shared, is_repairing](Height /*synced*/) {
     thread_.run([this, shared, is_repairing] {
       const SnapshotsUpdated updated{write_now(std::move(*shared))};
@@ -142,7 +144,9 @@ void SnapshotTasks::prune(const engine::Retention& retention, Timestamp now) {
 
 Result<void> SnapshotTasks::prune_blocks(storage::BlockStore& blocks, Height through,
                                          Timestamp now) {
-  auto pruned = verifications_ == 0 ? blocks.prune(through, now) : Result<void>();
+  const bool is_free = verifications_ == 0 && !history_.is_deriving();
+  auto pruned = is_free ? blocks.prune(through, now) : Result<void>();
+  if (pruned && is_free) pruned = history_.prune(blocks);
   if (!pruned) report_pruning(pruned.error());
   history_bytes_ = blocks.extent().bytes;
   if (first_block_.exchange(blocks.first()) != blocks.first()) {

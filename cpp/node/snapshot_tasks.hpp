@@ -8,6 +8,7 @@
 
 #include "engine/io.hpp"
 #include "node/events.hpp"
+#include "node/history_keeper.hpp"
 #include "storage/background_thread.hpp"
 #include "storage/block_thread.hpp"
 #include "storage/snapshot_store.hpp"
@@ -17,15 +18,16 @@ namespace paxledger::node {
 // Long work runs in the snapshot thread. Pieces of a transfer pass through the block thread, so
 // that they do not wait for it. No call but stop() waits for the disk.
 //
-// Invariant: no block file is pruned while the blocks are verified.
+// Invariant: no block file is pruned while the blocks are verified, or their history is derived.
 class SnapshotTasks {
  public:
   // `archive` may be empty. Call stop(), and then stop `blocks`, before destroying this.
   SnapshotTasks(storage::Disk& disk, storage::DirectoryPaths paths, std::string archive,
                 std::unique_ptr<storage::SnapshotStore> store, storage::BlockThread& blocks,
-                const storage::BlockStore::Extent& extent, EventMailbox& events);
+                HistoryKeeper& history, const storage::BlockStore::Extent& extent,
+                EventMailbox& events);
 
-  // Syncs the blocks first. Answers by SnapshotsUpdated.
+  // Syncs the history and the blocks first. Answers by SnapshotsUpdated.
   void write(engine::StateCopy copy, bool is_repairing);
   // Both set the pace of write() and prune().
   void set_signer_busy(bool is_busy) { is_signer_busy_ = is_busy; }
@@ -63,6 +65,7 @@ class SnapshotTasks {
   const std::string archive_;
   const std::unique_ptr<storage::SnapshotStore> store_;
   storage::BlockThread& blocks_;
+  HistoryKeeper& history_;
   EventMailbox& events_;
   std::atomic<Height> first_block_;
   std::atomic<std::uint64_t> history_bytes_;

@@ -2,21 +2,23 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <mutex>
 #include <tuple>
 #include <utility>
 
 #include "client/client.hpp"
+#include "client/reads.hpp"
 #include "client/scan.hpp"
 #include "client/trust.hpp"
 #include "client/verifier.hpp"
+#include "paxledger/client_state.hpp"
 #include "paxledger/connection.hpp"
 
 namespace paxledger {
-namespace {
 
-[[noreturn]] void throw_error(ErrorCode code, const std::string& message, bool unknown = false) {
+void throw_error(ErrorCode code, const std::string& message, bool unknown) {
   switch (code) {
     case ErrorCode::timeout:
       throw Timeout(message, unknown);
@@ -56,16 +58,11 @@ namespace {
   throw Exception(message);
 }
 
-template <class T>
-T value_or_throw(Result<T> result, const std::string& context = {}) {
-  if (!result) throw_error(result.error().code, context + result.error().message);
-  return std::move(*result);
-}
-
-// What a message begins with, such as "put 'alice': ".
 std::string context_of(std::string_view call, std::string_view key) {
   return std::string(call) + " '" + printable(key) + "': ";
 }
+
+namespace {
 
 [[noreturn]] void throw_outcome(const client::Outcome& outcome, std::string_view call,
                                 std::string_view key) {
@@ -86,6 +83,8 @@ Duration deadline_of(std::chrono::duration<double> timeout) {
   throw BadRequest("timeout must be 0 to 86400 seconds, not " + std::to_string(timeout.count()));
 }
 
+}  // namespace
+
 client::CallOptions call_of(const std::optional<std::chrono::duration<double>>& timeout) {
   if (!timeout) return {};
   return {.deadline = deadline_of(*timeout)};
@@ -97,7 +96,15 @@ kv::Consistency mode_of(Consistency consistency, bool verify) {
   return consistency == Consistency::local ? kv::Consistency::local : kv::Consistency::ledger;
 }
 
-}  // namespace
+std::optional<Revision> revision_of(std::optional<std::uint64_t> revision) {
+  return revision ? std::optional(Revision(*revision)) : std::nullopt;
+}
+
+Entry entry_of(const kv::ScanItem& item, Height height) {
+  return {std::string(item.key.view()), std::string(item.value.view()),
+          item.revision.value(),        height.value(),
+          item.created.value(),         item.version};
+}
 
 struct Scan::Iterator::Pages {
   std::shared_ptr<client::Spool> spool;
@@ -113,10 +120,7 @@ struct Scan::Iterator::Pages {
     }
     entry = nullptr;
     if (next == page.items.size()) return;
-    const kv::ScanItem& item = page.items[next++];
-    entry =
-        std::make_shared<Entry>(Entry{std::string(item.key.view()), std::string(item.value.view()),
-                                      item.revision.value(), height.value()});
+    entry = std::make_shared<Entry>(entry_of(page.items[next++], height));
   }
 };
 
@@ -143,21 +147,29 @@ Scan::Iterator Scan::begin() const {
   return first;
 }
 
-struct Client::State {
-  const pid_t owner = ::getpid();
-  std::unique_ptr<client::Client> client;
-  std::shared_ptr<client::Verifier> verifier;
-  std::once_flag closed;
-
-  [[nodiscard]] bool is_forked() const { return owner != ::getpid(); }
-
-  [[nodiscard]] client::Outcome read(std::string_view key, const ReadOptions& options) const {
-    const kv::Consistency mode = mode_of(options.consistency, options.verify);
-    const client::CallOptions call = call_of(options.timeout);
-    if (options.verify) return client::outcome_of(verifier->get(key, call));
-    return client->get(key, mode, call).get();
+client::Outcome Client::State::read(std::string_view key, const ReadOptions& options,
+                                    bool is_entry) const {
+  const kv::Consistency mode = mode_of(options.consistency, options.verify);
+  const client::CallOptions call = call_of(options.timeout);
+  const bool is_past = options.revision || options.at;
+  if (is_past && (options.verify || mode != kv::Consistency::linearizable ||
+                  (options.revision && options.at))) {
+    throw BadRequest(
+        "a read of the past takes a revision or a time, and neither verify nor consistency");
   }
-};
+  if (options.verify) return client::outcome_of(verifier->get(key, call));
+  if (!is_past && !is_entry) return client->get(key, mode, call).get();
+  client::Moment moment{revision_of(options.revision), {}};
+  if (options.at) {
+    const auto since = options.at->time_since_epoch() / std::chrono::microseconds(1);
+    moment.time = Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0)));
+  }
+  return client::as_future<client::Outcome>([&](auto done) {
+           is_past ? client::read_entry_at(*client, key, moment, call, done)
+                   : client::read_entry(*client, std::string(key), mode, call, done);
+         })
+      .get();
+}
 
 Client::Client(const std::string& address, const ClientOptions& options)
     : Client(std::vector<std::string>{address}, options) {}
@@ -195,7 +207,19 @@ Client::~Client() {
 
 void Client::close() {
   if (!state_ || state_->is_forked()) return;
-  std::call_once(state_->closed, [this] { state_->client->close(); });
+  std::call_once(state_->closed, [this] {
+    std::unique_lock lock(state_->mutex);
+    const auto scans = std::exchange(state_->scans, {});
+    lock.unlock();
+    for (const auto& scan : scans) {
+      const auto spool = scan.lock();
+      if (!spool) continue;
+      client::as_future<bool>([&](auto done) {
+        spool->when_ready(true, [done] { done(true); });
+      }).wait();
+    }
+    state_->client->close();
+  });
 }
 
 Client::State& Client::usable() const {
@@ -227,29 +251,39 @@ bool Client::remove(std::string_view key, const WriteOptions& options) {
 }
 
 std::optional<std::string> Client::get(std::string_view key, const ReadOptions& options) {
-  const client::Outcome outcome = usable().read(key, options);
+  const client::Outcome outcome = usable().read(key, options, false);
   if (outcome.code == ErrorCode::not_found) return std::nullopt;
   if (!outcome.ok()) throw_outcome(outcome, "get", key);
   return std::string(outcome.value.view());
 }
 
 Entry Client::entry(std::string_view key, const ReadOptions& options) {
-  const client::Outcome outcome = usable().read(key, options);
+  const client::Outcome outcome = usable().read(key, options, true);
   if (!outcome.ok()) throw_outcome(outcome, "get", key);
-  return {std::string(key), std::string(outcome.value.view()), outcome.revision.value(),
-          outcome.height.value()};
+  return {std::string(key),       std::string(outcome.value.view()), outcome.revision.value(),
+          outcome.height.value(), outcome.created.value(),           outcome.version};
 }
 
 Scan Client::scan(std::string_view prefix, const ScanOptions& options) {
-  const State& state = usable();
+  State& state = usable();
   const std::string context = context_of("scan", prefix);
   if (options.limit == 0U) throw BadRequest(context + "limit must be at least 1");
   client::Query query{.prefix = std::string(prefix),
                       .mode = mode_of(options.consistency, options.verify),
                       .limit = options.limit.value_or(SIZE_MAX),
+                      .bounds = {options.start, options.stop},
+                      .keys_only = options.keys_only,
+                      .reverse = options.reverse,
+                      .revision = revision_of(options.revision),
+                      .streams = true,
                       .verifier = options.verify ? state.verifier : nullptr};
   client::Scanned scanned = value_or_throw(
       client::scan(*state.client, std::move(query), call_of(options.timeout)), context);
+  if (!scanned.pages->is_ready(true)) {
+    const std::lock_guard lock(state.mutex);
+    std::erase_if(state.scans, [](const auto& scan) { return scan.expired(); });
+    state.scans.push_back(scanned.pages);
+  }
   return Scan(std::make_shared<Scan::Pages>(Scan::Pages{std::move(scanned.pages), scanned.height}));
 }
 

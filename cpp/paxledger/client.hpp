@@ -12,25 +12,33 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "paxledger/errors.hpp"
+#include "paxledger/transaction.hpp"
 
 #pragma GCC visibility push(default)
 namespace paxledger {
 
-// A key with its value and its place in the history.
-struct Entry {
+// A put or a remove that took effect.
+struct Change {
   std::string key;
   std::string value;
-  std::uint64_t revision = 0;  // of the key's last change
-  std::uint64_t height = 0;    // of the chain that was read
+  std::uint64_t revision = 0;
+  bool deleted = false;
+  std::chrono::system_clock::time_point time;  // when the leader proposed it, by its clock
+  std::string user;                            // empty in a cluster without keys
+  std::uint64_t created = 0;                   // as in Entry
+  std::uint64_t version = 0;
+  std::uint64_t height = 0;  // of its block
 };
 
 enum class Consistency : std::uint8_t {
@@ -51,6 +59,10 @@ struct ClientOptions {
   std::string trust_file{};
 };
 
+struct CallOptions {
+  std::optional<std::chrono::duration<double>> timeout{};
+};
+
 struct WriteOptions {
   // Only if the key has this revision. For put, 0 means: only if it does not exist.
   std::optional<std::uint64_t> if_revision{};
@@ -62,6 +74,9 @@ struct ReadOptions {
   bool verify = false;
   Consistency consistency = Consistency::linearizable;
   std::optional<std::chrono::duration<double>> timeout{};
+  // What the key had at this revision, or at this time, as far back as the ledger is kept.
+  std::optional<std::uint64_t> revision{};
+  std::optional<std::chrono::system_clock::time_point> at{};
 };
 
 struct ScanOptions {
@@ -72,10 +87,53 @@ struct ScanOptions {
   Consistency consistency = Consistency::linearizable;
   // For each page of entries.
   std::optional<std::chrono::duration<double>> timeout{};
+  // Only keys from `start` on, and below `stop` unless that is empty.
+  std::string start{};
+  std::string stop{};
+  bool reverse = false;  // not with `verify`
+  bool keys_only = false;
+  // The state at this revision, which must be recent. Not with `verify`.
+  std::optional<std::uint64_t> revision{};
 };
 
-// The entries of one state, in the order of their keys' bytes: a range that can be read once. What
-// exceeds 16 MiB waits in a temporary file. It may outlive its client.
+struct HistoryOptions {
+  // Only changes up to `revision`, and above `after`.
+  std::optional<std::uint64_t> revision{};
+  std::uint64_t after = 0;
+  std::optional<std::size_t> limit{};
+  // For each page of changes.
+  std::optional<std::chrono::duration<double>> timeout{};
+};
+
+struct TransactOptions {
+  // No attempt starts later.
+  std::chrono::duration<double> retry_for = std::chrono::seconds(30);
+  // For each request.
+  std::optional<std::chrono::duration<double>> timeout{};
+};
+
+// What Client::transact passes to its function. Reads see one state, and its own writes.
+class Transaction {
+ public:
+  Transaction(const Transaction&) = delete;
+  Transaction& operator=(const Transaction&) = delete;
+
+  std::optional<std::string> get(std::string_view key);
+  // E.g. scan(op::prefix("jobs/")).
+  std::vector<Entry> scan(const op::Keys& keys);
+  void put(std::string_view key, std::string_view value);
+  void remove(std::string_view key);
+
+ private:
+  friend class Client;
+  struct Attempt;
+  explicit Transaction(Attempt& attempt) : attempt_(&attempt) {}
+  Attempt* attempt_;
+};
+
+// The entries of one state, in the order of their keys' bytes: a range that can be read once. Pages
+// arrive in the background, and what exceeds 16 MiB waits in a temporary file. It may outlive its
+// client.
 class Scan {
  public:
   class Iterator {
@@ -89,7 +147,7 @@ class Scan {
     Iterator() = default;
     reference operator*() const { return *entry_; }
     pointer operator->() const { return entry_.get(); }
-    // Throws ProcessError if the temporary file cannot be read.
+    // Throws if the next page cannot be fetched, or the temporary file cannot be read.
     Iterator& operator++();
     Iterator operator++(int);
     bool operator==(const Iterator& other) const { return entry_ == other.entry_; }
@@ -140,9 +198,33 @@ class Client {
   Entry entry(std::string_view key, const ReadOptions& options = {});
   // Fetches all entries whose keys begin with `prefix`.
   Scan scan(std::string_view prefix = {}, const ScanOptions& options = {});
+  // Returns their number without fetching them.
+  std::uint64_t count(std::string_view prefix = {}, const ScanOptions& options = {});
+
+  // Runs a transaction in one request: atomically, once, and at one revision.
+  Commit commit(const op::Branches& transaction, const CallOptions& options = {});
+  // Runs a function as a serializable transaction. It runs again if somebody changed what it read.
+  // Throws CompareFailed if no attempt succeeds in time.
+  void transact(const std::function<void(Transaction&)>& function,
+                const TransactOptions& options = {});
+  // Deletes all keys that begin with `prefix`, atomically, and returns their number.
+  std::uint64_t remove_prefix(std::string_view prefix, const CallOptions& options = {});
+  // Stores the values in their order. Not atomic: an exception says how many were written.
+  void put_many(const std::vector<std::pair<std::string, std::string>>& items,
+                const CallOptions& options = {});
+  // Returns the values of one state. A revision must be recent.
+  std::vector<std::optional<std::string>> get_many(const std::vector<std::string>& keys,
+                                                   const ReadOptions& options = {});
+
+  // Returns the changes of a key or of op::prefix(…), the newest first. Throws Pruned if older ones
+  // could be missing; visit_history has visited all others by then.
+  std::vector<Change> history(const op::Keys& keys, const HistoryOptions& options = {});
+  void visit_history(const op::Keys& keys, const std::function<void(const Change&)>& visit,
+                     const HistoryOptions& options = {});
 
   // Ends the calls of other threads, and waits at most 250 ms for the cluster to close the session.
-  // Closing twice does nothing. The destructor closes, too.
+  // Scans that still exist fetch their remaining pages first. Closing twice does nothing.
+  // The destructor closes, too.
   void close();
 
  private:

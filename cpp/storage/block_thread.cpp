@@ -21,7 +21,7 @@ BlockThread::BlockThread(Disk& disk, std::unique_ptr<BlockStore> store, BlockThr
                          std::function<void(Height)> synced, FatalHandler fatal)
     : disk_(disk),
       store_(std::move(store)),
-      options_(options),
+      options_(std::move(options)),
       synced_(std::move(synced)),
       fatal_(std::move(fatal)),
       dirty_(store_->unsynced_bytes() > 0),
@@ -190,6 +190,11 @@ bool BlockThread::run_task(Append& task) {
   const auto appended = store_->append(std::span(task.blocks).subspan(done));
   if (!dirty_) dirty_since_ = start;
   dirty_ = true;
+  // Also for a part, if the disk is full.
+  if (auto told = options_.appended ? options_.appended(*store_) : Result<void>(); !told) {
+    fail(told.error());
+    return true;
+  }
   if (!appended) {
     if (appended.error().code == ErrorCode::disk_full) return false;
     fail(appended.error());

@@ -32,6 +32,8 @@ struct BlockThreadOptions {
   Duration gather_interval = std::chrono::milliseconds(50);
   std::uint64_t sync_bytes = std::uint64_t{32} << 20;  // sync after appending this much
   Duration sync_interval = std::chrono::seconds(5);    // … or this long after an append
+  // If set, runs after blocks were appended, before any other operation. An error is fatal.
+  std::function<Result<void>(BlockStore&)> appended;
 };
 
 // Owns the block store. Blocks that are not synced yet may be lost; the log still has their values.

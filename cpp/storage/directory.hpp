@@ -5,6 +5,7 @@
 //   <dir>/log/         the write-ahead log (storage/log_format.hpp)
 //   <dir>/blocks/      the chain (storage/block_file.hpp)
 //   <dir>/snapshots/   the state at recent checkpoints (storage/snapshot_file.hpp)
+//   <dir>/history/     outcomes, and an index of the changes of keys (history/segment.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
 //   <dir>/lost/        blocks that the majority lacks, if there are any (storage/lost_blocks.hpp)
 //   <dir>/sightings    from format 4 on: what it has seen of peers (storage/sightings_file.hpp)
@@ -63,6 +64,7 @@ struct DirectoryPaths {
   [[nodiscard]] std::string log() const { return root + "/log"; }
   [[nodiscard]] std::string blocks() const { return root + "/blocks"; }
   [[nodiscard]] std::string snapshots() const { return root + "/snapshots"; }
+  [[nodiscard]] std::string history() const { return root + "/history"; }
   [[nodiscard]] std::string quarantine() const { return root + "/quarantine"; }
   [[nodiscard]] std::string lost() const { return root + "/lost"; }
   [[nodiscard]] std::string sightings() const { return root + "/sightings"; }

@@ -11,8 +11,17 @@ enum class RequestKind : std::uint8_t {
   scan = 3,
   chain = 4,
   admin = 5,
-  prove = 6
+  prove = 6,
+  view = 7,
+  history = 8,
+  chain_with_outcomes = 9,
 };
-enum class ReplyKind : std::uint8_t { value = 1, scan = 2, chain = 3 };
+enum class ReplyKind : std::uint8_t {
+  value = 1,
+  scan = 2,
+  chain = 3,
+  history = 4,
+  chain_with_outcomes = 5
+};
 
 }  // namespace paxledger::wire

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/result.hpp"
 #include "kv/consistency.hpp"
 #include "kv/entry.hpp"
+#include "kv/past.hpp"
 
 namespace paxledger::wire {
 
@@ -51,6 +53,23 @@ struct ChainRequest {
   Height first;                 // from 1
   std::uint32_t bytes_max = 0;  // at most 4 MiB; at least one block is sent if there is one
   std::uint32_t budget_ms = 0;
+  bool with_outcomes = false;
+};
+// Runs a transaction without writes (kv/transaction.hpp), and leaves no block behind. The reply has
+// its results, and the revision of the state.
+struct ViewRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::Consistency consistency = kv::Consistency::linearizable;
+  SharedBytes transaction;
+  std::optional<Revision> revision;  // nothing: the newest
+  bool is_page = false;              // the results may end early, instead of being too large
+};
+// Linearizable.
+struct HistoryRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::PastQuery query;
 };
 // Queries or controls the node itself. `argument` and the reply are JSON. Actions: "status",
 // "queue", "verify", "fault" and "faults".
@@ -61,10 +80,10 @@ struct AdminRequest {
   std::string argument;
 };
 
-using ClientRequest =
-    std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest, ProveRequest>;
+using ClientRequest = std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest,
+                                   AdminRequest, ProveRequest, ViewRequest, HistoryRequest>;
 
-// Answers Execute, Get, Prove and Admin (`value` is its JSON), and any request that failed.
+// Answers Execute, Get, View, Prove and Admin (`value` is its JSON), and any request that failed.
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;
@@ -86,8 +105,15 @@ struct ChainReply {
   Height first;
   Height head;  // the node's height
   std::vector<SharedBytes> blocks;
+  // If they were asked for: one for each block (kv/outcome.hpp); empty where they are unknown.
+  std::optional<std::vector<SharedBytes>> outcomes;
+};
+struct HistoryReply {
+  std::uint64_t id = 0;
+  Height height;
+  kv::PastPage page;
 };
 
-using ClientReply = std::variant<ValueReply, ScanReply, ChainReply>;
+using ClientReply = std::variant<ValueReply, ScanReply, ChainReply, HistoryReply>;
 
 }  // namespace paxledger::wire

@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "wire/client_codec.hpp"
+#include "wire/client_history.hpp"
 #include "wire/client_kinds.hpp"
 #include "wire/pack.hpp"
 
@@ -77,11 +78,20 @@ void put(Packer& out, const ScanReply& m) {
 }
 void put(Packer& out, const ChainReply& m) {
   const std::size_t count = fitting(m.blocks).count;
-  begin(out, ReplyKind::chain, 3, m.id);
+  begin(out, m.outcomes ? ReplyKind::chain_with_outcomes : ReplyKind::chain, m.outcomes ? 4 : 3,
+        m.id);
   out.id(m.first);
   out.id(m.head);
   out.array(count);
   for (std::size_t i = 0; i < count; ++i) out.bytes(m.blocks[i].view());
+  if (!m.outcomes) return;
+  out.array(count);
+  for (std::size_t i = 0; i < count; ++i) out.bytes((*m.outcomes)[i].view());
+}
+void put(Packer& out, const HistoryReply& m) {
+  begin(out, ReplyKind::history, 1 + kPastPageFields, m.id);
+  out.id(m.height);
+  wire::put(out, m.page);
 }
 
 std::size_t size_bound(const ValueReply& m) {
@@ -91,7 +101,15 @@ std::size_t size_bound(const ScanReply& m) {
   return fitting(m.items).bytes;
 }
 std::size_t size_bound(const ChainReply& m) {
-  return fitting(m.blocks).bytes;
+  return fitting(m.blocks).bytes + (m.outcomes ? fitting(*m.outcomes).bytes : 0);
+}
+std::size_t size_bound(const HistoryReply& m) {
+  std::size_t bytes = kReplyFixedBytes + (m.page.next ? m.page.next->key.size() : 0);
+  for (const kv::PastChange& change : m.page.changes) {
+    bytes += 2 * kReplyItemBytes + change.key.size() + change.user.size() +
+             (change.value ? change.value->size() : 0);
+  }
+  return bytes;
 }
 
 ClientReply get_value(Unpacker& in, std::uint64_t id) {
@@ -122,7 +140,7 @@ ClientReply get_scan(Unpacker& in, std::uint64_t id) {
   }
   return m;
 }
-ClientReply get_chain(Unpacker& in, std::uint64_t id) {
+ClientReply get_chain(Unpacker& in, std::uint64_t id, bool with_outcomes) {
   ChainReply m;
   m.id = id;
   m.first = in.position<Height>();
@@ -130,6 +148,10 @@ ClientReply get_chain(Unpacker& in, std::uint64_t id) {
   const std::size_t count = in.array();
   m.blocks.reserve(count);
   for (std::size_t i = 0; i < count && !in.failed(); ++i) m.blocks.push_back(in.bytes());
+  if (!with_outcomes) return m;
+  in.array_of(count);
+  m.outcomes.emplace(count);
+  for (SharedBytes& outcomes : *m.outcomes) outcomes = in.bytes();
   return m;
 }
 
@@ -150,7 +172,13 @@ ClientReply get_reply(Unpacker& in) {
       return get_scan(in, id);
     case ReplyKind::chain:
       arity(3);
-      return get_chain(in, id);
+      return get_chain(in, id, false);
+    case ReplyKind::chain_with_outcomes:
+      arity(4);
+      return get_chain(in, id, true);
+    case ReplyKind::history:
+      arity(1 + kPastPageFields);
+      return HistoryReply{id, in.position<Height>(), get_past_page(in)};
   }
   in.fail("a known kind of reply");
   return ValueReply{};

@@ -6,6 +6,7 @@
 
 #include "kv/command.hpp"
 #include "wire/client_codec.hpp"
+#include "wire/client_history.hpp"
 #include "wire/client_kinds.hpp"
 #include "wire/pack.hpp"
 
@@ -52,9 +53,21 @@ void put(Packer& out, const ProveRequest& m) {
   out.id(m.at);
 }
 void put(Packer& out, const ChainRequest& m) {
-  begin(out, RequestKind::chain, 2, m.id, m.budget_ms);
+  begin(out, m.with_outcomes ? RequestKind::chain_with_outcomes : RequestKind::chain, 2, m.id,
+        m.budget_ms);
   out.id(m.first);
   out.number(m.bytes_max);
+}
+void put(Packer& out, const ViewRequest& m) {
+  begin(out, RequestKind::view, 4, m.id, m.budget_ms);
+  out.number(static_cast<std::uint64_t>(m.consistency));
+  out.bytes(m.transaction.view());
+  put_optional(out, m.revision ? std::optional(m.revision->value()) : std::nullopt);
+  out.boolean(m.is_page);
+}
+void put(Packer& out, const HistoryRequest& m) {
+  begin(out, RequestKind::history, kPastQueryFields, m.id, m.budget_ms);
+  wire::put(out, m.query);
 }
 void put(Packer& out, const AdminRequest& m) {
   begin(out, RequestKind::admin, 2, m.id, m.budget_ms);
@@ -76,6 +89,13 @@ std::size_t size_bound(const ProveRequest& m) {
 }
 std::size_t size_bound(const ChainRequest& /*m*/) {
   return kRequestFixedBytes;
+}
+std::size_t size_bound(const ViewRequest& m) {
+  return kRequestFixedBytes + m.transaction.size();
+}
+std::size_t size_bound(const HistoryRequest& m) {
+  return 2 * kRequestFixedBytes + m.query.range.from.size() + m.query.range.to.size() +
+         (m.query.from ? m.query.from->key.size() : 0);
 }
 std::size_t size_bound(const AdminRequest& m) {
   return kRequestFixedBytes + m.action.size() + m.argument.size();
@@ -120,6 +140,24 @@ std::optional<Error> check(const ProveRequest& m) {
   if (m.to.empty() || m.from.view() < m.to.view()) return std::nullopt;
   return Error{ErrorCode::bad_request, "the range is empty"};
 }
+std::optional<Error> check(const ViewRequest& m) {
+  if (auto checked = kv::check_transaction(m.transaction.view()); !checked) return checked.error();
+  if (kv::only_reads(kv::Transaction{m.transaction.view()})) return std::nullopt;
+  return Error{ErrorCode::bad_request, "a view cannot write"};
+}
+std::optional<Error> check(const HistoryRequest& m) {
+  const auto& [range, from, time, after, count_max, is_lookup] = m.query;
+  if (std::max({range.from.size(), range.to.size(), from ? from->key.size() : 0}) >
+      kv::kKeyBytesMax + 1) {
+    return Error{ErrorCode::too_large, "a bound of the range is longer than any key"};
+  }
+  if (is_lookup && (range.from.empty() || !range.is_one_key())) {
+    return Error{ErrorCode::bad_request, "a lookup is for one key"};
+  }
+  if (count_max >= 1 && count_max <= kScanCountMax) return std::nullopt;
+  return Error{ErrorCode::bad_request, "count_max is " + std::to_string(count_max) +
+                                           "; expected 1 to " + std::to_string(kScanCountMax)};
+}
 std::optional<Error> check(const ChainRequest& /*m*/) {
   return std::nullopt;
 }
@@ -161,9 +199,20 @@ ClientRequest get_request(Unpacker& in) {
       arity(4);
       return ProveRequest{
           id, budget_ms, in.bytes(), in.bytes(), in.position<Height>(), in.position<Height>()};
-    case RequestKind::chain: {
+    case RequestKind::view: {
+      arity(4);
+      ViewRequest m{id, budget_ms, get_consistency(in), in.bytes()};
+      if (const auto revision = get_optional(in)) m.revision = Revision(*revision);
+      m.is_page = in.boolean();
+      return m;
+    }
+    case RequestKind::history:
+      arity(kPastQueryFields);
+      return HistoryRequest{id, budget_ms, get_past_query(in)};
+    case RequestKind::chain:
+    case RequestKind::chain_with_outcomes: {
       arity(2);
-      ChainRequest m;
+      ChainRequest m{.with_outcomes = kind == RequestKind::chain_with_outcomes};
       m.id = id;
       m.budget_ms = budget_ms;
       m.first = in.position<Height>();

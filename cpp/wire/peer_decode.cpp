@@ -109,7 +109,7 @@ Forward get_forward(Unpacker& in) {
 ForwardReply get_forward_reply(Unpacker& in) {
   ForwardReply m;
   m.id = in.number();
-  m.code = static_cast<ErrorCode>(in.number(static_cast<std::uint64_t>(ErrorCode::repairing)));
+  m.code = static_cast<ErrorCode>(in.number(static_cast<std::uint64_t>(ErrorCode::pruned)));
   m.revision = in.position<Revision>();
   m.value = in.bytes();
   return m;

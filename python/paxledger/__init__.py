@@ -1,18 +1,21 @@
 """Paxledger for Python."""
 
-from paxledger import _core
+from paxledger import _core, op
 from paxledger.aio import AsyncClient
 from paxledger.base_cluster import BaseCluster
-from paxledger.chain import Block, Chain, Operation
+from paxledger.chain import Block, Chain, Operation, Outcome
 from paxledger.client import Client, PendingFutures
 from paxledger.cluster import Cluster
 from paxledger.codecs import Codec
+from paxledger.commits import Commit
+from paxledger.entries import Change
 from paxledger.errors import (
     BadRequest,
     ClosedError,
     CodecError,
     CompareFailed,
     ConfigurationError,
+    Conflict,
     CorruptionError,
     Error,
     ForkedError,
@@ -34,15 +37,18 @@ from paxledger.errors import (
 from paxledger.faults import Fault, LinkEffect
 from paxledger.operations import Checkpoint, Entry, Key
 from paxledger.status import ClusterStatus, NodeStatus
+from paxledger.transactions import AsyncTransaction, Transaction
 
 __version__ = _core.__version__
 
 __all__ = [
     "AsyncClient",
+    "AsyncTransaction",
     "BadRequest",
     "BaseCluster",
     "Block",
     "Chain",
+    "Change",
     "Checkpoint",
     "Client",
     "ClosedError",
@@ -50,8 +56,10 @@ __all__ = [
     "ClusterStatus",
     "Codec",
     "CodecError",
+    "Commit",
     "CompareFailed",
     "ConfigurationError",
+    "Conflict",
     "CorruptionError",
     "Entry",
     "Error",
@@ -63,6 +71,7 @@ __all__ = [
     "NodeStatus",
     "NotFound",
     "Operation",
+    "Outcome",
     "Overloaded",
     "PendingFutures",
     "ProcessError",
@@ -73,7 +82,9 @@ __all__ = [
     "ShuttingDown",
     "Timeout",
     "TooLarge",
+    "Transaction",
     "Unauthorized",
     "UnsupportedType",
     "VerificationError",
+    "op",
 ]

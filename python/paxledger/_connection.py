@@ -9,7 +9,7 @@ import re
 import weakref
 from collections.abc import Iterable, Mapping
 from numbers import Real
-from typing import NoReturn, SupportsIndex
+from typing import Any, NoReturn, SupportsIndex
 
 from paxledger import _core
 from paxledger._paths import names_file, typed_path
@@ -25,6 +25,7 @@ class Connection:
         endpoints: The addresses of the nodes.
         genesis: What the first block links to; None if the cluster's name is unknown.
         pending_max: Requests that may be pending at once.
+        spools: Of the scans that are still in use.
         cluster: What must not be dropped while the connection is in use.
     """
 
@@ -51,6 +52,7 @@ class Connection:
             self.endpoints = _endpoints(address)
             names = range(len(self.endpoints))
         self.cluster: object = None
+        self.spools: weakref.WeakSet[_core.Spool] = weakref.WeakSet()
         self._nodes = {node: index for index, node in enumerate(names)}
         if cluster is not None and not isinstance(cluster, str):
             raise TypeError(f"cluster must be a name, not {type(cluster).__qualname__}")
@@ -91,8 +93,17 @@ class Connection:
         return self.core.closed
 
     def close(self) -> None:
-        """Ends pending calls, and waits at most 250 ms for the cluster to close the session."""
-        self.core.close()
+        """Ends pending calls, and waits at most 250 ms for the cluster to close the session.
+
+        Scans that are still in use fetch their remaining pages first, for they outlive the client.
+        """
+        try:
+            for spool in [] if self.core.forked else list(self.spools):
+                if not spool.is_ready(True):
+                    waiting: Any = self.core.await_spool(spool, True)
+                    waiting.result()
+        finally:
+            self.core.close()
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(

@@ -16,15 +16,20 @@ __all__: list[str] = [
     "ErrorCode",
     "LocalCluster",
     "Operation",
+    "PutSource",
     "ReadMode",
     "Simulation",
     "Spool",
     "assess",
     "await_waiters",
+    "decode_outcomes",
+    "decode_results",
     "draw_plan",
+    "encode_transaction",
     "plan_of_case",
     "random_fault_kinds",
     "read_configuration",
+    "transaction_text",
 ]
 
 class ErrorCode(enum.IntEnum):
@@ -68,11 +73,15 @@ class Operation:
         """
         Whether the call has ended.
         """
-    def outcome(self) -> tuple[int, typing.Any, int, int, str, int, bool]:
+    def outcome(
+        self,
+    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int]]:
         """
         What the call came to. ValueError before its end.
         """
-    def result(self) -> tuple[int, typing.Any, int, int, str, int, bool]:
+    def result(
+        self,
+    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int]]:
         """
         Waits, and returns what the call came to.
         """
@@ -86,7 +95,11 @@ class CompletionQueue:
     Ends of calls, for an event loop.
     """
     def __init__(self) -> None: ...
-    def drain(self) -> list[tuple[int, tuple[int, typing.Any, int, int, str, int, bool]]]:
+    def drain(
+        self,
+    ) -> list[
+        tuple[int, int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int]]]
+    ]:
         """
         All (token, outcome) that have come in.
         """
@@ -99,9 +112,28 @@ class Spool:
     """
     The pages of a scan.
     """
-    def pop(self) -> list[tuple[bytes, bytes, int]] | None:
+    def is_ready(self, until_finished: bool) -> bool:
         """
-        The next page as (key, value, revision); None after the last.
+        Whether pop() may be called; or whether all pages have arrived.
+        """
+    def pop(self) -> list[tuple[bytes, bytes, int, int, int]] | None:
+        """
+        [(key, value, revision, created, version)]; None after the last page.
+        """
+
+class PutSource:
+    """
+    Batches of puts from an iterator.
+    """
+    def __init__(
+        self,
+        items: collections.abc.Iterator[typing.Any],
+        convert: collections.abc.Callable[[typing.Any], typing.Any],
+        is_raw: bool,
+    ) -> None: ...
+    def fill(self) -> int:
+        """
+        The size of the next batch; 0 at the end.
         """
 
 class Client:
@@ -126,6 +158,9 @@ class Client:
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
+    def await_spool(
+        self, spool: Spool, until_finished: bool, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
     def begin_close(self, abandon_session: bool = False) -> None:
         """
         What close() does, but for its wait. Abandoning the session ends that wait too.
@@ -133,6 +168,7 @@ class Client:
     def chain(
         self,
         first: int,
+        fresh: bool,
         timeout: float = -1.0,
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
@@ -145,6 +181,33 @@ class Client:
         """
         Ends calls under way; idempotent.
         """
+    def commit(
+        self,
+        transaction: bytes,
+        receipt: os.PathLike[str] | str | bytes | None,
+        timeout: float = -1.0,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def count(
+        self,
+        start: bytes,
+        stop: bytes,
+        mode: int,
+        revision: int | None,
+        timeout: float = -1.0,
+        endpoint: int = -1,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def entry(
+        self,
+        key: bytes,
+        mode: int,
+        revision: int | None,
+        time: int | None,
+        timeout: float = -1.0,
+        endpoint: int = -1,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
     def get(
         self,
         key: bytes,
@@ -153,9 +216,29 @@ class Client:
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
+    def get_many(
+        self,
+        keys: collections.abc.Sequence[bytes],
+        mode: int,
+        revision: int | None,
+        timeout: float = -1.0,
+        endpoint: int = -1,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
     def get_verified(
         self,
         key: bytes,
+        timeout: float = -1.0,
+        endpoint: int = -1,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def history(
+        self,
+        start: bytes,
+        stop: bytes,
+        place: tuple[int, bytes] | None,
+        after: int,
+        count_max: int,
         timeout: float = -1.0,
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
@@ -171,6 +254,9 @@ class Client:
         timeout: float = -1.0,
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def put_batch(
+        self, source: PutSource, timeout: float = -1.0, queue: CompletionQueue | None = None
     ) -> Operation | int: ...
     def put_with_receipt(
         self,
@@ -192,15 +278,21 @@ class Client:
     def scan(
         self,
         prefix: bytes,
+        start: bytes,
+        stop: bytes,
         mode: int,
         limit: int,
         verify: bool,
+        reverse: bool,
+        keys_only: bool,
+        revision: int | None,
+        streams: bool,
         timeout: float = -1.0,
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int:
         """
-        All pages of one state, as a Spool.
+        The pages of one state, as a Spool.
         """
     def trust(self) -> tuple[str, str]:
         """
@@ -291,11 +383,28 @@ def await_waiters(seconds: float) -> bool:
     Forbids waits to other threads, and waits for theirs; whether none is left.
     """
 
+def decode_outcomes(outcomes: bytes) -> list[tuple[str, int, int, bool, str, bool, str]]:
+    """
+    [(result, revision, changes, repeated, user, succeeded, text)].
+    """
+
+def decode_results(transaction: bytes, results: bytes) -> tuple[typing.Any, ...]:
+    """
+    (succeeded, [results]); the result of another step is (count, more, [entries]).
+    """
+
 def draw_plan(seed: int) -> str:
     """
     The plan that `paxledger sim --seed` runs, as JSON.
     """
 
+def encode_transaction(
+    when: collections.abc.Sequence[tuple[int, int, str, str | None, int, str]],
+    then: collections.abc.Sequence[tuple[int, str, str | None, str, bool, bool, bool, bool, int]],
+    otherwise: collections.abc.Sequence[
+        tuple[int, str, str | None, str, bool, bool, bool, bool, int]
+    ],
+) -> bytes: ...
 def plan_of_case(text: str) -> str:
     """
     The plan in a saved case of any version, as JSON.
@@ -310,5 +419,7 @@ def read_configuration(file: os.PathLike[str] | str | bytes) -> dict[str, typing
     """
     The content of a cluster.yaml.
     """
+
+def transaction_text(transaction: bytes) -> str: ...
 
 __version__: str = "0.2.0"

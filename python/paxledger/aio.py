@@ -6,23 +6,19 @@ import asyncio
 import contextlib
 import os
 from collections import deque
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from types import TracebackType
-from typing import Any
 
-from paxledger import _core
+from paxledger import _core, transactions
+from paxledger._calls import Call, Key, RawOutcome, T
 from paxledger._connection import Connection
+from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
 from paxledger.codecs import Codec
-from paxledger.operations import (
-    Asynchronous,
-    BlockReader,
-    Call,
-    Entry,
-    Key,
-    RawOutcome,
-    T,
-)
+from paxledger.entries import Change, Entry
+from paxledger.many_keys import HistoryCursor
+from paxledger.operations import Asynchronous
+from paxledger.transactions import AsyncTransaction
 
 
 class LoopBridge:
@@ -35,34 +31,53 @@ class LoopBridge:
         self._loop = loop
         self._connection = connection
         self._queue = _core.CompletionQueue()
-        self._slots = asyncio.Semaphore(connection.pending_max)
-        self._pending: dict[int, tuple[asyncio.Future[Any], Call[Any]]] = {}
+        # Like an asyncio.Semaphore, which would take a tenth of the time of a put.
+        self.free = connection.pending_max
+        self._waiting: deque[asyncio.Future[None]] = deque()  # empty while any is free
+        self._pending: dict[int, asyncio.Future[RawOutcome]] = {}
         self._ended: deque[tuple[int, RawOutcome]] = deque()  # taken from the queue
         loop.add_reader(self._queue.fileno(), self.complete)
 
-    async def run(self, call: Call[T]) -> T:
-        """Start a call when it is its turn, and wait for the result."""
-        await self._slots.acquire()
+    def start(self, call: Call[T]) -> asyncio.Future[RawOutcome]:
+        """Start a call that has taken one of `free`, or has had its `turn`."""
         try:
             token = call.start(self._queue)
         except BaseException:
-            self._slots.release()
+            self._release(1)
             raise
-        future: asyncio.Future[T] = self._loop.create_future()
-        self._pending[token] = (future, call)
-        return await future
+        future = self._pending[token] = self._loop.create_future()
+        return future
+
+    async def turn(self) -> None:
+        """Wait until another call may be pending."""
+        turn = self._loop.create_future()
+        self._waiting.append(turn)
+        try:
+            await turn
+        except asyncio.CancelledError:
+            if not turn.cancelled():
+                self._release(1)
+            raise
+
+    def _release(self, count: int) -> None:
+        self.free += count
+        while self.free and self._waiting:
+            if not (turn := self._waiting.popleft()).done():
+                self.free -= 1
+                turn.set_result(None)
 
     def complete(self) -> None:
         """Complete the futures of all calls that have ended."""
-        self._ended.extend(self._queue.drain())
+        ended = self._queue.drain()
+        self._ended.extend(ended)
         try:
+            self._release(len(ended))
             while self._ended:
                 token, outcome = self._ended.popleft()
-                self._slots.release()
-                future, call = self._pending.pop(token, (None, None))
+                future = self._pending.pop(token, None)
                 # Neither cancelled, nor kept from being remembered by Ctrl-C.
-                if future is not None and call is not None and not future.done():
-                    call.complete(future, outcome)
+                if future is not None and not future.done():
+                    future.set_result(outcome)
         finally:
             if self._ended:  # Ctrl-C interrupted it
                 self._loop.call_soon(self.complete)
@@ -121,13 +136,26 @@ class AsyncClient(Asynchronous):
                 if other.is_closed():
                     self._bridges.pop(other, None)
             bridge = self._bridges[loop] = LoopBridge(loop, self._connection)
-        return await bridge.run(call)
+        while True:
+            if bridge.free:
+                bridge.free -= 1
+            else:
+                await bridge.turn()
+            result = call.result(await bridge.start(call))
+            if not isinstance(result, Call):
+                return result
+            call = result
 
     async def scan(
         self,
         prefix: Key = "",
         *,
+        start: Key | None = None,
+        stop: Key | None = None,
+        reverse: bool = False,
         limit: int | None = None,
+        keys_only: bool = False,
+        revision: int | None = None,
         verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
@@ -137,17 +165,58 @@ class AsyncClient(Asynchronous):
         """Yield all entries whose keys begin with `prefix`; see `Client.scan`."""
         pages = await self._scan(
             prefix,
+            start=start,
+            stop=stop,
+            reverse=reverse,
             limit=limit,
+            keys_only=keys_only,
+            revision=revision,
             verify=verify,
             consistency=consistency,
             node=node,
             codec=codec,
             timeout=timeout,
         )
-        for page in pages:
-            for entry in page:
+        while True:
+            if not pages.spool.is_ready(False):
+                await self._await_page(pages)
+            if (page := pages.spool.pop()) is None:
+                return
+            for entry in pages.entries(page):
                 yield entry
             await asyncio.sleep(0)  # let other tasks run during a long scan
+
+    async def history(
+        self,
+        key: Key | None = None,
+        *,
+        prefix: Key | None = None,
+        revision: int | None = None,
+        after: int = 0,
+        limit: int | None = None,
+        node: int | None = None,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> AsyncIterator[Change]:
+        """Yield the changes of a key or a prefix, the newest first; see `Client.history`."""
+        cursor = HistoryCursor(key, prefix, revision, after, limit)
+        while cursor.left:
+            for change in await self._history_page(cursor, node, codec, timeout):
+                yield change
+
+    async def transact(
+        self,
+        function: Callable[[AsyncTransaction], Awaitable[T]],
+        *,
+        retry_for: float = 30.0,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> T:
+        """Run a coroutine function as a serializable transaction; see `Client.transact`."""
+        result: T = await transactions.run_async(
+            self, function, self._choose(codec), timeout, retry_for
+        )
+        return result
 
     async def chain(
         self,
@@ -160,7 +229,9 @@ class AsyncClient(Asynchronous):
         """Yield the blocks of the chain, verified; see `Client.chain`."""
         reader = BlockReader(first, last, self._connection.genesis)
         while not reader.done:
-            page = await self._chain_page(reader.next, node=node, timeout=timeout)
+            page = await self._chain_page(
+                reader.next, node=node, timeout=timeout, fresh=reader.fresh
+            )
             for block in reader.take(page):
                 yield block
 

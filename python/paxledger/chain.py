@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from typing import overload
 
-from paxledger import audit, display
+from paxledger import _core, audit, display
 from paxledger.errors import BadRequest, CorruptionError
 
 # datetime.UTC does not exist in Python 3.10.
@@ -17,20 +17,49 @@ _OPERATIONS_SHOWN = 3
 
 
 @dataclass(frozen=True)
+class Outcome:
+    """What became of an operation. The node derived it from the blocks; it is not hashed.
+
+    Attributes:
+        result: "ok", or why it was refused, such as "compare failed".
+        revision: That it took; 0 if it took none.
+        changes: The number of keys that it put or deleted.
+        repeated: Whether it is a later copy of a request, which did not run.
+        user: Who sent it: a name, or the public key of a node; empty in a cluster without keys.
+        succeeded: False if the conditions of a transaction did not hold.
+        text: All but the user, as `paxledger log` shows it.
+
+    Example:
+        >>> revision = db.put("alice", "555-0100")
+        >>> cluster.chain().head.operations[-1].outcome.revision == revision
+        True
+    """
+
+    result: str
+    revision: int
+    changes: int
+    repeated: bool
+    user: str
+    succeeded: bool
+    text: str
+
+
+@dataclass(frozen=True)
 class Operation:
     """A request of a client, as recorded in a block.
 
     Attributes:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
-            "change_members", "begin_checkpoint", "checkpoint", "raise_revision" or "raise_version";
-            "refused" for an invalid command, which changed nothing.
+            "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version" or
+            "transaction"; "refused" for an invalid command, which changed nothing.
         key: The key, if there is one.
-        value: The new value, if there is one; or the encoded voters, or the encoded checkpoint.
+        value: The new value, if there is one; or the encoded voters, checkpoint or transaction.
         session: The session of the client.
         sequence: The number of the request within the session.
         argument: The expected revision (compare_and_put, remove), the life of a session in ms,
             the epoch that a change of the members ends, or the revision or version to raise to.
-        receipt: Whether the client of a put asked for a receipt.
+        receipt: Whether the client asked for a receipt.
+        outcome: What became of it; None if the node does not know.
 
     Example:
         >>> _ = db.put("alice", "555-0100")
@@ -45,14 +74,15 @@ class Operation:
     sequence: int = 0
     argument: int = 0
     receipt: bool = False
+    outcome: Outcome | None = field(default=None, compare=False)
 
     @classmethod
-    def parse(cls, command: bytes) -> Operation:
+    def parse(cls, command: bytes, outcome: Outcome | None = None) -> Operation:
         """Decode a command of a block."""
         try:
             found = audit.parse_command(command)
         except ValueError:
-            return cls("refused", value=command)
+            return cls("refused", value=command, outcome=outcome)
         return cls(
             found.kind,
             found.key,
@@ -61,9 +91,19 @@ class Operation:
             found.sequence,
             found.argument,
             found.receipt,
+            outcome,
         )
 
     def __repr__(self) -> str:
+        outcome = self.outcome
+        is_done = outcome is None or (
+            outcome.result == "ok" and outcome.succeeded and not outcome.repeated
+        )
+        return self._text() if is_done or outcome is None else f"{self._text()} [{outcome.text}]"
+
+    def _text(self) -> str:
+        if self.kind == "transaction":
+            return f"transaction({_core.transaction_text(self.value).partition(': ')[2]})"
         if self.kind.endswith("session"):
             return f"{self.kind}({self.session:016x})"
         if self.kind == "change_members":
@@ -93,12 +133,15 @@ class Block(audit.Block):
         nonce: Solves the proof of work.
         work_bits: The difficulty of the proof of work.
         commands: The encoded operations.
+        encoded_outcomes: Those of `operations`; empty if the node does not know them.
 
     Example:
         >>> block = cluster.chain(1)[0]
         >>> block.height, len(block.hash)
         (1, 32)
     """
+
+    encoded_outcomes: bytes = field(default=b"", compare=False)
 
     @classmethod
     def decode(cls, encoded: bytes) -> Block:
@@ -115,7 +158,11 @@ class Block(audit.Block):
     @property
     def operations(self) -> list[Operation]:
         """The requests of clients in it; empty for a no-op."""
-        return [Operation.parse(command) for command in self.commands]
+        found = _core.decode_outcomes(self.encoded_outcomes) if self.encoded_outcomes else []
+        if len(found) != len(self.commands):
+            return [Operation.parse(command) for command in self.commands]
+        pairs = zip(self.commands, found, strict=True)
+        return [Operation.parse(command, Outcome(*outcome)) for command, outcome in pairs]
 
     @property
     def time(self) -> datetime:

@@ -3,97 +3,24 @@
 from __future__ import annotations
 
 import functools
-import logging
 import os
-import select
-import threading
-import time
-from collections.abc import Iterable, Iterator, Mapping
-from concurrent.futures import Future
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any
 
-from paxledger import _core
+from paxledger import transactions
+from paxledger._calls import Key, T, missing
 from paxledger._connection import Connection
+from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
 from paxledger.codecs import Codec
-from paxledger.operations import (
-    Blocking,
-    BlockReader,
-    Call,
-    Entry,
-    Futures,
-    Key,
-    T,
-    missing,
-)
+from paxledger.entries import Change, Entry
+from paxledger.futures import PendingFutures
+from paxledger.many_keys import HistoryCursor
+from paxledger.operations import Blocking
+from paxledger.transactions import Transaction
 
-_log = logging.getLogger("paxledger")
-_FULL_S = 0.0005  # between two looks whether another request may be sent
-_IDLE_S = 1.0  # The thread that completes futures ends after so long without work.
-
-
-class PendingFutures(Futures):
-    """The operations of a client as futures: `db.futures.put(...)` returns at once.
-
-    Operations may overtake each other, also two writes of the same key; wait for the first where
-    the order matters. A call blocks while 1,024 others are pending. All callbacks run on one
-    thread, so a callback must not wait for another future.
-
-    Example:
-        >>> futures = [db.futures.put(f"k{i}", "v") for i in range(3)]
-        >>> [future.result() > 0 for future in futures]
-        [True, True, True]
-    """
-
-    def __init__(self, connection: Connection, codec: str | Codec) -> None:
-        super().__init__(connection, codec)
-        self._queue = _core.CompletionQueue()
-        self._lock = threading.RLock()  # guards what follows
-        self._pending: dict[int, tuple[Future[Any], Call[Any]]] = {}
-        self._thread: threading.Thread | None = None
-
-    def _run(self, call: Call[T]) -> Future[T]:
-        self._connection.core.check()  # in a fork, the lock may be locked for ever
-        future: Future[T] = Future()
-        future.set_running_or_notify_cancel()
-        # Ctrl-C could leave a condition variable locked. A callback must not wait for its thread.
-        while (
-            len(self._pending) >= self._connection.pending_max
-            and threading.current_thread() is not self._thread
-        ):
-            time.sleep(_FULL_S)
-        with self._lock:
-            if self._thread is None:
-                thread = threading.Thread(
-                    target=self._complete, name="paxledger futures", daemon=True
-                )
-                thread.start()
-                self._thread = thread
-            self._pending[call.start(self._queue)] = (future, call)
-        return future
-
-    def _complete(self) -> None:
-        """Complete futures until there are none for a while."""
-        poll = select.poll()
-        poll.register(self._queue.fileno(), select.POLLIN)
-        while True:
-            idle = not poll.poll(_IDLE_S * 1000)
-            with self._lock:
-                if idle and not self._pending:
-                    self._thread = None
-                    return
-                # Ctrl-C may have kept a call from being remembered.
-                ended = [
-                    (*self._pending.pop(token), outcome)
-                    for token, outcome in self._queue.drain()
-                    if token in self._pending
-                ]
-            for future, call, outcome in ended:
-                try:
-                    call.complete(future, outcome)
-                except BaseException:  # such as sys.exit() in a callback
-                    _log.exception("a callback of a future raised")
+__all__ = ["Client", "PendingFutures"]
 
 
 class Client(Blocking):
@@ -171,7 +98,12 @@ class Client(Blocking):
         self,
         prefix: Key = "",
         *,
+        start: Key | None = None,
+        stop: Key | None = None,
+        reverse: bool = False,
         limit: int | None = None,
+        keys_only: bool = False,
+        revision: int | None = None,
         verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
@@ -180,13 +112,20 @@ class Client(Blocking):
     ) -> Iterator[Entry]:
         """Yield all entries whose keys begin with `prefix`, in the order of the keys' bytes.
 
-        All entries are of one state, however slowly they are consumed: the client fetches them
-        before it yields the first one, and keeps what exceeds 16 MiB in a temporary file.
+        All entries are of one state, however slowly they are consumed: the client fetches further
+        pages in the background, and keeps what exceeds 16 MiB in a temporary file.
 
         Args:
             prefix: Of the keys, which are returned as `bytes` if it is `bytes`, else as `str`.
+            start: Only keys from this one on.
+            stop: Only keys below this one.
+            reverse: The last key first.
             limit: At most so many entries.
-            verify: Demand a proof that the entries are right and that none is missing.
+            keys_only: Fetch no values.
+            revision: The state at this revision. It must be recent: a node keeps the changes of
+                ten minutes, but at most 32 MiB of old entries. Else it raises Pruned.
+            verify: Demand a proof that the entries are right and that none is missing. Such a
+                scan fetches all before it yields, and takes neither `reverse` nor `revision`.
             consistency: `"linearizable"` or `"local"`; see `get`.
             node: See `get`.
             codec: See `get`.
@@ -199,15 +138,93 @@ class Client(Blocking):
         """
         pages = self._scan(
             prefix,
+            start=start,
+            stop=stop,
+            reverse=reverse,
             limit=limit,
+            keys_only=keys_only,
+            revision=revision,
             verify=verify,
             consistency=consistency,
             node=node,
             codec=codec,
             timeout=timeout,
         )
-        for page in pages:
-            yield from page
+        while True:
+            if not pages.spool.is_ready(False):
+                self._await_page(pages)
+            if (page := pages.spool.pop()) is None:
+                return
+            yield from pages.entries(page)
+
+    def history(
+        self,
+        key: Key | None = None,
+        *,
+        prefix: Key | None = None,
+        revision: int | None = None,
+        after: int = 0,
+        limit: int | None = None,
+        node: int | None = None,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Iterator[Change]:
+        """Yield the puts and deletes of a key that took effect, the newest first.
+
+        Args:
+            key: It need not exist any more.
+            prefix: Instead: of all keys that begin with this.
+            revision: Only changes up to this revision.
+            after: Only changes above this revision.
+            limit: At most so many.
+            node: See `get`.
+            codec: See `get`.
+            timeout: Seconds for each page.
+
+        Raises:
+            Pruned: After the last change that is kept, if older ones could be missing.
+
+        Example:
+            >>> _ = db.put("timeout", "30"), db.put("timeout", "5")
+            >>> [change.value for change in db.history("timeout")]
+            [b'5', b'30']
+        """
+        cursor = HistoryCursor(key, prefix, revision, after, limit)
+        while cursor.left:
+            yield from self._history_page(cursor, node, codec, timeout)
+
+    def transact(
+        self,
+        function: Callable[[Transaction], T],
+        *,
+        retry_for: float = 30.0,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> T:
+        """Run a function as a serializable transaction, and return what it returns.
+
+        It runs again, after a growing random pause, if somebody changed what it read or added a key
+        to a range that it scanned. So it should have no other effects. If it raises, nothing is
+        written.
+
+        Args:
+            function: Gets a `Transaction`.
+            retry_for: Seconds after which it starts no further attempt.
+            codec: Instead of the client's.
+            timeout: Seconds for each request.
+
+        Raises:
+            Conflict: No attempt succeeded in that time.
+            Error: See `commit`.
+
+        Example:
+            >>> def increment(txn):
+            ...     txn.put("visits", txn.get("visits", 0) + 1)
+            ...     return txn.get("visits")
+            >>> db.transact(increment, codec="json")
+            1
+        """
+        return transactions.run(self, function, self._choose(codec), timeout, retry_for)
 
     def chain(
         self,
@@ -218,6 +235,9 @@ class Client(Blocking):
         timeout: float | None = None,
     ) -> Iterator[Block]:
         """Yield the blocks of the chain, each verified by itself and against the one before.
+
+        It has every write that was acknowledged before. If no majority can confirm that, it is the
+        chain that a node has; without `node`, a warning is logged then.
 
         Args:
             first: The first height; by default the oldest block that is not pruned.
@@ -237,7 +257,8 @@ class Client(Blocking):
         """
         reader = BlockReader(first, last, self._connection.genesis)
         while not reader.done:
-            yield from reader.take(self._chain_page(reader.next, node=node, timeout=timeout))
+            page = self._chain_page(reader.next, node=node, timeout=timeout, fresh=reader.fresh)
+            yield from reader.take(page)
 
     def __getitem__(self, key: Key) -> Any:
         return self.entry(key).value

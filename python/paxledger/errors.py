@@ -25,10 +25,12 @@ class Error(Exception):
         code: The word for the kind of error, e.g. "no_quorum".
         message: What happened, where, and what was expected.
         outcome_unknown: Whether a write may have happened nevertheless.
+        written: After `put_many`, how many of its items were written.
         leader: The node that the answering node takes for the leader, where it said so.
     """
 
     code: ClassVar[str] = "error"
+    written: int = 0
 
     def __init__(
         self, message: str, *, outcome_unknown: bool = False, leader: int | None = None
@@ -58,6 +60,10 @@ class CompareFailed(Error):
         self.revision = revision
 
 
+class Conflict(CompareFailed):
+    """`transact` gave up: others kept changing what it read. Nothing was written."""
+
+
 class NoQuorum(Error, ConnectionError):
     """No majority of the nodes could be reached; the request had no effect."""
 
@@ -77,7 +83,7 @@ class Overloaded(Error):
 
 
 class TooLarge(Error, ValueError):
-    """A key has over 4,096 bytes, a value over 2 MiB, or the data is at its limit; no effect."""
+    """A key, a value, a transaction or the data exceeds its limit; no effect."""
 
     code = "too_large"
 
@@ -113,7 +119,7 @@ class Repairing(Error):
 
 
 class Pruned(Error):
-    """The node no longer has the blocks, or the checkpoint, that the request needs."""
+    """The blocks, the revision or the checkpoint that the request needs are no longer kept."""
 
     code = "pruned"
 

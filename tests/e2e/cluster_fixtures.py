@@ -34,10 +34,13 @@ def pytest_runtest_makereport(
 
 
 @pytest.fixture
-def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[MakeCluster]:
+def make_cluster(
+    request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[MakeCluster]:
     """Makes clusters, not started yet. Checks for unnoticed failures at the end."""
     for program in (DAEMON, COMMAND):
         assert program.exists(), f"there is no {program}; `scripts/build release all` makes it"
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))  # for trust files
     made: list[Cluster] = []
     request.node.stash[CLUSTERS] = made
 

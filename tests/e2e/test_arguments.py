@@ -8,8 +8,9 @@ import pytest
 from typed_input import all_options, run, shell
 
 USAGE, REFUSED, CORRUPT, OTHER = 2, 6, 7, 8
-MAY_BE_EMPTY = {"put value", "scan prefix", "user add --prefix"}
-KEYS = {"put key", "get key", "delete key"}  # the client refuses an empty one
+MAY_BE_EMPTY = {"put value", "scan prefix", "user add --prefix", "history --prefix"}
+# The command refuses an empty one.
+KEYS = {"put key", "get key", "delete key", "delete --prefix", "history key"}
 
 
 def refusal(arguments, folder):

@@ -54,8 +54,13 @@ def test_each_command_does_what_it_says(
     assert refused == {"error": "compare failed"}
     assert order("delete", key=key)["found"] and order("get", key=key) == {}
     changes = order("history", key=key)["changes"]
-    assert [change["kind"] for change in changes] == ["delete", "put", "put"]
-    assert value in order("block", height=changes[2]["height"])["operations"][0]
+    assert [change["kind"] for change in changes] == ["delete", "put"]
+    assert value in order("block", height=changes[1]["height"])["operations"][0]
+    assert order("get", key=key, revision=revision)["value"] == value
+    outcome = order("block", height=changes[1]["height"] + 1)["outcomes"][0]
+    assert (outcome["text"], outcome["is_refused"]) == ("refused: compare failed", True)
+    writes = [{"key": "61", "value": "31", "revision": 0}, {"prefix": "62"}]
+    assert [order("commit", writes=writes)["succeeded"] for _ in range(2)] == [True, False]
 
     for action, state in (("pause", "paused"), ("resume", "running"), ("kill", "killed")):
         assert order(action, node=2) == {}
@@ -122,7 +127,7 @@ def test_keys_are_counted_and_read_in_pages(
     assert scan(b"c", b"", 2) == ([], False, 0, True)
     assert scan(b"b", b"", 7) == ([b"b%d" % number for number in range(7)], False, 7, True)
     keys, more, count, counted_all = scan(b"b", b"", 1)
-    assert (keys, more, counted_all) == ([b"b0"], True, False) and 1 < count < 7
+    assert (keys, more, count, counted_all) == ([b"b0"], True, 7, True)
 
 
 def test_a_port_in_use_is_named(cluster: Cluster, open_console: OpenConsole) -> None:

@@ -42,6 +42,13 @@ PIPES = [
         "a complete backup of 1 keys",
     ),
     (
+        {"txn --receipt", "txn --keys"},
+        "cat pub | paxledger txn txn --receipt - --keys - | paxledger verify - --keys pub",
+        "valid receipt",
+    ),
+    ({"txn from"}, "cat txn | paxledger txn - -o json", "revision"),
+    ({"import from"}, "paxledger scan -o jsonl | paxledger import -", "1 key"),
+    (
         {"export to", "verify --history"},
         "paxledger export - | paxledger verify --history -",
         "intact",
@@ -71,6 +78,7 @@ def kept(make_cluster):
         "paxledger member keys >pub && paxledger put k v --receipt receipt && "
         "paxledger user add app >app && paxledger export export && paxledger backup backup",
     )
+    (cluster.root / "txn").write_text('{\n"then": [{"op": "put", "key": "k", "value": "v"}]\n}\n')
     return cluster
 
 
@@ -103,6 +111,7 @@ def test_a_restore_from_a_pipe_checks_all_before_it_changes_anything(kept, make_
 @pytest.mark.parametrize("form", SAVED_AS)
 def test_text_files_work_as_editors_save_them(kept, make_cluster, form):
     shell(kept.root, "paxledger sim --seed 7 --minutes 0.01 --save case")
+    shell(kept.root, "paxledger put l w && paxledger scan -o jsonl >lines")
     readers = (
         "paxledger get k --verify --keys pub && paxledger get k -f app && paxledger verify receipt "
         "--keys pub && paxledger verify export && paxledger keygen data/node-1.key && "
@@ -110,10 +119,16 @@ def test_text_files_work_as_editors_save_them(kept, make_cluster, form):
     )
     before = shell(kept.root, readers).stdout
     shell(kept.root, "cp data/client.trust trust")
-    for name in "cluster.yaml pub app export case trust data/node-1.key data/client.trust".split():
+    for name in (
+        "cluster.yaml pub app export case trust txn lines data/node-1.key data/client.trust".split()
+    ):
         file = kept.root / name
         file.write_bytes(SAVED_AS[form](file.read_text(encoding="utf-8")))
     assert shell(kept.root, readers).stdout == before
+    changed = (
+        "paxledger delete --all && paxledger import lines && paxledger txn txn && paxledger get l"
+    )
+    assert shell(kept.root, changed).stdout.endswith("\nw\n")
     kept.stop()
     shell(kept.root, f"{AUDIT} data --checkpoint trust")
     token = kept.data_dir / "http.token"

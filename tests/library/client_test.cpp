@@ -39,6 +39,43 @@ std::vector<std::string> keys_of(const paxledger::Scan& scan) {
   return keys;
 }
 
+TEST(InstalledClient, CommitsAndTellsTheHistory) {
+  namespace op = paxledger::op;
+  Client db("cluster.yaml");
+  db.put_many({{"t/a", "1"}, {"t/b", "2"}, {"t/a", "3"}});
+  const op::Branches claim{.when = {op::revision("t/owner") == 0, op::value("t/a") == "3"},
+                           .then = {op::put("t/owner", "web-1"), op::remove("t/b")},
+                           .otherwise = {op::get(op::prefix("t/"), {.reverse = true, .limit = 1})}};
+  const paxledger::Commit won = db.commit(claim);
+  EXPECT_TRUE(won.succeeded);
+  EXPECT_EQ(won.results.at(1).count, 1U);
+  EXPECT_EQ(db.commit(claim).results.at(0).entries.at(0).value, "web-1");
+  EXPECT_EQ(db.entry("t/a").version, 2U);
+  EXPECT_THAT(db.get_many({"t/a", "t/b"}), testing::ElementsAre("3", std::nullopt));
+  EXPECT_EQ(db.get("t/b", {.revision = won.revision - 1}), "2");
+  EXPECT_THAT(keys_of(db.scan("t/", {.reverse = true, .revision = won.revision - 1})),
+              testing::ElementsAre("t/b", "t/a"));
+  EXPECT_EQ(db.count("t/"), 2U);
+  EXPECT_EQ(db.remove_prefix("t/"), 2U);
+  const auto changes = db.history("t/a");
+  ASSERT_EQ(changes.size(), 3U);
+  EXPECT_TRUE(changes[0].deleted);
+  EXPECT_EQ(db.get("t/a", {.at = changes[2].time}), "1");
+  EXPECT_EQ(db.history(op::prefix("t/"), {.after = won.revision}).size(), 2U);
+}
+
+TEST(InstalledClient, RunsATransactionAgainIfAKeyAppearsInItsRange) {
+  Client db("cluster.yaml");
+  int runs = 0;
+  db.transact([&](paxledger::Transaction& txn) {
+    const std::size_t seats = txn.scan(paxledger::op::prefix("seat/")).size();
+    if (++runs == 1) db.put("seat/1", "");
+    txn.put("seats", std::to_string(seats) + txn.get("seats").value_or(""));
+  });
+  EXPECT_EQ(runs, 2);
+  EXPECT_EQ(db.get("seats"), "1");
+}
+
 TEST(InstalledClient, StoresAnyBytes) {
   Client db("cluster.yaml");
   const std::string key("k\0\xff", 3);

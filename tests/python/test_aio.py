@@ -65,6 +65,24 @@ def test_a_cancelled_wait_leaves_the_request_to_end_by_itself(db: paxledger.Clie
     run(body)
 
 
+def test_calls_that_are_cancelled_around_their_turn_pass_it_on(db: paxledger.Client) -> None:
+    async def body() -> None:
+        async def put_and_cancel() -> None:
+            await adb.put("a", "v")  # this has just given its turn to the second
+            for put in puts[:3]:
+                put.cancel()
+
+        async with AsyncClient(db.endpoints, pending_max=1) as adb:
+            first = asyncio.ensure_future(put_and_cancel())
+            puts = [asyncio.ensure_future(adb.put(f"k{n}", "v")) for n in range(6)]
+            await asyncio.sleep(0)
+            puts[4].cancel()
+            await asyncio.wait([first, *puts], timeout=30)
+            assert puts[3].result() < puts[5].result() < await adb.put("b", "v")
+
+    run(body)
+
+
 def test_wait_for_ends_in_time_and_the_client_still_works(silent: str) -> None:
     async def body() -> None:
         async with AsyncClient(silent) as adb:

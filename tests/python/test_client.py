@@ -18,7 +18,7 @@ from cluster import Cluster
 from cluster_fixtures import MakeCluster
 from paxledger import audit
 from paxledger.operations import BlockReader, ChainPage
-from waiting import scaled
+from waiting import scaled, wait_until
 
 # ---- reads and writes
 
@@ -179,6 +179,24 @@ def test_more_futures_than_may_be_pending_wait_for_their_turn(db: paxledger.Clie
         done, pending = wait(futures, timeout=60)
         assert (len(done), len(pending)) == (300, 0)
     assert len(list(db.scan("k"))) == 300
+
+
+@pytest.mark.parametrize("is_done", [False, True])
+def test_a_future_behaves_alike_whenever_it_is_first_looked_at(db, is_done) -> None:
+    puts = [db.futures.put(f"k{number}", "v") for number in range(500)]
+    refused = db.futures.put("k", "v", if_revision=1 << 40)
+    if is_done:
+        wait_until("all are done", lambda: all(each.done() for each in (*puts, refused)))
+    called = []
+    for put in puts[::2]:
+        put.add_done_callback(called.append)
+    assert sorted(map(id, futures.as_completed(puts, timeout=60))) == sorted(map(id, puts))
+    wait_until("all are called", lambda: len(called) >= 250)
+    assert sorted(map(id, called)) == sorted(map(id, puts[::2]))
+    assert len({put.result() for put in puts}) == 500
+    assert "finished returned int" in repr(puts[1]) and puts[3].exception() is None
+    with pytest.raises(paxledger.CompareFailed):
+        refused.result()
 
 
 def test_ctrl_c_while_futures_begin_leaves_the_client_usable(db: paxledger.Client) -> None:

@@ -245,7 +245,7 @@ def test_more_keys_than_one_scan_gives_are_counted(cluster: Cluster, page: Page)
     expect(count).to_have_text("1–6 of 1,100 keys")
     assert client.put(b"0x", b"").ok
     page.get_by_label("Key").fill("0")
-    expect(count).to_have_text("1–6 of more than 1,000 keys found")
+    expect(count).to_have_text("1–6 of 1,001 keys found")
 
 
 @pytest.mark.parametrize("fault", ["Kill", "Pause", "Isolate"])
@@ -333,10 +333,31 @@ def test_the_browser_computes_hashes_and_shows_a_forgery(cluster: Cluster, page:
     expect(forged).to_have_count(0)
 
 
+def test_a_key_shows_its_versions_and_their_difference(cluster: Cluster, page: Page) -> None:
+    for value in ('{"a":1,"b":"<i>"}', '{"a":1,"b":"<b>"}'):
+        cluster.json("put", "config", value)
+    cluster.json("put", "config", "666", "--if-revision", 1, code=3)
+    button(page, "Transaction").click()
+    for key in ("other", "config"):
+        page.get_by_label("Key").fill(key)
+        page.get_by_label("Value").fill('{"a":2,"b":"<b>"}')
+        button(page, "Put").click()
+    assert cluster.json("scan", "--count")["count"] == 1
+    button(page, "Commit 2").click()
+    expect(page.locator(".data output")).to_have_text("2 writes committed, revision 3")
+    button(page, "History").click()
+    expect(page.locator(".version")).to_have_count(3)
+    changed = page.locator(".difference del, .difference ins")
+    expect(changed).to_have_text(['\u2212 "a":1,', '+ "a":2,'])
+    page.get_by_label("Compare revision 1").check()
+    expect(changed).to_have_text(['\u2212 "b":"<i>"}', '+ "b":"<b>"}'])
+    expect(open_block(page, "other")).to_contain_text("revision 3, 2 keys")
+
+
 def test_the_console_starts_anew(
     cluster: Cluster, console: Console, open_console: OpenConsole, page: Page
 ) -> None:
-    notice = page.get_by_text("The console does not answer.")
+    notice = page.get_by_text("The console does not answer. Trying again")
     console.close()
     expect(notice).to_be_visible()
     cluster.command("fault", "kill", 3)

@@ -41,9 +41,10 @@ def test_the_example_of_the_guide_needs_nothing_but_the_installation(
 
 def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefix: Path) -> None:
     headers = sorted((prefix / "include").rglob("*.*"))
-    assert [each.name for each in headers] == ["client.hpp", "errors.hpp"]
+    assert [each.name for each in headers] == ["client.hpp", "errors.hpp", "transaction.hpp"]
     text = "".join(each.read_text(encoding="utf-8") for each in headers)
-    assert re.findall(r"#include (?!<\w+>)(.*)", text) == ['"paxledger/errors.hpp"']
+    own = {f'"paxledger/{each.name}"' for each in headers}
+    assert set(re.findall(r"#include (?!<\w+>)(.*)", text)) < own
     strict = ("-Wall", "-Wextra", "-Wpedantic", "-Werror")
     client = ("-include", "paxledger/client.hpp", "-x", "c++", "/dev/null")
     output("c++", "-std=c++17", "-fsyntax-only", *strict, "-I", prefix / "include", *client)

@@ -82,7 +82,7 @@ def test_a_notebook_is_stored_with_the_outputs_of_a_run_from_top_to_bottom(noteb
     assert outputs
     assert not [output for output in outputs if output.output_type == "error"]
     assert not [output for output in outputs if output.get("name") == "stderr"]
-    if notebook.name != "06_catch_a_forger.ipynb":
+    if notebook.name not in ("06_catch_a_forger.ipynb", "07_who_changed_it.ipynb"):
         assert any("image/png" in output.get("data", {}) for output in outputs), "a picture"
 
 

@@ -33,7 +33,7 @@ def links(file: Path) -> list[str]:
     text = file.read_text(encoding="utf-8")
     if file.suffix == ".ipynb":
         text = "\n".join("".join(cell["source"]) for cell in cells(file, "markdown"))
-    prose = re.sub(r"^```.*?^```$", "", text, flags=re.M | re.S)
+    prose = re.sub(r"^```.*?^```$|`[^`\n]*`", "", text, flags=re.M | re.S)
     return re.findall(r"(?:\]\(|src=\"|href=\")(?!https?:)([^)\"#\s]+)", prose)
 
 

@@ -76,6 +76,7 @@ def test_a_scan_sees_one_state_during_writes(make_cluster: MakeCluster, verify: 
         writer.result()
         slow = db.scan(verify=verify)
         next(slow)
+        db.close()  # fetches the rest
         cluster.kill()
         assert len(list(slow)) == 9
 

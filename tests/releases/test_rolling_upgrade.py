@@ -117,6 +117,17 @@ def test_a_new_client_works_with_an_old_cluster(make_cluster, old):
     assert cluster.json("verify")["ok"]
     refused = cluster.command("put", "large", "-", input_text="x" * (2 << 20))
     assert refused.returncode != 0 and "the limit is" in refused.stderr
+    assert cluster.json("scan")["items"] == [{"key": "k", "value": "v", "revision": 1}]
+    assert "unknown" in cluster.command("log").stdout
+    for arguments in (["history", "k"], ["scan", "--count"], ["delete", "--prefix", "k"]):
+        assert "needs Paxledger 0.2 or later" in cluster.command(*arguments).stderr
+
+    # One new node serves reads, and says which nodes keep transactions back.
+    assert cluster.node(3).stop() == 0
+    cluster.node(3).daemon = DAEMON
+    cluster.node(3).start().wait_ready()
+    assert [change["value"] for change in cluster.json("history", "k")["changes"]] == ["v"]
+    assert "a transaction needs" in cluster.command("delete", "--prefix", "k").stderr
 
 
 def test_an_old_client_works_with_a_new_cluster(make_cluster, old):

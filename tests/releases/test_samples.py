@@ -54,6 +54,20 @@ def after_the_upgrade(item):
     return {**others, "key_base64": base64.b64encode(key)}
 
 
+def check_history(folder, expected):
+    """The newest change of each key is what it has, also in blocks that are older than outcomes."""
+    answer = json.loads(folder.run("history", "--prefix", "", "-o", "json").stdout)
+    newest = {as_bytes(change, "key"): change for change in reversed(answer.get("changes", []))}
+    kept = {key: change for key, change in newest.items() if not change["deleted"]}
+    if "error" in answer:
+        assert answer["error"] == "pruned" and folder.json("verify")["chains"][0]["first_block"] > 1
+        expected = {
+            "items": [item for item in expected["items"] if as_bytes(item, "key") in newest]
+        }
+    check_items(kept.values(), expected)
+    assert folder.json("verify", "--outcomes")["ok"]
+
+
 def check_cluster(folder, expected):
     assert audit.main([str(folder.path / "data")]) == 0
     assert folder.json("verify", "--data-dir", "data")["ok"]
@@ -72,6 +86,7 @@ def check_cluster(folder, expected):
         shutil.copy(folder.path / expected["trust_file"], folder.path / "data/client.trust")
         check_items(folder.json("scan", "--verify")["items"], expected)
         folder.json("get", "counter", "--verify", "--keys", expected["keys"])
+    check_history(folder, expected)
     check_it_serves(folder, expected)
 
 

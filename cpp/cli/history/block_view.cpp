@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "cli/terminal/escape.hpp"
@@ -11,31 +12,110 @@
 
 namespace paxledger::cli {
 
-std::string operation_text(std::string_view bytes, bool full) {
-  const auto command = kv::parse_command(bytes);
-  if (!command) return fmt::format("unknown command ({})", format_size(bytes.size()));
-  return kv::text_of(*command,
-                     [full](std::string_view part) { return full ? escape(part) : shorten(part); });
-}
+namespace {
 
-Json operation_json(std::string_view bytes) {
-  const auto command = kv::parse_command(bytes);
-  const kv::Fields fields = command
-                                ? kv::fields_of(*command)
-                                : kv::Fields{{"kind", std::string("unknown")}, {"bytes", bytes}};
-  Json json;
+constexpr std::size_t kOperationsShown = 4;
+
+Json fields_json(const kv::Fields& fields) {
+  Json json = Json::object();
   for (const kv::Field& field : fields) {
     const std::string name(field.name);
-    if (const auto* const any_bytes = std::get_if<std::string_view>(&field.value)) {
-      set_bytes(json, name, *any_bytes);
-    } else {
-      std::visit([&](const auto& value) { json[name] = value; }, field.value);
-    }
+    const auto add = [&]<class Value>(const Value& value) {
+      if constexpr (std::is_same_v<Value, std::string_view>) {
+        set_bytes(json, name, value);
+      } else if constexpr (std::is_same_v<Value, std::vector<kv::Fields>>) {
+        Json& list = json[name] = Json::array();
+        for (const kv::Fields& item : value) list.push_back(fields_json(item));
+      } else {
+        json[name] = value;
+      }
+    };
+    std::visit(add, field.value);
   }
   return json;
 }
 
-Json block_json(const ledger::Block& block) {
+Json outcome_json(const kv::Outcome& outcome, bool is_transaction) {
+  Json json{{"result", outcome.repeated ? "repeated" : to_string(outcome.code)}};
+  if (outcome.revision != Revision(0))
+    json.update({{"revision", outcome.revision.value()}, {"changes", outcome.changes}});
+  if (is_transaction && outcome.code == ErrorCode::ok && !outcome.repeated)
+    json["succeeded"] = outcome.succeeded();
+  if (outcome.choices.size() > 1) {
+    json["nested"] = std::vector<bool>(outcome.choices.begin() + 1, outcome.choices.end());
+  }
+  if (!outcome.user.empty()) json["user"] = printable(outcome.user, SIZE_MAX);
+  return json;
+}
+
+// decode_block() has checked them.
+std::vector<std::string_view> commands_of(const ledger::Block& block) {
+  return *ledger::split_ops(block.ops.view(), block.header.op_count);
+}
+
+// A row for each operation; the first one has the block too.
+Rows block_rows(const ledger::Block& block, const client::Outcomes& outcomes,
+                const BlockLister& lister) {
+  const bool full = lister.full;
+  const auto commands = commands_of(block);
+  Rows rows;
+  const auto add_row = [&](std::string operation, std::string outcome = {}, std::string user = {}) {
+    rows.push_back({"", "", "", "", "", std::move(operation)});
+    if (lister.with_outcomes)
+      rows.back().insert(rows.back().end(), {std::move(outcome), std::move(user)});
+  };
+  std::size_t left_out = 0;
+  for (std::size_t i = 0; i < commands.size(); ++i) {
+    if (lister.hides_housekeeping && is_housekeeping(commands[i])) continue;
+    if (!full && rows.size() == kOperationsShown) {
+      ++left_out;
+    } else if (outcomes) {
+      add_row(operation_text(commands[i], full), (*outcomes)[i].text(),
+              escape((*outcomes)[i].user));
+    } else {
+      add_row(operation_text(commands[i], full), "unknown");
+    }
+  }
+  if (left_out > 0) add_row(fmt::format("… {} more", left_out));
+  if (rows.empty()) add_row("no-op");
+  const std::size_t digits = full ? std::string::npos : kHashDigits;
+  const std::array head{std::to_string(block.header.height.value()),
+                        format_time(block.header.proposal.timestamp.microseconds()),
+                        block.hash.hex().substr(0, digits),
+                        block.header.previous.hex().substr(0, digits),
+                        std::to_string(block.header.nonce)};
+  std::ranges::copy(head, rows.front().begin());
+  return rows;
+}
+
+}  // namespace
+
+bool is_housekeeping(std::string_view bytes) {
+  const auto command = kv::parse_command(bytes);
+  return command && kv::sender_of(command->operation) != kv::Sender::writer &&
+         kv::sender_of(command->operation) != kv::Sender::administrator;
+}
+
+bool is_housekeeping(const ledger::Block& block) {
+  return std::ranges::all_of(commands_of(block),
+                             [](std::string_view command) { return is_housekeeping(command); });
+}
+
+std::string operation_text(std::string_view bytes, bool full) {
+  const auto command = kv::parse_command(bytes);
+  if (!command) return fmt::format("unknown command ({})", format_size(bytes.size()));
+  return kv::text_of(
+      *command, [full](std::string_view part) { return full ? escape(part) : shorten(part); },
+      full ? SIZE_MAX : kOperationsShown);
+}
+
+Json operation_json(std::string_view bytes) {
+  const auto command = kv::parse_command(bytes);
+  return fields_json(command ? kv::fields_of(*command)
+                             : kv::Fields{{"kind", std::string("unknown")}, {"bytes", bytes}});
+}
+
+Json block_json(const ledger::Block& block, const client::Outcomes& outcomes) {
   Json json{{"height", block.header.height.value()},
             {"time", format_time(block.header.proposal.timestamp.microseconds())},
             {"hash", block.hash.hex()},
@@ -43,41 +123,34 @@ Json block_json(const ledger::Block& block) {
             {"nonce", block.header.nonce},
             {"work_bits", block.header.work_bits},
             {"operations", Json::array()}};
-  // decode_block() has checked the commands.
-  const auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
-  for (const std::string_view command : *commands) {
-    json["operations"].push_back(operation_json(command));
+  Json& operations = json["operations"];
+  for (const std::string_view command : commands_of(block)) {
+    Json operation = operation_json(command);
+    if (outcomes)
+      operation["outcome"] =
+          outcome_json((*outcomes)[operations.size()], operation["kind"] == "transaction");
+    operations.push_back(std::move(operation));
   }
   return json;
 }
 
-Rows block_rows(const ledger::Block& block, bool full) {
-  constexpr std::size_t kOperationsShown = 4;
-  Rows rows;
-  const std::size_t digits = full ? std::string::npos : kHashDigits;
-  const auto commands = *ledger::split_ops(block.ops.view(), block.header.op_count);
-  const std::size_t shown = full ? commands.size() : std::min(commands.size(), kOperationsShown);
-  rows.push_back({std::to_string(block.header.height.value()),
-                  format_time(block.header.proposal.timestamp.microseconds()),
-                  block.hash.hex().substr(0, digits), block.header.previous.hex().substr(0, digits),
-                  std::to_string(block.header.nonce),
-                  commands.empty() ? "no-op" : operation_text(commands.front(), full)});
-  for (std::size_t i = 1; i < shown; ++i) {
-    rows.push_back({"", "", "", "", "", operation_text(commands[i], full)});
+Result<void> BlockLister::operator()(const ledger::Block& block, client::Outcomes outcomes) {
+  if (hides_housekeeping && is_housekeeping(block)) return {};
+  if (outcomes && configuration != nullptr) {
+    for (kv::Outcome& outcome : *outcomes) outcome.user = configuration->user_name(outcome.user);
   }
-  if (shown < commands.size()) {
-    rows.push_back({"", "", "", "", "", fmt::format("… {} more", commands.size() - shown)});
-  }
-  return rows;
-}
-
-Result<void> BlockLister::operator()(const ledger::Block& block) {
   if (json) {
-    listing->add_item(block_json(block));
+    Json item = block_json(block, outcomes);
+    const auto commands = commands_of(block);
+    for (std::size_t i = commands.size(); hides_housekeeping && i-- > 0;) {
+      if (is_housekeeping(commands[i])) item["operations"].erase(i);
+    }
+    listing->add_item(item);
   } else {
-    if (blocks == 0)
-      listing->add_row({"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"});
-    for (auto& row : block_rows(block, full)) listing->add_row(std::move(row));
+    std::vector<std::string> titles{"HEIGHT", "TIME", "HASH", "PREVIOUS", "NONCE", "OPERATIONS"};
+    if (with_outcomes) titles.insert(titles.end(), {"OUTCOME", "USER"});
+    if (blocks == 0) listing->add_row(std::move(titles));
+    for (auto& row : block_rows(block, outcomes, *this)) listing->add_row(std::move(row));
   }
   ++blocks;
   return listing->flush_if_large();

@@ -9,6 +9,8 @@
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/json.hpp"
 #include "cli/terminal/listing.hpp"
+#include "client/block_reader.hpp"
+#include "config/configuration.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::cli {
@@ -16,20 +18,24 @@ namespace paxledger::cli {
 // E.g. `put alice "555-0100"`. Long keys and values are cut unless `full`.
 [[nodiscard]] std::string operation_text(std::string_view command, bool full);
 
-// A row for each operation; the first one has the block too.
-[[nodiscard]] Rows block_rows(const ledger::Block& block, bool full);
+// Whether no client asked to read or write keys with it.
+[[nodiscard]] bool is_housekeeping(std::string_view command);
+[[nodiscard]] bool is_housekeeping(const ledger::Block& block);
 
 // Adds blocks to a listing, and the titles before the first. Errors: io.
 struct BlockLister {
   Listing* listing = nullptr;
   bool json = false;
   bool full = false;
+  bool with_outcomes = false;
+  bool hides_housekeeping = false;
+  const config::Configuration* configuration = nullptr;  // if set, names the nodes among the users
   std::uint64_t blocks = 0;
 
-  Result<void> operator()(const ledger::Block& block);
+  Result<void> operator()(const ledger::Block& block, client::Outcomes outcomes = {});
 };
 
 [[nodiscard]] Json operation_json(std::string_view command);
-[[nodiscard]] Json block_json(const ledger::Block& block);
+[[nodiscard]] Json block_json(const ledger::Block& block, const client::Outcomes& outcomes = {});
 
 }  // namespace paxledger::cli

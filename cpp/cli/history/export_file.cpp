@@ -10,6 +10,7 @@
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "cli/history/block_view.hpp"
+#include "cli/history/outcome_check.hpp"
 #include "compat/old_export.hpp"
 #include "ledger/chain.hpp"
 
@@ -27,23 +28,46 @@ bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
   return true;
 }
 
-// The size of the block in a line, once it is appended to the chain.
-Result<std::uint64_t> append_line(ledger::Chain& chain, Height first, const std::string& line) {
-  const Json json = parse(line);
+// Removes them from a line, and returns how many it had.
+std::size_t take_outcomes(Json& line) {
+  std::size_t count = 0;
+  if (!line.contains("operations") || !line["operations"].is_array()) return count;
+  for (Json& operation : line["operations"])
+    count += operation.is_object() ? operation.erase("outcome") : 0;
+  return count;
+}
+
+// The size of the block in a line, once it is appended to the chain. `check` is null if the
+// outcomes cannot be derived.
+Result<std::uint64_t> append_line(ledger::Chain& chain, OutcomeCheck* check, ExportSummary& summary,
+                                  const std::string& line) {
+  Json json = parse(line);
   if (!json.is_object()) return Error{ErrorCode::damaged, "it is not one JSON object"};
   const auto bytes = from_hex(get_or(json, "bytes", std::string()));
   if (!bytes) return Error{ErrorCode::damaged, "`bytes` is not hexadecimal"};
   const auto block = ledger::decode_block(SharedBytes(*bytes));
   if (!block) return block.error();
   // People read the other fields, so none may tell something else than the block.
+  const Json told = json.value("operations", Json());
+  const bool has_outcomes = take_outcomes(json) > 0;
   const Json expected = block_json(*block);
   for (const auto& [name, value] : expected.items()) {
-    const auto told = json.find(name);
-    if (told == json.end() || nlohmann::json(*told) != nlohmann::json(value)) {
+    const auto member = json.find(name);
+    if (member == json.end() || nlohmann::json(*member) != nlohmann::json(value)) {
       return Error{ErrorCode::damaged, "`" + name + "` does not match `bytes`"};
     }
   }
-  if (auto linked = link_exported(chain, first, *block); !linked) return linked.error();
+  ledger::Chain longer = chain;
+  if (auto linked = link_exported(longer, summary.first, *block); !linked) return linked.error();
+  if (!has_outcomes) summary.outcomes_missing += block->header.op_count;
+  if (has_outcomes && check == nullptr) summary.outcomes_unchecked += block->header.op_count;
+  const auto derived = check == nullptr ? client::Outcomes() : check->derive(*block);
+  if (!derived) return derived.error();
+  if (has_outcomes && *derived &&
+      nlohmann::json(told) != nlohmann::json(block_json(*block, *derived)["operations"])) {
+    return Error{ErrorCode::damaged, "an `outcome` is not what follows from the blocks"};
+  }
+  chain = longer;
   return bytes->size();
 }
 
@@ -62,8 +86,9 @@ Result<void> link_exported(ledger::Chain& chain, Height first, const ledger::Blo
   return chain.append(block);
 }
 
-void write_export_block(std::ostream& out, const ledger::Block& block) {
-  Json json = block_json(block);
+void write_export_block(std::ostream& out, const ledger::Block& block,
+                        const client::Outcomes& outcomes) {
+  Json json = block_json(block, outcomes);
   json["bytes"] = to_hex(ledger::encode_block(block));
   out << dump(json) << "\n";
 }
@@ -92,17 +117,21 @@ Result<ExportSummary> verify_export(std::istream& in) {
   if (!is_old) {
     summary.first = std::max(Height(1), Height(get_or(header, "first_block", std::uint64_t{1})));
   }
-  ledger::Chain chain(ledger::cluster_id(get_or(header, "cluster", std::string())));
+  const ClusterId cluster = ledger::cluster_id(get_or(header, "cluster", std::string()));
+  ledger::Chain chain(cluster);
+  OutcomeCheck check(cluster);
+  const bool can_check = !is_old && summary.first == Height(1);
   compat::OldHead old{.hash = chain.hash()};
   while (next_line(in, line, number)) {
     const auto size = is_old ? compat::append_old_export_line(old, line)
-                             : append_line(chain, summary.first, line);
+                             : append_line(chain, can_check ? &check : nullptr, summary, line);
     if (!size) {
       summary.problem = fmt::format("line {}: {}", number, size.error().message);
       break;
     }
     summary.bytes += *size;
   }
+  if (version == 1) summary.outcomes_missing = 0;  // that version has none
   if (in.bad()) return Error{ErrorCode::io, "cannot read the whole file"};
   if (is_old) chain = ledger::Chain(old.height, old.hash);
   summary.height = std::max(chain.height(), Height(summary.first.value() - 1));

@@ -4,7 +4,8 @@
 //   header := {"paxledger_chain": 2, "cluster": name, "last_block": n [, "first_block": n]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
-// Only `bytes` (ledger/block.hpp) is verified; all else follows from it. Version 1 is the same if
+// Only `bytes` (ledger/block.hpp) is verified; all else follows from it, and the outcomes from all
+// blocks since the first. Version 1 is the same if
 // its header has `last_block`, and otherwise that of compat/old_export.hpp.
 #pragma once
 
@@ -15,13 +16,15 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "client/block_reader.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
 
 namespace paxledger::cli {
 
 void write_export_header(std::ostream& out, std::string_view cluster, Height first, Height last);
-void write_export_block(std::ostream& out, const ledger::Block& block);
+void write_export_block(std::ostream& out, const ledger::Block& block,
+                        const client::Outcomes& outcomes = {});
 
 // Appends a block of an export that starts at `first`. The link to a pruned block is not checked.
 Result<void> link_exported(ledger::Chain& chain, Height first, const ledger::Block& block);
@@ -32,9 +35,13 @@ struct ExportSummary {
   Height height;
   Digest hash;
   std::uint64_t bytes = 0;
+  // Operations without an outcome, and those whose outcome cannot be checked.
+  std::uint64_t outcomes_missing = 0;
+  std::uint64_t outcomes_unchecked = 0;
   std::string problem;  // "line 4: …" if not the whole file is intact
 };
-// Checks every block and its link to the previous one. Errors: io, configuration (newer version).
+// Checks every block its link to the previous one, and its outcomes. Errors: io, configuration
+// (newer version).
 [[nodiscard]] Result<ExportSummary> verify_export(std::istream& in);
 
 }  // namespace paxledger::cli

@@ -14,7 +14,9 @@ namespace paxledger::cli {
 FileKind kind_of_file(std::string_view start) {
   if (start.empty()) return FileKind::empty;
   if (is_backup(start)) return FileKind::backup;
-  if (start.starts_with(client::kReceiptMagic)) return FileKind::receipt;
+  if (start.starts_with(client::kReceiptMagic) ||
+      start.starts_with(client::kTransactionReceiptMagic))
+    return FileKind::receipt;
   if (start.starts_with("paxledger/backup/")) return FileKind::decompressed_backup;
   if (start.starts_with("\x1f\x8b")) return FileKind::gzip;
   const std::string text = decode_text(start);

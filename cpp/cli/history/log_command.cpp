@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iostream>
 #include <memory>
 #include <utility>
 
@@ -30,6 +31,7 @@ struct LogArguments {
   std::uint64_t last = 10;  // without `from`
   bool full = false;
   bool before_upgrade = false;
+  bool hides_housekeeping = false;
 };
 
 // From the files of this machine, which are read twice: first to check them, and for the height.
@@ -58,13 +60,47 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
   return listing.finish();
 }
 
+// A node that has all acknowledged writes; else any, with a warning.
+client::CallOptions fresh_source(client::Client& client, const client::CallOptions& call) {
+  const client::ChainSource source = client::find_chain_source(client, call);
+  const ErrorCode code = source.is_fresh ? ErrorCode::ok : source.is_fresh.error().code;
+  if (code == ErrorCode::no_quorum || code == ErrorCode::timeout || code == ErrorCode::repairing) {
+    std::cerr << "warning: no majority confirms that this chain has the newest writes\n";
+  }
+  return source.call;
+}
+
+// The height from which on `count` blocks up to `last` are not housekeeping; at least `lowest`.
+Result<std::uint64_t> find_first_shown(client::Client& client, const client::CallOptions& call,
+                                       std::uint64_t lowest, std::uint64_t last,
+                                       std::uint64_t count) {
+  constexpr std::uint64_t kStepMax = 1 << 16;
+  for (std::uint64_t step = std::min(count, kStepMax); last >= lowest;
+       step = std::min(2 * step, kStepMax)) {
+    const std::uint64_t first = std::max(lowest, last - std::min(last, step) + 1);
+    std::vector<std::uint64_t> shown;
+    const auto read = read_blocks(client, call, Height(first), Height(last),
+                                  [&](const ledger::Block& block, const auto& /*outcomes*/) {
+                                    if (!is_housekeeping(block))
+                                      shown.push_back(block.header.height.value());
+                                    return Result<void>();
+                                  });
+    if (!read) return read.error();
+    if (shown.size() >= count) return shown[shown.size() - count];
+    count -= shown.size();
+    last = first - 1;
+  }
+  return lowest;
+}
+
 Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
   if (arguments.before_upgrade) return show_old_log(options, arguments);
   auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.node);
+  auto call = connection->call_to(arguments.node);
   if (!call) return call.error();
   client::Client& client = *connection->client;
+  call = fresh_source(client, *call);
   const auto head = read_height(client, *call);
   if (!head) return head.error();
   const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
@@ -72,12 +108,21 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   if (!oldest) return oldest.error();
   // If --to names a pruned block, let the node say so.
   const std::uint64_t lowest = arguments.to ? std::min(oldest->value(), last) : oldest->value();
-  const std::uint64_t first =
+  Result<std::uint64_t> first =
       arguments.from.value_or(std::max(lowest, last - std::min(last, arguments.last) + 1));
-  Listing listing(options);
+  if (arguments.hides_housekeeping && !arguments.from)
+    first =
+        find_first_shown(client, *call, std::max<std::uint64_t>(lowest, 1), last, arguments.last);
+  if (!first) return first.error();
+  Listing listing(options, Listing::Lines::allowed);
   listing.open({{"head", head->value()}}, "blocks");
-  BlockLister lister{&listing, options.json(), arguments.full};
-  const auto read = read_blocks(client, *call, Height(first), Height(last), std::ref(lister));
+  BlockLister lister{&listing,
+                     options.json(),
+                     arguments.full,
+                     true,
+                     arguments.hides_housekeeping,
+                     connection->configuration ? &*connection->configuration : nullptr};
+  const auto read = read_blocks(client, *call, Height(*first), Height(last), std::ref(lister));
   if (!read) return listing.fail(read.error());
   listing.close();
   if (lister.blocks == 0) {
@@ -90,9 +135,12 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
                               const std::optional<std::uint32_t>& node) {
   auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto endpoints = connection->select(node);
+  const auto any = connection->call_to(node);
+  if (!any) return any.error();
+  auto endpoints = connection->select(node);
   if (!endpoints) return endpoints.error();
   // All blocks come from one node, so that they belong to one history.
+  if (const auto fresh = fresh_source(*connection->client, *any).endpoint) *endpoints = {*fresh};
   const auto answers = connection->ask("status", *endpoints);
   const auto found = std::find_if(answers.begin(), answers.end(),
                                   [](const client::Outcome& answer) { return answer.ok(); });
@@ -113,12 +161,13 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
   write_export_header(output->stream(), cluster, *first, *head);
   ledger::Chain chain(ledger::cluster_id(cluster));
   const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
-  const auto write = [&](const ledger::Block& block) -> Result<void> {
+  const auto write = [&](const ledger::Block& block,
+                         const client::Outcomes& outcomes) -> Result<void> {
     if (auto linked = link_exported(chain, *first, block); !linked) return linked;
     if (!fills_terminal) {
       show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head->value()));
     }
-    write_export_block(output->stream(), block);
+    write_export_block(output->stream(), block, outcomes);
     return output->check();
   };
   auto done = read_blocks(*connection->client, call, *first, *head, write);
@@ -151,6 +200,10 @@ void add_log_commands(CommandLine& line) {
   log_app
       ->add_flag("--before-upgrade", log->before_upgrade, "Show the chain that `upgrade` has kept")
       ->excludes("--node");
+  log_app
+      ->add_flag("--no-housekeeping", log->hides_housekeeping,
+                 "Hide sessions, checkpoints, no-ops and changes of the cluster")
+      ->excludes("--before-upgrade");
 
   const auto file = std::make_shared<std::string>();
   auto* export_app = line.add(

@@ -31,7 +31,7 @@ bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
   const auto read = client::read_blocks(
       *connection.client, {.endpoint = static_cast<std::size_t>(leader - nodes.begin())},
       std::max(file.first, oldest), std::min(file.last, newest),
-      [&](const ledger::Block& block) -> Result<void> {
+      [&](const ledger::Block& block, const client::Outcomes& /*outcomes*/) -> Result<void> {
         hashes.insert(block.hash);
         return {};
       });

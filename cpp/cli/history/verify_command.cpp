@@ -10,9 +10,11 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/history/block_view.hpp"
 #include "cli/history/divergence.hpp"
 #include "cli/history/export_file.hpp"
 #include "cli/history/file_kind.hpp"
+#include "cli/history/outcome_check.hpp"
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/progress.hpp"
@@ -31,6 +33,9 @@ namespace {
 // A node reads its whole chain from its disk.
 constexpr auto kVerifyTimeout = std::chrono::minutes(10);
 
+constexpr std::string_view kOutcomesUnchecked =
+    "the outcomes are NOT checked: that needs all blocks from the first on";
+
 // The chain of a node, a data directory or an export.
 struct VerifiedChain {
   std::string name;
@@ -43,6 +48,7 @@ struct VerifiedChain {
   std::string head;
   Json problems = Json::array();
   Json repair;
+  std::vector<std::string> notes;  // what was not checked
 
   void add_problem(const char* kind, std::uint64_t at, const std::string& text) {
     verdict = kind;
@@ -133,6 +139,8 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
                     format_size(chain.bytes)});
     if (chain.first > 1)
       details += fmt::format("{}: the blocks below {} are pruned\n", chain.name, chain.first);
+    for (const std::string& note : chain.notes)
+      details += fmt::format("{}: {}\n", chain.name, note);
     if (!chain.error.empty()) details += fmt::format("{}: {}\n", chain.name, chain.error);
     for (const Json& problem : chain.problems) {
       const auto file = get_or(problem, "file", std::string());
@@ -161,6 +169,7 @@ ExitCode print_chains(const CommonOptions& options, const std::vector<VerifiedCh
                                         {"head", chain.head},
                                         {"problems", chain.problems}});
     if (!chain.error.empty()) json["error"] = chain.error;
+    if (!chain.notes.empty()) json["notes"] = chain.notes;
     if (!chain.repair.is_null()) json["repair"] = chain.repair;
   }
   const auto any = [&](std::string_view verdict) {
@@ -257,6 +266,9 @@ Result<ExitCode> verify_history(const CommonOptions& options, net::InputFile& fi
   chain.blocks = chain.height + 1 - chain.first;
   chain.bytes = summary->bytes;
   chain.head = summary->hash.hex();
+  if (summary->outcomes_missing > 0)
+    chain.notes.push_back(fmt::format("{} operations have no outcome", summary->outcomes_missing));
+  if (summary->outcomes_unchecked > 0) chain.notes.emplace_back(kOutcomesUnchecked);
   if (!summary->problem.empty()) {
     chain.add_problem("damaged", summary->height.value() + 1, summary->problem);
   }
@@ -269,6 +281,7 @@ struct VerifyArguments {
   std::string history;   // a file of `paxledger export`
   std::string file;      // a receipt, a backup, or one of those two
   std::string keys;      // a cluster.pub
+  bool outcomes = false;
 };
 
 Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFile& file,
@@ -286,15 +299,24 @@ Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFil
   if (!write) return write.error();
   const std::string time = format_time(write->time.microseconds());
   Json json{{"ok", true}};
-  set_bytes(json, "key", write->key);
-  set_bytes(json, "value", write->value);
+  std::string what = fmt::format("put {} {}", escape(write->key), shorten(write->value));
+  if (write->key.empty()) {
+    kv::TransactionWriter writes;
+    for (ByteReader in(write->value); !in.empty();) writes.then(kv::read_step(in));
+    const std::string command =
+        kv::encode_command({kv::Transaction{writes.encode()}, SessionId(1), Sequence(1)});
+    json["writes"] = operation_json(command)["then"];
+    what = operation_text(command, true);
+  } else {
+    set_bytes(json, "key", write->key);
+    set_bytes(json, "value", write->value);
+  }
   json["revision"] = write->revision.value();
   json["height"] = write->height.value();
   json["time"] = time;
-  return print(
-      options, json,
-      fmt::format("valid receipt: put {} {}, revision {}, block {}, {}", escape(write->key),
-                  shorten(write->value), write->revision.value(), write->height.value(), time));
+  return print(options, json,
+               fmt::format("valid receipt: {}, revision {}, block {}, {}", what,
+                           write->revision.value(), write->height.value(), time));
 }
 
 // Verifies a file as what it is.
@@ -309,7 +331,8 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
   auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
   const auto start = file ? file->peek(kFileStartBytes) : file.error();
   if (!start) return start.error();
-  if (auto known = check_version(*start, client::kReceiptMagic); !known) return known.error();
+  if (auto known = check_version(*start, client::kTransactionReceiptMagic); !known)
+    return known.error();
   const FileKind kind = kind_of_file(*start);
   if (kind == FileKind::history && !arguments.keys.empty()) {
     return Error{ErrorCode::configuration,
@@ -329,6 +352,36 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
           is_history ? "a file of `paxledger export`" : "a receipt, a backup or an export")};
 }
 
+// Compares the outcomes that a node tells with those that follow from its blocks.
+void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain& chain) {
+  if (chain.verdict != "intact") return;
+  if (chain.first > 1) return (void)chain.notes.emplace_back(kOutcomesUnchecked);
+  const auto status = connection.ask("status", {endpoint}).front();
+  OutcomeCheck check(
+      ledger::cluster_id(get_or(parse(status.value.view()), "cluster", std::string())));
+  std::uint64_t missing = 0;
+  const auto compare_block = [&](const ledger::Block& block,
+                                 const client::Outcomes& told) -> Result<void> {
+    const std::uint64_t height = block.header.height.value();
+    show_progress(fmt::format("{}: outcomes of block {} of {}", chain.name, height, chain.height));
+    const auto derived = check.derive(block);
+    if (!derived) return derived.error();
+    if (!told) missing += block.header.op_count;
+    if (told && told != *derived && chain.problems.empty()) {
+      chain.add_problem("damaged", height,
+                        fmt::format("the outcomes of block {} are not what follows from the "
+                                    "blocks; stop the node and remove its folder history",
+                                    height));
+    }
+    return {};
+  };
+  const auto read = status.ok() ? read_blocks(*connection.client, {.endpoint = endpoint}, Height(1),
+                                              Height(chain.height), compare_block)
+                                : status.error();
+  if (!read) chain = not_read(chain.name, read.error());
+  if (missing > 0) chain.notes.push_back(fmt::format("{} operations have no outcome", missing));
+}
+
 Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
   if (!arguments.file.empty() || !arguments.history.empty()) return verify_file(options, arguments);
   if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
@@ -344,15 +397,17 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
   }
   const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
     std::string hash;
-    const auto read =
-        read_blocks(*connection->client, {.endpoint = (*endpoints)[i]}, Height(height),
-                    Height(height), [&](const ledger::Block& block) -> Result<void> {
-                      hash = block.hash.hex();
-                      return {};
-                    });
+    const auto read = read_blocks(
+        *connection->client, {.endpoint = (*endpoints)[i]}, Height(height), Height(height),
+        [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
+          hash = block.hash.hex();
+          return {};
+        });
     return read ? Result<std::string>(hash) : Result<std::string>(read.error());
   });
   if (!compared) return compared.error();
+  for (std::size_t i = 0; arguments.outcomes && i < chains.size(); ++i)
+    check_outcomes(*connection, (*endpoints)[i], chains[i]);
   return print_chains(options, chains);
 }
 
@@ -374,6 +429,10 @@ void add_verify_command(CommandLine& line) {
                               "File of `paxledger put --receipt`, `backup` or `export`")
                    ->excludes(node, data_dir)
                    ->excludes("--history");
+  app->add_flag("--outcomes", arguments->outcomes,
+                "Also apply the blocks of each node here, and compare")
+      ->excludes(data_dir, file)
+      ->excludes("--history");
   add_keys_option(line, *app, arguments->keys, "File of `paxledger member keys`")->needs(file);
 }
 

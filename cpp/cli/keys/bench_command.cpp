@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iostream>
 #include <memory>
 #include <utility>
@@ -15,6 +16,10 @@
 
 namespace paxledger::cli {
 namespace {
+
+// In the order of Workload.
+constexpr std::array<std::string_view, 6> kWorkloads = {"put", "get",   "mixed",
+                                                        "txn", "range", "batch"};
 
 struct BenchArguments {
   std::string workload = "put";
@@ -139,9 +144,16 @@ Result<ExitCode> bench(const CommonOptions& options, const BenchArguments& argum
   auto connection = connect(options);
   if (!connection) return connection.error();
   LoadPlan plan = arguments.plan;
-  plan.workload = arguments.workload == "get"     ? Workload::get
-                  : arguments.workload == "mixed" ? Workload::mixed
-                                                  : Workload::put;
+  plan.workload =
+      static_cast<Workload>(std::ranges::find(kWorkloads, arguments.workload) - kWorkloads.begin());
+  // So that a request is never refused at once, and a batch is one transaction.
+  constexpr std::size_t kManyValueBytesMax = 256;
+  if (plan.workload > Workload::mixed &&
+      (plan.keys < kBatchKeys || plan.value_bytes > kManyValueBytesMax)) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("--workload {} needs at least {} keys, and values of at most {} bytes",
+                             arguments.workload, kBatchKeys, kManyValueBytesMax)};
+  }
   // A cluster that cannot serve fails here, before the load.
   const client::Outcome first = fill(*connection->client, plan);
   if (!first.ok()) return report(options, first.error(), first.outcome_unknown);
@@ -162,7 +174,7 @@ void add_bench_command(CommandLine& line) {
   auto* app = line.add(line.app, "bench", "Measure throughput and latency",
                        [=](const CommonOptions& options) { return bench(options, *arguments); });
   app->add_option("--workload,--operation", arguments->workload, "Kind of requests")
-      ->check(CLI::IsMember({"put", "get", "mixed"}));
+      ->check(CLI::IsMember(std::vector<std::string>(kWorkloads.begin(), kWorkloads.end())));
   auto* outstanding = app->add_option("--outstanding", arguments->plan.outstanding,
                                       "Closed loop: concurrent requests")
                           ->check(CLI::Range(1, 4096));

@@ -1,41 +1,31 @@
-// put, get, delete and scan.
+// put, get and delete.
 #include <fmt/format.h>
 
 #include <iostream>
 #include <memory>
 #include <utility>
 
-#include "cli/commands.hpp"
-#include "cli/connection.hpp"
+#include "cli/keys/key_options.hpp"
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/format.hpp"
-#include "cli/terminal/listing.hpp"
 #include "cli/terminal/streams.hpp"
-#include "client/receipt.hpp"
-#include "client/scan.hpp"
+#include "client/reads.hpp"
+#include "kv/transaction_results.hpp"
 
 namespace paxledger::cli {
 namespace {
 
 struct KeyArguments {
-  std::string key;  // or a prefix
+  std::string key;
   std::string value;
   std::optional<std::uint64_t> if_revision;
-  std::string consistency = "linearizable";
-  std::optional<std::uint32_t> node;
+  ReceiptArguments receipt;
+  ReadArguments read;
+  std::optional<std::string> at;
   bool raw = false;
-  bool full = false;
-  std::optional<std::size_t> limit;
-  bool verify = false;
-  std::string keys;     // a cluster.pub
-  std::string receipt;  // a file
+  std::optional<std::string> prefix;
+  bool all = false;
 };
-
-kv::Consistency mode_of(const KeyArguments& arguments) {
-  if (arguments.consistency == "local") return kv::Consistency::local;
-  return arguments.consistency == "ledger" ? kv::Consistency::ledger
-                                           : kv::Consistency::linearizable;
-}
 
 // The error of a call for one key.
 Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
@@ -52,35 +42,6 @@ Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   return error;
 }
 
-Result<client::ReceiptOutcome> execute(const Connection& connection, const KeyArguments& arguments,
-                                       const kv::Operation& operation) {
-  if (arguments.receipt.empty())
-    return client::ReceiptOutcome{connection.client->execute(operation).get(), {}};
-  if (auto checked = check_not_terminal(arguments.receipt, "a receipt"); !checked) {
-    return checked.error();
-  }
-  const auto verifier = connection.verifier(arguments.keys);
-  if (!verifier) return verifier.error();
-  const auto put = [&](const std::optional<std::filesystem::path>& file) {
-    const auto start = [&](auto done) {
-      client::put_with_receipt(*verifier, std::get<kv::Put>(operation), file, {}, std::move(done));
-    };
-    return client::as_future<client::ReceiptOutcome>(start).get();
-  };
-  if (!is_stream(arguments.receipt)) return put(arguments.receipt);
-  auto output = Output::open(arguments.receipt);
-  if (!output) return output.error();
-  client::ReceiptOutcome outcome = put(std::nullopt);
-  output->stream() << outcome.bytes;
-  if (auto written = output->finish(); !written) {
-    outcome.receipt =
-        Error{ErrorCode::io,
-              fmt::format("the value was written with revision {}, but there is no receipt: {}",
-                          outcome.put.revision.value(), written.error().message)};
-  }
-  return outcome;
-}
-
 // Reads no more of an endless input than is needed to refuse it.
 Result<std::string> value_of(const KeyArguments& arguments) {
   if (arguments.value != "-") return arguments.value;
@@ -92,15 +53,6 @@ Result<std::string> value_of(const KeyArguments& arguments) {
                                          format_size(kv::kValueBytesMax)};
 }
 
-// The exit codes of most errors would promise that nothing was written.
-ExitCode report_no_receipt(const CommonOptions& options, Json put, Error error) {
-  if (error.code != ErrorCode::unverified) error.code = ErrorCode::io;
-  if (!options.json()) return report(options, error);
-  put.update({{"error", "no receipt"}, {"message", error.message}, {"outcome_unknown", false}});
-  print(options, put, {});
-  return exit_code_of(error.code);
-}
-
 Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arguments,
                            bool removes) {
   const auto connection = connect(options);
@@ -110,7 +62,8 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
   kv::Put put{arguments.key, *value};
   if (arguments.if_revision) put.if_revision = Revision(*arguments.if_revision);
   const kv::Remove remove{arguments.key, Revision(arguments.if_revision.value_or(0))};
-  const auto executed = execute(*connection, arguments, removes ? kv::Operation(remove) : put);
+  const auto executed =
+      run_write(*connection, arguments.receipt, removes ? kv::Operation(remove) : put);
   if (!executed) return executed.error();
   const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, error_of(arguments, outcome), outcome.outcome_unknown);
@@ -123,33 +76,58 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
     text += fmt::format(", revision {}", outcome.revision.value());
   }
   json["height"] = outcome.height.value();
-  if (!executed->receipt) return report_no_receipt(options, json, executed->receipt.error());
-  if (!arguments.receipt.empty()) {
-    json["receipt"] = arguments.receipt;
-    text += options.is_output_taken ? ", receipt on standard output"
-                                    : ", receipt in " + escape(arguments.receipt);
-  }
-  return print(options, json, text);
+  return print_write(options, arguments.receipt, *executed, std::move(json), std::move(text));
 }
 
-void say_verified(const CommonOptions& options, Json& json, Height height,
-                  const std::string& note) {
-  json["verified"] = true;
-  json["checkpoint"] = note;
-  if (options.json()) return;
-  std::cerr << fmt::format("verified against the signed checkpoint at height {}\n", height.value());
+Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments& arguments) {
+  if (!arguments.all && arguments.prefix->empty()) {
+    return Error{ErrorCode::configuration, "--prefix is empty; `delete --all` deletes all keys"};
+  }
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto range = kv::KeyRange::of_prefix(arguments.prefix.value_or(""));
+  const std::string transaction =
+      kv::TransactionWriter().then({kv::Step::Kind::remove, kv::Keys::of(range)}).encode();
+  const client::Outcome outcome = connection->client->commit(transaction).get();
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  const auto result = kv::decode_results(transaction, outcome.value.view());
+  if (!result) return result.error();
+  const std::uint64_t count = result->results.front().count;
+  return print(options,
+               {{"deleted", count},
+                {"revision", outcome.revision.value()},
+                {"height", outcome.height.value()}},
+               fmt::format("deleted {} key{}, revision {}", count, count == 1 ? "" : "s",
+                           outcome.revision.value()));
 }
 
 // With --verify it adds the checkpoint to `json`.
 Result<client::Outcome> read_key(const CommonOptions& options, const KeyArguments& arguments,
                                  Json& json) {
+  client::Moment moment{arguments.read.past(), {}};
+  if (arguments.at) {
+    const auto time = parse_time(*arguments.at);
+    if (!time)
+      return Error{ErrorCode::configuration,
+                   fmt::format("invalid --at: \"{}\"; expected a time such as \"2026-02-01 12:00\" "
+                               "(UTC), or with an offset such as +01:00",
+                               shorten(*arguments.at))};
+    moment.time = Timestamp(*time);
+  }
   auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.node);
+  const auto call = connection->call_to(arguments.read.node);
   if (!call) return call.error();
-  if (!arguments.verify)
-    return connection->client->get(arguments.key, mode_of(arguments), *call).get();
-  const auto verifier = connection->verifier(arguments.keys);
+  if (!arguments.read.verify) {
+    client::Client& client = *connection->client;
+    return client::as_future<client::Outcome>([&](auto done) {
+             if (moment.revision || moment.time)
+               return client::read_entry_at(client, arguments.key, moment, *call, done);
+             client::read_entry(client, arguments.key, arguments.read.mode(), *call, done);
+           })
+        .get();
+  }
+  const auto verifier = connection->verifier(arguments.read.keys);
   if (!verifier) return verifier.error();
   const auto proven = (*verifier)->get(arguments.key, *call);
   if (proven) say_verified(options, json, proven->checkpoint.height, proven->note);
@@ -169,69 +147,15 @@ Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments
   }
   set_bytes(json, "key", arguments.key);
   set_bytes(json, "value", value);
-  json["revision"] = outcome.revision.value();
+  add_revisions(json, outcome.revision, outcome.created, outcome.version);
   json["height"] = outcome.height.value();
-  json["consistency"] = arguments.consistency;
-  if (arguments.consistency == "local" && !options.json()) {
+  json["consistency"] = arguments.read.consistency;
+  if (arguments.read.consistency == "local" && !options.json()) {
     std::cerr << fmt::format("local read at height {}; it may be stale\n", outcome.height.value());
   }
   // Text is printed as it is, anything else escaped.
   const bool is_text = escape_message(value) == value;
   return print(options, json, (is_text ? std::string(value) : escape(value)) + "\n");
-}
-
-Json item_json(const kv::ScanItem& item) {
-  Json json;
-  set_bytes(json, "key", item.key.view());
-  set_bytes(json, "value", item.value.view());
-  json["revision"] = item.revision.value();
-  return json;
-}
-
-Result<ExitCode> scan(const CommonOptions& options, const KeyArguments& arguments) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.node);
-  if (!call) return call.error();
-  client::Query query{.prefix = arguments.key,
-                      .mode = mode_of(arguments),
-                      .limit = arguments.limit.value_or(SIZE_MAX)};
-  if (arguments.verify) {
-    const auto verifier = connection->verifier(arguments.keys);
-    if (!verifier) return verifier.error();
-    query.verifier = *verifier;
-  }
-  const auto scanned = client::scan(*connection->client, std::move(query), *call);
-  if (!scanned) return scanned.error();
-  const auto cell = [&](const SharedBytes& bytes) {
-    return arguments.full ? escape(bytes.view()) : shorten(bytes.view());
-  };
-  Listing listing(options);
-  listing.open({{"height", scanned->height.value()}}, "items");
-  listing.add_row({"KEY", "VALUE", "REVISION"});
-  while (!scanned->pages->empty()) {
-    const auto page = scanned->pages->pop();
-    if (!page) return listing.fail(page.error());
-    for (const kv::ScanItem& item : page->items) {
-      if (options.json()) {
-        listing.add_item(item_json(item));
-      } else {
-        listing.add_row({cell(item.key), cell(item.value), std::to_string(item.revision.value())});
-      }
-      if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
-    }
-  }
-  Json proof = Json::object();
-  if (arguments.verify) say_verified(options, proof, scanned->height, scanned->note);
-  listing.close(proof);
-  return listing.finish();
-}
-
-constexpr const char* kKeysHelp = "File of `paxledger member keys` [those of the first use]";
-
-void add_verify_options(CommandLine& line, CLI::App& app, KeyArguments& arguments) {
-  auto* verify = app.add_flag("--verify", arguments.verify, "Demand a proof of the answer");
-  add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(verify->excludes("--consistency"));
 }
 
 }  // namespace
@@ -246,36 +170,37 @@ void add_key_commands(CommandLine& line) {
       put_app->add_option("value", keys->value, "The value; - reads standard input")->required());
   put_app->add_option("--if-revision", keys->if_revision,
                       "Only if the key has this revision; 0: only if it does not exist");
-  auto* const receipt = line.add_output(*put_app, "--receipt", keys->receipt,
-                                        "Save a proof of the write in this file");
-  add_keys_option(line, *put_app, keys->keys, kKeysHelp)->needs(receipt);
+  add_receipt_options(line, *put_app, keys->receipt);
 
   auto* get_app = line.add(line.app, "get", "Read a value",
                            [keys](const CommonOptions& options) { return get(options, *keys); });
   get_app->add_option("key", keys->key)->required();
-  get_app->add_option("--consistency", keys->consistency, "How fresh the value must be")
+  get_app->add_option("--consistency", keys->read.consistency, "How fresh the value must be")
       ->check(CLI::IsMember({"linearizable", "local", "ledger"}));
-  get_app->add_option("--node", keys->node, "Ask only this node");
+
   get_app->add_flag("--raw", keys->raw, "Print the bytes of the value and nothing else");
-  add_verify_options(line, *get_app, *keys);
+  add_read_options(line, *get_app, keys->read, "What the key had at this revision");
+  get_app
+      ->add_option("--at", keys->at, "What it had at this time, such as \"2026-02-01 12:00\" (UTC)")
+      ->excludes("--revision", "--verify", "--consistency");
 
   auto* delete_app =
-      line.add(line.app, "delete", "Delete a key",
-               [keys](const CommonOptions& options) { return write_key(options, *keys, true); });
-  delete_app->add_option("key", keys->key)->required();
-  delete_app->add_option("--if-revision", keys->if_revision, "Only if the key has this revision")
-      ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX));
-
-  auto* scan_app = line.add(line.app, "scan", "List keys",
-                            [keys](const CommonOptions& options) { return scan(options, *keys); });
-  scan_app->add_option("prefix", keys->key, "Only keys that start with this");
-  scan_app->add_option("--consistency", keys->consistency, "How fresh the values must be")
-      ->check(CLI::IsMember({"linearizable", "local"}));
-  scan_app->add_option("--node", keys->node, "Ask only this node");
-  scan_app->add_flag("--full", keys->full, "Do not cut long keys and values");
-  scan_app->add_option("--limit", keys->limit, "At most so many keys")
-      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
-  add_verify_options(line, *scan_app, *keys);
+      line.add(line.app, "delete", "Delete a key, or all with a prefix",
+               [keys, &line](const CommonOptions& options) -> Result<ExitCode> {
+                 if (keys->prefix || keys->all) return delete_prefix(options, *keys);
+                 if (line.app.get_subcommand("delete")->count("key") > 0)
+                   return write_key(options, *keys, true);
+                 return Error{ErrorCode::configuration, "key is required, or --prefix"};
+               });
+  auto* key = delete_app->add_option("key", keys->key);
+  auto* if_revision =
+      delete_app
+          ->add_option("--if-revision", keys->if_revision, "Only if the key has this revision")
+          ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX));
+  auto* prefix =
+      delete_app->add_option("--prefix", keys->prefix, "All keys that start with this, atomically")
+          ->excludes(key, if_revision);
+  delete_app->add_flag("--all", keys->all, "All keys")->excludes(key, if_revision, prefix);
 }
 
 }  // namespace paxledger::cli

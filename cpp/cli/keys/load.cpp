@@ -1,4 +1,7 @@
 #include "cli/keys/load.hpp"
+#include "client/put_batch.hpp"
+#include "client/reads.hpp"
+#include "kv/transaction_results.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -91,24 +94,56 @@ class Run : public std::enable_shared_from_this<Run> {
   // Starts a request. Without a due time it is due now.
   void begin(client::Client& db, std::optional<Instant> due) {
     bool read = false;
-    std::string key;
+    std::uint64_t number = 0;
     LoadTally::RequestIndex index = 0;
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return;
       read = plan_.workload == Workload::get ||
              (plan_.workload == Workload::mixed && prng_.chance(1, 2));
-      key = key_of(prng_.below(plan_.keys));
+      number = prng_.below(plan_.keys);
       index = tally_.begin(due ? *due : now_instant());
     }
     auto done = [run = shared_from_this(), &db, index](const client::Outcome& outcome) {
       run->finished(db, index, outcome);
     };
-    if (read) {
+    const std::string key = key_of(number);
+    if (plan_.workload > Workload::mixed) {
+      begin_many(db, number, std::move(done));
+    } else if (read) {
       db.get(key, kv::Consistency::linearizable, {}, std::move(done));
     } else {
       db.execute(kv::Put{key, value_}, {}, std::move(done));
     }
+  }
+
+  // The keys follow that with this number.
+  void begin_many(client::Client& db, std::uint64_t number, client::Client::Callback done) const {
+    const auto key = [&](std::uint64_t step) { return key_of((number + step) % plan_.keys); };
+    kv::TransactionWriter writer;
+    if (plan_.workload == Workload::txn) {
+      writer.when(
+          {kv::Condition::Target::version, kv::Condition::Relation::less, {key(0)}, UINT32_MAX});
+      writer.then({kv::Step::Kind::put, {key(0)}, value_})
+          .then({kv::Step::Kind::put, {key(plan_.keys / 2)}, value_});
+      return db.commit(writer.encode(), {}, std::move(done));
+    }
+    if (plan_.workload == Workload::range) {
+      const std::uint64_t first = number % (plan_.keys - kRangeKeys + 1);
+      writer.then({.keys = {key_of(first), key_of(first + kRangeKeys)}});
+      return db.commit(writer.encode(), {}, [done = std::move(done)](client::Outcome outcome) {
+        const SharedBytes entries = kv::first_entries(outcome.value);
+        if (outcome.ok() && client::items_of(entries.view(), entries).size() < kRangeKeys)
+          outcome.code = ErrorCode::not_found;
+        done(std::move(outcome));
+      });
+    }
+    client::PutBatch batch;
+    for (std::size_t step = 0; step < kBatchKeys; ++step) {
+      const auto added = batch.add(key(step), value_);
+      invariant(added && *added, "the options are checked");
+    }
+    batch.send(db, {}, std::move(done));
   }
 
   void finished(client::Client& db, LoadTally::RequestIndex index, const client::Outcome& outcome) {
@@ -173,7 +208,8 @@ client::Outcome fill(client::Client& db, const LoadPlan& plan) {
   Prng prng(plan.seed);
   const std::string value = random_value(prng, plan.value_bytes);
   std::vector<std::future<client::Outcome>> puts;
-  const std::size_t keys = plan.workload == Workload::put ? 1 : plan.keys;
+  const std::size_t keys =
+      plan.workload == Workload::put || plan.workload == Workload::batch ? 1 : plan.keys;
   for (std::size_t number = 0; number < keys; ++number) {
     const std::string key = key_of(number);
     puts.push_back(db.execute(kv::Put{key, value}));

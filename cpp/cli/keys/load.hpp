@@ -20,7 +20,16 @@
 
 namespace paxledger::cli {
 
-enum class Workload : std::uint8_t { put, get, mixed };  // mixed: half of each
+enum class Workload : std::uint8_t {
+  put,
+  get,
+  mixed,  // half of each
+  txn,    // a condition that holds, and two puts
+  range,  // of kRangeKeys keys
+  batch,  // as one of put_many, with kBatchKeys keys
+};
+inline constexpr std::uint32_t kRangeKeys = 1000;
+inline constexpr std::size_t kBatchKeys = 1800;
 
 struct LoadPlan {
   Workload workload = Workload::put;

@@ -23,6 +23,7 @@
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 #include "kv/user.hpp"
+#include "ledger/block.hpp"
 #include "net/input_file.hpp"
 #include "net/key_file.hpp"
 

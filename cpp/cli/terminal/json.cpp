@@ -19,6 +19,35 @@ void set_bytes(Json& json, const std::string& name, std::string_view bytes) {
   json[name + "_base64"] = std::move(text);
 }
 
+Result<std::string> need_bytes(const Json& json, const std::string& name) {
+  const std::string encoded_name = name + "_base64";
+  const auto invalid = [](const std::string& member, const char* why) {
+    return Error{ErrorCode::bad_request, "\"" + member + "\" " + why};
+  };
+  const bool is_encoded = json.contains(encoded_name);
+  if (json.contains(name) == is_encoded)
+    return invalid(name, is_encoded ? "is given twice" : "is missing");
+  const Json& member = json.at(is_encoded ? encoded_name : name);
+  if (!member.is_string()) return invalid(is_encoded ? encoded_name : name, "must be a string");
+  const auto& text = member.get_ref<const std::string&>();
+  if (!is_encoded) return text;
+  // OpenSSL would skip blanks, and take padding anywhere.
+  const std::size_t digits = std::min(
+      text.size(),
+      text.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"));
+  const std::size_t padding = text.size() - digits;
+  if (text.size() % 4 != 0 || padding > 2 ||
+      text.find_first_not_of('=', digits) != std::string::npos) {
+    return invalid(encoded_name, "is not base64");
+  }
+  std::string bytes(text.size() / 4 * 3, '\0');
+  EVP_DecodeBlock(reinterpret_cast<unsigned char*>(bytes.data()),
+                  reinterpret_cast<const unsigned char*>(text.data()),
+                  static_cast<int>(text.size()));
+  bytes.resize(bytes.size() - padding);
+  return bytes;
+}
+
 std::string dump(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

@@ -8,12 +8,16 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include "base/result.hpp"
 
 namespace paxledger::cli {
 
 using Json = nlohmann::ordered_json;
 
 void set_bytes(Json& json, const std::string& name, std::string_view bytes);
+
+// The reverse. Errors: bad_request (missing, of another type, or not base64).
+[[nodiscard]] Result<std::string> need_bytes(const Json& json, const std::string& name);
 
 // One line. Bytes that are not UTF-8 become U+FFFD.
 [[nodiscard]] std::string dump(const Json& json);

@@ -17,7 +17,7 @@ std::string members_text(const Json& object) {
 }  // namespace
 
 void Listing::open(const Json& members, std::string_view name) {
-  if (!options_->json()) return;
+  if (!options_->json() || has_lines_) return;
   held_ += std::exchange(needs_comma_, false) ? ",{" : "{";
   held_ += members_text(members) + (members.empty() ? "" : ",") + dump(name) + ":[";
   ++open_lists_;
@@ -25,12 +25,13 @@ void Listing::open(const Json& members, std::string_view name) {
 
 void Listing::add_item(const Json& item) {
   if (!options_->json()) return;
-  if (std::exchange(needs_comma_, true)) held_ += ',';
+  if (!has_lines_ && std::exchange(needs_comma_, true)) held_ += ',';
   held_ += dump(item);
+  if (has_lines_) held_ += '\n';
 }
 
 void Listing::close(const Json& members) {
-  if (!options_->json()) return;
+  if (!options_->json() || has_lines_) return;
   held_ += (members.empty() ? "]" : "],") + members_text(members) + "}";
   needs_comma_ = true;
   if (--open_lists_ == 0) held_ += '\n';
@@ -61,7 +62,16 @@ ExitCode Listing::finish() {
   return ExitCode::ok;
 }
 
+ExitCode Listing::end_with(const Error& error) {
+  write();
+  return fail(error);
+}
+
 ExitCode Listing::fail(const Error& error) {
+  if (has_lines_) {
+    if (has_written_) write();
+    return report({}, error);
+  }
   if (!has_written_ || !std::cout) return report(*options_, error);
   if (!options_->json()) {
     write();

@@ -17,7 +17,11 @@ namespace paxledger::cli {
 // is all that is printed. The methods for the form that --output does not name do nothing.
 class Listing {
  public:
-  explicit Listing(const CommonOptions& options) : options_(&options) {}
+  // Where lines are allowed, `-o jsonl` prints each item as a line, and errors on standard error.
+  // Elsewhere it is `-o json`.
+  enum class Lines : std::uint8_t { never, allowed };
+  explicit Listing(const CommonOptions& options, Lines lines = Lines::never)
+      : options_(&options), has_lines_(lines == Lines::allowed && options.output == "jsonl") {}
 
   // Begins an object with these members, and in it the list `name`. Inside a list, that object is
   // the next item.
@@ -36,12 +40,15 @@ class Listing {
   ExitCode finish();
   // Reports the error. If a part of the JSON is out, the error becomes members of that object.
   ExitCode fail(const Error& error);
+  // The same, but all rows so far are printed first.
+  ExitCode end_with(const Error& error);
 
  private:
   void render_rows();
   void write();
 
   const CommonOptions* options_;
+  bool has_lines_;
   std::string held_;
   Rows rows_;
   std::size_t row_bytes_ = 0;

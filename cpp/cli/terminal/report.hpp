@@ -18,7 +18,7 @@ struct CommonOptions {
   std::string output = "table";        // -o
   Duration timeout{0};                 // --timeout; 0: the default of the command
   bool is_output_taken = false;        // by a file; the result goes to standard error
-  [[nodiscard]] bool json() const { return output == "json"; }
+  [[nodiscard]] bool json() const { return output != "table"; }
 };
 
 // Documented in docs/guide/command-line.md.

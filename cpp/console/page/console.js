@@ -16,7 +16,7 @@ const ROUND_MS = 1300;        // how often a round of ordinary messages is shown
 const HISTORY_MS = 120_000;   // what the chart can show
 const SILENCE_MS = 10_000;    // the server sends a sample every second
 const BLOCKS_KEPT = 100, BLOCKS_SHOWN = 24, BLOCK_WIDTH = 144;
-const OPERATIONS_SHOWN = 100, CHANGES_SHOWN = 50, LOG_LENGTH = 100;
+const OPERATIONS_SHOWN = 100, LOG_LENGTH = 100;
 const EDITED_BYTES_MAX = 16_384;
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 
@@ -268,8 +268,9 @@ class StatusPanel {
   #detail = h("p");
   #error = h("p", {class: "error", role: "alert"});
   #heal = h("button", {class: "heal", hidden: true, onclick: () => this.#healAll()}, "Heal everything");
-  #workload = h("input", {type: "checkbox", role: "switch", onchange: () =>
-    this.#order({action: "workload", on: this.#workload.checked})});
+  #workload = h("input", {type: "checkbox", role: "switch", onchange: () => this.#switch()});
+  #switching = Promise.resolve();
+  #switches = 0;             // that have no answer yet
   #isOn = false;
 
   constructor(cluster, send) {
@@ -280,7 +281,17 @@ class StatusPanel {
       this.view.append(this.#heal, h("label", {class: "switch"}, this.#workload, "Demo workload"));
   }
 
-  workload({on}) { this.#workload.checked = this.#isOn = on; }
+  workload({on}) {
+    this.#isOn = on;
+    if (!this.#switches) this.#workload.checked = on;
+  }
+
+  // One after the other, or an earlier one could arrive last.
+  #switch() {
+    const on = this.#workload.checked;
+    this.#switches += 1;
+    this.#switching = this.#switching.then(() => this.#order({action: "workload", on})).finally(() => this.#switches--);
+  }
 
   update() {
     const [headline, detail] = this.cluster.describe();
@@ -753,6 +764,7 @@ class ChainPanel {
   #selected = null;
   #operations = [];          // of the selected block
   #leaves = [];              // their hashes
+  #outcomes = [];            // what became of the first of them, if the node knows
   #forgery = null;           // the header of the selected block after tampering
   #list = h("ol");
   #detail = h("div", {class: "detail", hidden: true});
@@ -839,10 +851,11 @@ class ChainPanel {
     this.#drawStrip();
     if (!block) return;
     this.#detail.replaceChildren(`Reading block ${format(block.height)}…`);
-    const {operations, error} = await this.send({action: "block", height: block.height});
+    const {operations, outcomes = [], error} = await this.send({action: "block", height: block.height});
     if (this.#selected !== block) return;
     if (error) return this.#detail.replaceChildren(h("p", {class: "error", role: "alert"}, error));
     this.#operations = operations;
+    this.#outcomes = outcomes;
     this.#leaves = operations.map(operation => operation.leaf ? fromHex(operation.leaf) : leafHash(operation));
     this.#drawDetail(false);
     this.#detail.scrollIntoView({block: "nearest"});
@@ -860,8 +873,12 @@ class ChainPanel {
       h("div", {}, h("h3", {}, `Block ${format(height)}`), h("p", {class: "verdict", role: "status"}),
         h("button", {disabled: index < 0, onclick: () => this.#drawDetail(!isTampering)},
           isTampering ? "Restore" : "Tamper with a copy")),
-      h("ol", {class: "operations", tabindex: 0}, ...commands.map(({name, key, value}, i) =>
-        h("li", {}, `${name} ${preview(key)} `, isTampering && i === index ? input : preview(value))),
+      h("ol", {class: "operations", tabindex: 0}, ...commands.map(({name, key, value}, i) => {
+        const {text, user, is_refused, transaction} = this.#outcomes[i] ?? {};
+        return h("li", {},
+          ...text ? [h("b", {class: is_refused ? "error" : ""}, user ? `${text} (${user})` : text)] : [],
+          transaction ?? `${name} ${preview(key)} `, isTampering && i === index ? input : preview(value));
+      }),
         ...more ? [h("li", {}, `and ${format(more)} more`)] : []),
       h("dl", {}, ...Object.entries(fields).flatMap(([name, value]) =>
         [h("dt", {}, name), h("dd", {class: name}, value)])));
@@ -975,7 +992,7 @@ const HEADER = {
 };
 
 const COMMANDS = ["", "open session", "close session", "put", "delete", "read", "put", "change voters",
-                  "begin checkpoint", "checkpoint", "raise revision"];
+                  "begin checkpoint", "checkpoint", "raise revision", "raise version", "transaction"];
 const RECEIPT_BIT = 0x80;
 
 // The parts of an encoded command to show; key and value are hexadecimal.
@@ -983,6 +1000,7 @@ function readCommand(command) {
   if (command.leaf) return {name: "too large to show", key: "", value: ""};
   const kind = Number(integer(command, 1, 1)) & ~RECEIPT_BIT, end = 80 + 2 * Number(integer(command, 2, 2));
   const value = command.slice(end);
+  if (COMMANDS[kind] === "transaction") return {name: "transaction", key: "", value: ""};
   if (COMMANDS[kind] === "checkpoint" && value.length >= 32)
     return {name: `checkpoint of block ${format(integer(value, 8, 8))}`, key: "", value: ""};
   return {name: COMMANDS[kind] ?? "unknown", key: command.slice(80, end), value,
@@ -1075,6 +1093,8 @@ const preview = hex => hex.length > 400 ? `${toText(hex.slice(0, 400), {isCut: t
 // ---------------------------------------------------------------------------------------------- keys
 
 const SEARCH_HINT = "Type to search, click a key to open it.";
+const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|([{[,])/g;      // a string, or what ends a line
+const DIFFERENCE_CELLS_MAX = 4_000_000;
 const ROW_HEIGHT = 24;       // as in console.css
 
 // Which keys are shown: as many as fit into `list`, of how many, and buttons for the others.
@@ -1143,6 +1163,73 @@ class KeyPager {
   }
 }
 
+// The lines of two values as [sign, text], where the sign is " ", "−" or "+". JSON is compared member by member.
+export function difference(older, newer) {
+  const spread = text => { try { JSON.parse(text); } catch { return text; }
+                           return text.includes("\n") ? text : text.replace(JSON_TOKEN, (token, end) => end ? `${end}\n` : token); };
+  const [a, b] = [older, newer].map(text => text === null ? [] : spread(text).split("\n"));
+  if (a.length * b.length > DIFFERENCE_CELLS_MAX) return [...a.map(line => ["−", line]), ...b.map(line => ["+", line])];
+  const common = Array.from({length: a.length + 1}, () => new Uint16Array(b.length + 1));   // lines, from i and j on
+  for (let i = a.length; i-- > 0;)
+    for (let j = b.length; j-- > 0;)
+      common[i][j] = a[i] === b[j] ? common[i + 1][j + 1] + 1 : Math.max(common[i + 1][j], common[i][j + 1]);
+  const lines = [];
+  for (let i = 0, j = 0; i < a.length || j < b.length;)
+    if (i < a.length && a[i] === b[j]) lines.push([" ", a[i++], j++]);
+    else if (i < a.length && (j === b.length || common[i + 1][j] >= common[i][j + 1])) lines.push(["−", a[i++]]);
+    else lines.push(["+", b[j++]]);
+  return lines.map(([sign, text]) => [sign, text]);
+}
+
+// The versions of one key as rows, and the difference between the two that are ticked.
+class VersionList {
+  #ticked = [];                // {change, box}; the one that was ticked last is last
+  #cell = h("td", {colspan: 3});
+  differenceRow = h("tr", {class: "difference", hidden: true}, this.#cell);
+
+  constructor(key, send) {
+    this.key = key;
+    this.send = send;
+  }
+
+  rowOf(change, openBlock) {
+    const {height, time, kind, value, revision, version, user} = change;
+    const box = h("input", {type: "checkbox", "aria-label": `Compare revision ${revision}`,
+                            onchange: () => this.#tick(change, box)});
+    const row = h("tr", {class: "version"},
+      h("td", {}, box, h("button", {onclick: openBlock}, `block ${format(height)}`)),
+      h("td", {}, kind === "delete" ? h("i", {}, "deleted") : preview(value)),
+      h("td", {title: `${version ? `version ${format(version)}, ` : ""}${new Date(time).toLocaleString("en-GB")}`},
+        [`revision ${format(revision)}`, user, clock(time)].filter(Boolean).join(" · ")));
+    if (this.#ticked.length < 2) box.checked = true, this.#tick(change, box);
+    return row;
+  }
+
+  async #tick(change, box) {
+    const others = this.#ticked.filter(each => each.box !== box);
+    if (box.checked && others.length === 2) others.shift().box.checked = false;
+    const ticked = this.#ticked = box.checked ? [...others, {change, box}] : others;
+    this.differenceRow.hidden = ticked.length < 2;
+    if (ticked.length < 2) return;
+    const sorted = [...ticked].sort((a, b) => a.change.revision - b.change.revision);
+    const pair = sorted.map(each => each.change);
+    const isLong = pair.some(({value_bytes}) => value_bytes > EDITED_BYTES_MAX);
+    const values = isLong ? [] : await Promise.all(pair.map(({revision}) =>
+      this.send({action: "get", key: this.key, revision})));
+    if (ticked !== this.#ticked) return;
+    const error = isLong ? "The values are too long to compare." : values.find(each => each.error)?.error;
+    const lines = error ? [] : difference(...values.map(({value}) => value === undefined ? null : toText(value)));
+    const isNear = i => [i - 1, i, i + 1].some(near => (lines[near]?.[0] ?? " ") !== " ");
+    const shown = lines.flatMap(([sign, text], i) => isNear(i)
+      ? [h({" ": "span", "−": "del", "+": "ins"}[sign], {}, `${sign} ${text}`)]
+      : isNear(i - 1) || i === 0 ? [h("span", {}, "  …")] : []);
+    this.#cell.replaceChildren(h("b", {}, `Revision ${format(pair[0].revision)} to ${format(pair[1].revision)}`),
+      ...error ? [error] : lines.some(([sign]) => sign !== " ") ? shown : ["The values are the same."]);
+    sorted[0].box.closest("tr").after(this.differenceRow);
+    this.differenceRow.scrollIntoView({block: "nearest"});
+  }
+}
+
 class DataPanel {
   #key = h("input", {placeholder: "key", "aria-label": "Key", spellcheck: "false", autocomplete: "off",
                      oninput: () => this.#search()});
@@ -1160,6 +1247,10 @@ class DataPanel {
   #opened = null;            // {key, revision}: what the fields were filled from
   #isWriting = false;
   #searchError = null;       // shown until a search succeeds
+  #staged = null;            // the writes of the open transaction, by their keys
+  #begin = h("button", {type: "button", title: "Write several keys at once", onclick: () =>
+    this.#stage(this.#staged ? null : new Map())}, "Transaction");
+  #commit = h("button", {type: "button", hidden: true, onclick: () => this.#commitStaged()});
   #history = null;           // the key whose history is shown instead of the search
 
   constructor(cluster, send, openBlock, showProof) {
@@ -1171,6 +1262,7 @@ class DataPanel {
     this.#value.readOnly = !cluster.canChange;
     if (cluster.canChange) {
       form.append(h("button", {}, "Put"));
+      this.#pager.view.append(this.#commit, this.#begin);
       this.#actions.append(h("button", {onclick: () => this.#write("delete")}, "Delete"));
     }
     this.view = h("section", {class: "data"},
@@ -1253,6 +1345,10 @@ class DataPanel {
     if (!key) return this.#key.focus();
     if (this.#isWriting) return;
     const revision = this.#opened?.key === key ? this.#opened.revision : undefined;
+    if (this.#staged) {
+      this.#stage(this.#staged.set(key, {key, revision, value: isPut ? fromText(this.#value.value) : undefined}));
+      return this.#say(`${isPut ? "Put" : "Delete"} of ${name} waits for the commit`);
+    }
     this.#say(`Writing ${name}: waiting for a majority`);
     this.#isWriting = true;
     const answer = await this.#ask({action, key, revision, value: isPut ? fromText(this.#value.value) : undefined});
@@ -1282,24 +1378,42 @@ class DataPanel {
     this.showProof(name, answer);
   }
 
-  async #showHistory(key = fromText(this.#key.value), below = undefined) {
-    let answer;
+  // Without `older`, from the newest change on.
+  async #showHistory(key = fromText(this.#key.value), older = undefined) {
     this.#history = key;
-    do {
-      this.#say(below ? `Searching below block ${format(below)}…` : "Searching the chain…");
-      answer = await this.#ask({action: "history", key, below});
-      if (!answer || this.#history !== key) return;
-      below = answer.below;
-    } while (!answer.changes.length && below > 1);
-    this.#say(answer.changes.length ? `History of ${shorten(keyText(key), 30)}` : "No older changes");
-    const rows = answer.changes.slice(0, CHANGES_SHOWN).map(({height, time, kind, value, if_revision: revision}) => [
-      async () => { const error = await this.openBlock(height); if (error) this.#say(error, true); },
-      `block ${format(height)}`,
-      (kind === "delete" ? "deleted" : preview(value)) + (revision ? ` (if revision ${format(revision)})` : ""),
-      clock(time)]);
+    const answer = await this.#ask({action: "history", key, revision: older?.revision});
+    if (!answer || this.#history !== key) return;
+    const {changes, below} = answer, name = shorten(keyText(key), 30);
+    this.#say(changes.length ? `History of ${name}` : older ? "No older changes" : `${name} was never written`);
+    const versions = new VersionList(key, this.send);
+    const rows = changes.map(change => versions.rowOf(change, async () => {
+      const error = await this.openBlock(change.height);
+      if (error) this.#say(error, true);
+    }));
+    const next = () => this.#showHistory(key, {revision: changes.at(-1).revision - 1});
     this.#pager.view.hidden = true;
-    if (below > 1) rows.push([() => this.#showHistory(key, below), "Older changes"]);
-    this.#fill([...rows, [() => this.#scan(), "Back to the keys"]]);
+    this.#fill([...below > 1 ? [[next, "Older changes"]] : [], [() => this.#scan(), "Back to the keys"]]);
+    this.#rows.prepend(...rows);
+  }
+
+  // While a transaction is open, puts and deletes wait for its commit. Null: it is not open.
+  #stage(writes) {
+    this.#staged = writes;
+    this.#begin.textContent = writes ? "Discard" : "Transaction";
+    this.#commit.hidden = !writes;
+    this.#commit.disabled = !writes?.size;
+    this.#commit.textContent = `Commit ${format(writes?.size ?? 0)}`;
+  }
+
+  async #commitStaged() {
+    const writes = [...this.#staged.values()];
+    this.#stage(null);
+    const answer = await this.#ask({action: "commit", writes});
+    if (!answer) return;
+    this.#opened = null;
+    this.#say(answer.succeeded ? `${count(writes.length, "write")} committed, revision ${format(answer.revision)}`
+      : "Not done: a key has changed since it was opened. Nothing was written.", !answer.succeeded);
+    this.#scan();
   }
 }
 

@@ -22,11 +22,17 @@ std::string AgreedHistory::append(const ledger::Block& block) {
       clock_.begin_epoch();
     }
     const Revision before = store_.revision();
-    const auto [result, changes] = store_.apply(*command);
-    const bool effect = store_.revision() != before || !changes.empty();
-    for (const auto& [key, value, revision] : changes) {
-      versions_[std::string(key)].push_back(
-          {block.header.height, std::optional<std::string>(value), revision});
+    const kv::Effect applied = store_.apply(*command);
+    const kv::CommandResult& result = applied.result;
+    const bool effect = store_.revision() != before || !applied.changes.empty();
+    const std::size_t known = model_.changes().size();
+    if (auto differs = compare(bytes, *command, applied); !differs.empty()) {
+      complaint = describe_command(bytes) + " " + differs;
+    }
+    for (const auto& [key, item, revision] : std::span(model_.changes()).subspan(known)) {
+      versions_[key].push_back({block.header.height,
+                                item ? std::optional(item->value) : std::nullopt,
+                                Revision(revision)});
     }
     auto& outcomes = outcomes_[{command->session, command->sequence}];
     const Outcome outcome{result, block.header.height, store_.revision(), effect};
@@ -43,6 +49,31 @@ std::string AgreedHistory::append(const ledger::Block& block) {
     }
   }
   return complaint;
+}
+
+std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& command,
+                                   const kv::Effect& effect) {
+  const auto& [code, revision, value] = effect.result;
+  const kv::Sender sender = kv::sender_of(command.operation);
+  const bool is_refused = code == ErrorCode::session_expired || code == ErrorCode::overloaded ||
+                          (effect.repeated && code == ErrorCode::bad_request) ||
+                          kv::need_of(command.operation).version > store_.version();
+  if ((sender == kv::Sender::writer || sender == kv::Sender::administrator) && !is_refused) {
+    Model::Answer answer = model_.run(bytes);
+    if (code != answer.code || revision.value() != answer.revision ||
+        (code == ErrorCode::ok && value.view() != answer.value)) {
+      return "has another result in the model";
+    }
+    kv::for_each_access(command.operation, [&answer](const kv::KeyAccess& access) {
+      const kv::KeyRange checked = access.keys().range();
+      std::erase_if(answer.touched,
+                    [&checked](const std::string& key) { return checked.contains(key); });
+    });
+    if (!answer.touched.empty())
+      return "touches " + *answer.touched.begin() + ", which no access check sees";
+  }
+  return store_.revision().value() == model_.revision() ? ""
+                                                        : "leaves another revision in the model";
 }
 
 const AgreedHistory::Outcome* AgreedHistory::outcome(SessionId session, Sequence sequence) const {

@@ -13,8 +13,12 @@
 #include "ledger/block.hpp"
 #include "ledger/cluster_clock.hpp"
 #include "paxos/membership.hpp"
+#include "sim/checks/model.hpp"
 
 namespace paxledger::sim {
+
+// Of the keys of sim/run/bank.hpp.
+inline constexpr std::string_view kBankPrefix = "bank/";
 
 // What one key held from a height on.
 struct KeyVersion {
@@ -62,14 +66,21 @@ class AgreedHistory {
   [[nodiscard]] const Outcome* outcome(SessionId session, Sequence sequence,
                                        const kv::CommandResult& result) const;
 
+  [[nodiscard]] Version version() const { return store_.version(); }
+  [[nodiscard]] const Model& model() const { return model_; }
   [[nodiscard]] KeyVersion at(const std::string& key, Height height) const;
   [[nodiscard]] const std::map<std::string, KeyVersions>& versions() const { return versions_; }
 
  private:
+  // Runs the command in the model, unless its session or the version refuses it. Returns how the
+  // model differs from `effect`, or nothing.
+  std::string compare(std::string_view bytes, const kv::Command& command, const kv::Effect& effect);
+
   std::vector<ledger::Block> blocks_;
   std::vector<Epoch> epochs_;
   ledger::ClusterClock clock_;
-  kv::StateMachine store_;
+  kv::StateMachine store_;  // decides only which sessions are open
+  Model model_;
   std::map<std::pair<SessionId, Sequence>, std::vector<Outcome>> outcomes_;
   std::map<std::string, KeyVersions> versions_;
 };

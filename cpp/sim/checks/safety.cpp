@@ -314,6 +314,21 @@ void SafetyCheck::read_answered(NodeId node, const std::string& key, Height heig
   }
 }
 
+void SafetyCheck::view_answered(NodeId node, const engine::View& view,
+                                const kv::CommandResult& result) {
+  const std::string revision = std::to_string(result.revision.value());
+  if (result.code == ErrorCode::bad_request)
+    violated("read", node, "takes a revision that was seen for a future one");
+  if (result.code != ErrorCode::ok) return;
+  if (view.revision.value_or(result.revision) != result.revision ||
+      result.revision.value() > history_.model().revision() ||
+      result.value.view() !=
+          history_.model().view(view.transaction.view(), result.revision.value())) {
+    violated("read", node,
+             "finds something else at revision " + revision + " than the model holds");
+  }
+}
+
 void SafetyCheck::scan_answered(NodeId node, const std::string& prefix, const std::string& after,
                                 std::size_t count_max, Height height, const kv::ScanPage& page) {
   std::vector<std::pair<std::string, std::string>> expected;

@@ -75,6 +75,7 @@ class SafetyCheck {
   // A read of `key` at `height` found `result`.
   void read_answered(NodeId node, const std::string& key, Height height,
                      const kv::CommandResult& result);
+  void view_answered(NodeId node, const engine::View& view, const kv::CommandResult& result);
   void scan_answered(NodeId node, const std::string& prefix, const std::string& after,
                      std::size_t count_max, Height height, const kv::ScanPage& page);
   // World reports violations of its own rules here: accusation, message, repair, reply and timer.

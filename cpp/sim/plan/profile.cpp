@@ -221,6 +221,7 @@ Profile Profile::draw(Prng& prng) {
   profile.faults.versions =
       prng.chance(1, profile.options.program_version == kFirstVersion ? 2 : 6);
   profile.faults.restores = prng.chance(1, 6);
+  if (prng.chance(1, 3)) profile.work.tellers = prng.between(2, 4);
   return profile;
 }
 
@@ -270,6 +271,7 @@ std::string Profile::describe() const {
   if (options.limits.data_bytes_max > 0) text += ", data limit";
   if (options.disk.prunes()) text += ", pruning";
   if (work.proofs_permille > 0) text += ", proofs";
+  if (work.tellers > 0) text += ", transfers";
   return text;
 }
 

@@ -62,7 +62,7 @@ void take_answer(Operation& operation, const Answered& answered, Instant now) {
 }  // namespace
 
 Clients::Clients(const WorkProfile& work, Prng prng)
-    : work_(work), prng_(prng), clients_(work.clients) {}
+    : work_(work), prng_(prng), bank_(work, Prng(Seed{prng.next()})), clients_(work.clients) {}
 
 Duration Clients::timeout() {
   return finishing_ ? Duration(milliseconds(1500))
@@ -78,6 +78,7 @@ NodeId Clients::choose_node(Client& client, const World& world) {
 }
 
 void Clients::wake(std::size_t index, World& world) {
+  if (index == 0 && !finishing_) bank_.wake(world);
   Client& client = clients_[index];
   const bool idle = client.operations.empty();
   const bool has_session =
@@ -233,7 +234,11 @@ void Clients::answered(const Answered& answered, World& world) {
     return manual_answered(manual.mapped(), answered, world);
   }
   const auto request = requests_.extract(answered.request.key);
-  if (request.empty()) return;
+  if (request.empty()) {
+    if (auto wrong = bank_.answered(answered); !wrong.empty())
+      violations_.push_back(std::move(wrong));
+    return;
+  }
   const auto [index, sequence] = request.mapped();
   answered_ += 1;
   Client& client = clients_[index];

@@ -11,6 +11,7 @@
 #include "base/prng.hpp"
 #include "sim/checks/linearizability.hpp"
 #include "sim/plan/profile.hpp"
+#include "sim/run/bank.hpp"
 #include "sim/world/world.hpp"
 
 namespace paxledger::sim {
@@ -102,6 +103,7 @@ class Clients {
 
   WorkProfile work_;
   Prng prng_;
+  Bank bank_;
   std::vector<Client> clients_;
   std::map<RequestKey, std::pair<std::size_t, std::uint64_t>> requests_;  // client and sequence
   std::vector<Operation> history_;

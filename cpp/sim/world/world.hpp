@@ -73,6 +73,7 @@ struct Request {
   std::string scan_after;
   std::size_t scan_max = 0;
   bool linearizable = false;
+  std::optional<engine::View> view;
   std::optional<engine::Prove> proof;
   Height floor;  // was decided when the proof was asked for
   // Or a change of the voters:
@@ -197,6 +198,7 @@ class World {
   RequestKey scan(NodeId node, const std::string& prefix, const std::string& after,
                   std::size_t count_max, kv::Consistency consistency, Duration patience,
                   Height at = {});
+  RequestKey view(NodeId node, const engine::View& what, Duration patience);  // linearizable
   // A linearizable read with a proof.
   RequestKey prove(NodeId node, const engine::Prove& what, Duration patience);
   // An operator asks `node` to make these the voters.

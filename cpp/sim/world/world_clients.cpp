@@ -111,6 +111,20 @@ RequestKey World::scan(NodeId id, const std::string& prefix, const std::string& 
   return name;
 }
 
+RequestKey World::view(NodeId id, const engine::View& what, Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.view = what;
+  request.linearizable = !what.revision;
+  hand_in(n, [this, &n, name, what, patience]() -> engine::Input {
+    const Instant ends = begin_patience(n, name, patience);
+    return engine::ReadsRequested{{{name, kv::Consistency::linearizable, what, ends}}};
+  });
+  return name;
+}
+
 RequestKey World::prove(NodeId id, const engine::Prove& what, Duration patience) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
@@ -184,6 +198,8 @@ void World::check_reply(const Answered& answered) {
   if (request.proof) {
     report_violation(node(request.node),
                      checkpoints_.proves(*request.proof, request.floor, reply, history()));
+  } else if (result != nullptr && request.view) {
+    safety_.view_answered(request.node, *request.view, *result);
   } else if (page != nullptr && request.scan) {
     safety_.scan_answered(request.node, request.read_key, request.scan_after, request.scan_max,
                           reply.height, *page);

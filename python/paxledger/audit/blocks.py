@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
+from .transactions import check_transaction
 from .tree import STATE_PREFIX
 
 HEADER = struct.Struct("<HBBIQQQQIQ32s32s")
@@ -28,6 +29,7 @@ FIELDS = {
     "checkpoint": ("value",),
     "raise_revision": ("sequence", "argument"),
     "raise_version": ("argument",),
+    "transaction": ("sequence", "value", "receipt"),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
@@ -207,4 +209,6 @@ def parse_command(data: bytes) -> Command:
         or (name == "raise_version" and argument >= 2**32)
     ):
         raise ValueError("bad request")
+    if name == "transaction":
+        check_transaction(value)
     return Command(name, session, sequence, acknowledged, argument, key, value, receipt)

@@ -15,6 +15,7 @@ from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_
 from .proofs import BACKUP_MAGIC, verify_backup, verify_receipt
 from .reader import Damage, OtherFormat
 from .text_files import STANDARD_INPUT, open_input, read_lines, read_note
+from .transactions import PUT, Step, read_steps
 
 _ZSTD_MAGIC = bytes.fromhex("28b52ffd")
 
@@ -79,14 +80,27 @@ def _audit_file(path: Path, keys: ClusterKeys) -> int:
             print(f"{path}: a complete backup of {count} keys\n{_signed(checkpoint, keys)}")
             return 0
         data = start + file.read()
-    if (named := re.match(rb"paxledger/(backup|receipt)/(\d{1,9})\n", data)) and int(named[2]) > 1:
-        raise OtherFormat.of(f"{path}: the {named[1].decode()}", int(named[2]), 1)
+    if named := re.match(rb"paxledger/(backup|receipt)/(\d{1,9})\n", data):
+        known = 2 if named[1] == b"receipt" else 1
+        if int(named[2]) > known:
+            raise OtherFormat.of(f"{path}: the {named[1].decode()}", int(named[2]), known)
     write = verify_receipt(data, keys)
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(write.timestamp // 10**6))
-    print(f"{path}: {write.key!r} was set to {write.value!r}", end=" ")
+    writes = [Step(PUT, write.key, None, write.value)] if write.key else read_steps(write.value)
+    print(f"{path}: {', '.join(map(_write_text, writes))}", end=" ")
     print(f"with revision {write.revision} in block {write.height}, at {when}")
     print(_signed(write.checkpoint, keys))
     return 0
+
+
+def _write_text(step: Step) -> str:
+    if step.kind == PUT:
+        return f"{step.key!r} was set to {step.value!r}"
+    if step.stop is None:
+        return f"{step.key!r} was deleted"
+    return (
+        f"the keys from {step.key!r} {f'below {step.stop!r}' if step.stop else 'on'} were deleted"
+    )
 
 
 def _check_signatures(audits: Sequence[NodeAudit], keys: ClusterKeys) -> Iterator[str]:

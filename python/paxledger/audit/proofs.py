@@ -8,12 +8,12 @@ from typing import BinaryIO
 
 from .checkpoints import Checkpoint, ClusterKeys
 from .reader import Damage, Reader
-from .tree import STATE_PREFIX, Entry, KeyRange, verify_range
+from .tree import STATE_PREFIX, SYSTEM_PREFIX, Entry, KeyRange, verify_range
 
 RECEIPT_MAGIC = b"paxledger/receipt/1\n"
+TRANSACTION_RECEIPT_MAGIC = b"paxledger/receipt/2\n"  # its value is the writes, its key empty
 BACKUP_MAGIC = b"paxledger/backup/1\n"
 RECEIPT_PREFIX = STATE_PREFIX + b"receipt/"
-SYSTEM_PREFIX = b"\xffpaxledger/"
 PAGE_BYTES_MAX = 1 << 26
 
 
@@ -52,8 +52,8 @@ class Receipt:
 
 def verify_receipt(data: bytes, keys: ClusterKeys) -> Receipt:
     """Return the write that the bytes of a receipt file prove. Raises Damage."""
-    if not data.startswith(RECEIPT_MAGIC):
-        raise Damage("not a receipt of version 1")
+    if not data.startswith((RECEIPT_MAGIC, TRANSACTION_RECEIPT_MAGIC)):
+        raise Damage("not a receipt of version 1 or 2")
     reader = Reader(data[len(RECEIPT_MAGIC) :])
     value, proof = reader.string(), Proof.decode(reader.take(reader.left))
     signers = proof.checkpoint.verify(keys)
@@ -66,7 +66,18 @@ def verify_receipt(data: bytes, keys: ClusterKeys) -> Receipt:
     if record.take(32) != sha256(value).digest():
         raise Damage("the value is not the one that was written")
     key, revision = record.take(record.left), int.from_bytes(name[-8:], "big")
-    return Receipt(key, value, revision, height, timestamp, proof.checkpoint, signers)
+    is_transaction = data.startswith(TRANSACTION_RECEIPT_MAGIC)
+    if key.startswith(STATE_PREFIX + b"transaction/") != is_transaction:
+        raise Damage("the receipt is of another kind of write")
+    return Receipt(
+        b"" if is_transaction else key,
+        value,
+        revision,
+        height,
+        timestamp,
+        proof.checkpoint,
+        signers,
+    )
 
 
 def verify_backup(pages: BinaryIO, keys: ClusterKeys) -> tuple[Checkpoint, int]:

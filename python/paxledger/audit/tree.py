@@ -10,7 +10,8 @@ from hashlib import sha256
 from .reader import Damage, Reader
 
 EMPTY = bytes(32)
-STATE_PREFIX = b"\xffpaxledger/state/"
+SYSTEM_PREFIX = b"\xffpaxledger/"
+STATE_PREFIX = SYSTEM_PREFIX + b"state/"
 INSIDE, OUTSIDE, INNER, HIDDEN = range(4)  # the nodes of a proof
 
 

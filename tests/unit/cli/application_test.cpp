@@ -206,9 +206,15 @@ TEST(CommandLine, WaitsForSilentNodesNoLongerThanItsTimeout) {
   }
 }
 
-// A node that has the keys "a", "aa" and "aaa", and gives one per page. With `endless` it has more.
+// A node of version 0.1 that has the keys "a", "aa" and "aaa", and gives one per page. With
+// `endless` it has more.
 client::FakeNode::Behaviour pages(bool endless) {
   return [endless](const wire::ClientRequest& request) -> std::optional<wire::ClientReply> {
+    if (!std::holds_alternative<wire::ScanRequest>(request)) {
+      return wire::ValueReply{.id = wire::id_of(request),
+                              .code = ErrorCode::bad_request,
+                              .message = "expected a known kind of request"};
+    }
     const auto& scan = std::get<wire::ScanRequest>(request);
     const std::string key(scan.after.size() + 1, 'a');
     wire::ScanReply page;

@@ -159,7 +159,7 @@ TEST_F(FullData, CountsTinyKeysAndWritesInFlight) {
   EXPECT_EQ(result(requests_).code, ErrorCode::too_large);
   pass(100ms);
   EXPECT_LE(status(leader()).data_bytes, kLimit);
-  EXPECT_NEAR(static_cast<double>(status(leader()).keys), kLimit / 132.0, 20);
+  EXPECT_NEAR(static_cast<double>(status(leader()).keys), kLimit / 148.0, 20);
 }
 
 TEST_F(FullData, ExplainsTheRefusalThroughAFollower) {

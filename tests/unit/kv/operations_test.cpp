@@ -17,9 +17,16 @@ class Operations : public testing::Test {
     sequence = sequence.next();
     return machine.apply({operation, SessionId(1), sequence});
   }
-  std::vector<Change> changes_of(const Operation& operation) {
-    const auto changes = run(operation).changes;
-    return {changes.begin(), changes.end()};
+  // The key, its new value and the revision of each.
+  std::string changes_of(const Operation& operation) {
+    std::string text;
+    for (const auto& [before, after, revision] : run(operation).changes) {
+      const bool is_put = after.get() != nullptr;
+      text += is_put ? std::string(after->entry().key) + "=" + std::string(after->entry().value)
+                     : std::string(before->entry().key);
+      text += "@" + std::to_string(revision.value());
+    }
+    return text;
   }
 
   StateMachine machine;
@@ -27,11 +34,11 @@ class Operations : public testing::Test {
 };
 
 TEST_F(Operations, GiveTheirChangesAndNoneIfTheyAreRefusedOrRepeated) {
-  EXPECT_EQ(changes_of(Put{"k", "v"}), (std::vector<Change>{{"k", "v", Revision(1)}}));
+  EXPECT_EQ(changes_of(Put{"k", "v"}), "k=v@1");
   EXPECT_TRUE(machine.apply({Put{"k", "v"}, SessionId(1), sequence}).changes.empty());
   EXPECT_TRUE(changes_of(Put{"k", "w", Revision(7)}).empty());
   EXPECT_TRUE(changes_of(Read{"k"}).empty());
-  EXPECT_EQ(changes_of(Remove{"k"}), (std::vector<Change>{{"k", std::nullopt, Revision(2)}}));
+  EXPECT_EQ(changes_of(Remove{"k"}), "k@2");
 }
 
 TEST(WriteTransaction, GivesAllItsChangesOneRevision) {
@@ -40,7 +47,7 @@ TEST(WriteTransaction, GivesAllItsChangesOneRevision) {
   WriteTransaction transaction(space, changes);
   transaction.put("a", "1");
   transaction.put("b", "2");
-  transaction.remove("a");
+  transaction.remove({"a"});
   EXPECT_EQ(space.revision, Revision(1));
   EXPECT_EQ(space.keys, 1U);
   EXPECT_EQ(changes.size(), 3U);

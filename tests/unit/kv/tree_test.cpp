@@ -108,8 +108,8 @@ TEST(Tree, ACheckingCursorGivesUpWhatItHasPassed) {
 
 TEST(Tree, CountsTheVersionsOfAKeySinceItWasCreated) {
   Tree tree;
-  EXPECT_TRUE(tree.write("k", "a", Revision(3)));
-  EXPECT_FALSE(tree.write("k", "b", Revision(7)));
+  EXPECT_FALSE(tree.write("k", "a", Revision(3)).first.get());
+  EXPECT_TRUE(tree.write("k", "b", Revision(7)).first.get());
   EXPECT_EQ(tree.find("k"), (Entry{"k", "b", Revision(3), Revision(7), 2}));
   tree.remove("k");
   tree.write("k", "c", Revision(9));

@@ -78,15 +78,17 @@ class NodeStorageTest : public testing::Test {
   }
 
   // The next `count` blocks of one and the same chain, each with one command.
-  std::vector<ledger::Block> next_blocks(int count) {
+  void append_blocks(NodeStorage& node_storage, int count) {
     std::vector<ledger::Block> blocks;
+    std::vector<engine::BlockRecord> records;
     for (int i = 0; i < count; ++i) {
       std::string ops;
       append_le(ops, std::uint32_t{3});
       ops += "cmd";
       blocks.push_back(chain_.extend(SharedBytes(std::move(ops)), {"cmd"}, {Timestamp(1)}, 0, 0));
+      records.push_back(state_.apply_block(blocks.back())->record);
     }
-    return blocks;
+    node_storage.append(std::move(blocks), std::move(records));
   }
 
   [[nodiscard]] storage::DirectoryPaths paths() const { return {folder_ / "node-1"}; }
@@ -119,11 +121,13 @@ class NodeStorageTest : public testing::Test {
     auto opened = must_open(OpenMode::open);
     for (std::uint64_t slot = 1; slot <= same + 1; ++slot) {
       const auto batch = engine::decode_batch(value(slot <= same ? slot : 0));
-      opened.node_storage->append({opened.recovered.applied.apply_batch(*batch).block});
+      const auto applied = opened.recovered.applied.apply_batch(*batch);
+      opened.node_storage->append({applied.block}, {applied.record});
     }
   }
 
   std::filesystem::path folder_;
+  engine::AppliedState state_{ledger::cluster_id("demo")};
   config::Configuration configuration_;
   storage::PosixDisk disk_;
   net::Wakeup log_durable_event_ = std::move(*net::Wakeup::create());
@@ -165,14 +169,14 @@ TEST_F(NodeStorageTest, RingsOnceATicketIsDurableAndFindsItsRecordsAgain) {
 
 TEST_F(NodeStorageTest, ReadsBlocksForPeersAndClients) {
   const auto opened = must_open(OpenMode::initialise);
-  opened.node_storage->append(next_blocks(3));
+  append_blocks(*opened.node_storage, 3);
   opened.node_storage->read_for_peer({NodeId(2), Height(2), 1 << 20});
   auto for_peer = wait_event<BlocksRead>();
   EXPECT_EQ(for_peer.to, NodeId(2));
   EXPECT_EQ(for_peer.first, Height(2));
   ASSERT_TRUE(for_peer.blocks.ok());
   EXPECT_EQ(for_peer.blocks->size(), 2u);
-  opened.node_storage->read_for_client(RequestKey(9), Height(1), 1);
+  opened.node_storage->read_for_client({RequestKey(9), Height(1), 1});
   auto for_client = wait_event<BlocksRead>();
   EXPECT_EQ(for_client.to, kNobody);
   EXPECT_EQ(for_client.request, RequestKey(9));
@@ -182,7 +186,7 @@ TEST_F(NodeStorageTest, ReadsBlocksForPeersAndClients) {
 
 TEST_F(NodeStorageTest, VerifiesWhatIsOnDisk) {
   const auto opened = must_open(OpenMode::initialise);
-  opened.node_storage->append(next_blocks(3));
+  append_blocks(*opened.node_storage, 3);
   opened.node_storage->verify(RequestKey(4), false);
   auto verified = wait_event<ChainVerified>();
   EXPECT_EQ(verified.request, RequestKey(4));
@@ -195,7 +199,7 @@ TEST_F(NodeStorageTest, VerifiesWhatIsOnDisk) {
 TEST_F(NodeStorageTest, QuarantinedBlocksAreGoneAfterARestart) {
   {
     const auto opened = must_open(OpenMode::initialise);
-    opened.node_storage->append(next_blocks(5));
+    append_blocks(*opened.node_storage, 5);
     opened.node_storage->quarantine_from(Height(4));
     opened.node_storage->stop();
   }
@@ -208,7 +212,7 @@ TEST_F(NodeStorageTest, QuarantinedBlocksAreGoneAfterARestart) {
 TEST_F(NodeStorageTest, LostBlocksOutliveTheQuarantineAndARestartUntilTheyAreDismissed) {
   {
     const auto opened = must_open(OpenMode::initialise);
-    opened.node_storage->append(next_blocks(5));  // not written yet
+    append_blocks(*opened.node_storage, 5);  // not written yet
     for (const Height first : {Height(4), Height(2)}) {
       opened.node_storage->keep_as_lost(first);
       EXPECT_EQ(wait_event<LostWritesChanged>().through, Height(5));

@@ -1,0 +1,113 @@
+// history: the changes of a key, or of all keys with a prefix.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/listing.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct HistoryArguments {
+  std::optional<std::string> key;
+  std::optional<std::string> prefix;
+  std::optional<std::uint64_t> revision;
+  std::uint64_t after = 0;
+  std::optional<std::size_t> limit;
+  std::optional<std::uint32_t> node;
+  bool full = false;
+};
+
+Json change_json(const kv::PastChange& change) {
+  Json json{{"revision", change.revision.value()},
+            {"time", format_time(change.time.microseconds())},
+            {"user", change.user}};
+  set_bytes(json, "key", change.key.view());
+  json["deleted"] = !change.value;
+  if (change.value) {
+    set_bytes(json, "value", change.value->view());
+    json.update({{"created", change.created.value()}, {"version", change.version}});
+  }
+  json["height"] = change.height.value();
+  return json;
+}
+
+std::vector<std::string> change_row(const kv::PastChange& change,
+                                    const HistoryArguments& arguments) {
+  constexpr std::string_view kDeleted = "(deleted)";
+  const auto cell = [&](std::string_view bytes) {
+    return arguments.full ? escape(bytes) : shorten(bytes);
+  };
+  std::string time = format_time(change.time.microseconds());
+  time[time.find('T')] = ' ';
+  if (!arguments.full) time = time.substr(0, time.find('.')) + "Z";
+  std::vector row{std::to_string(change.revision.value()), time,
+                  change.user.empty() ? "-" : cell(change.user)};
+  if (arguments.prefix) row.push_back(cell(change.key.view()));
+  row.push_back(change.value ? cell(change.value->view()) : std::string(kDeleted));
+  // A value must not pass for a delete.
+  if (change.value && row.back() == kDeleted) row.back().replace(0, 1, "\\x28");
+  return row;
+}
+
+Result<ExitCode> show_history(const CommonOptions& options, const HistoryArguments& arguments) {
+  if (!arguments.prefix && arguments.key.value_or("").empty()) {
+    return Error{ErrorCode::configuration, "name a key that is not empty, or --prefix"};
+  }
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto call = connection->call_to(arguments.node);
+  if (!call) return call.error();
+  kv::PastQuery query{.range = arguments.prefix ? kv::KeyRange::of_prefix(*arguments.prefix)
+                                                : kv::KeyRange::of_key(*arguments.key),
+                      .after = Revision(arguments.after)};
+  if (arguments.revision) query.from = {Revision(*arguments.revision), {}};
+  Listing listing(options, Listing::Lines::allowed);
+  listing.open(Json::object(), "changes");
+  std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
+  if (!arguments.prefix) std::erase(titles, "KEY");
+  const std::size_t limit = arguments.limit.value_or(SIZE_MAX);
+  std::size_t count = 0;
+  do {
+    query.count_max = static_cast<std::uint32_t>(std::min<std::size_t>(limit - count, 4096));
+    auto reply = connection->client->history(query, *call).get();
+    if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
+    for (const kv::PastChange& change : reply->page.changes) {
+      if (count++ == 0) listing.add_row(titles);
+      options.json() ? listing.add_item(change_json(change))
+                     : listing.add_row(change_row(change, arguments));
+      if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
+    }
+    query.from = std::move(reply->page.next);
+  } while (query.from && count < limit);
+  if (count == 0 && arguments.key && arguments.after == 0 && !arguments.revision) {
+    return Error{ErrorCode::not_found, shorten(*arguments.key) + " was never written"};
+  }
+  listing.close();
+  if (count == 0) listing.add_text("no changes\n");
+  return listing.finish();
+}
+
+}  // namespace
+
+void add_history_command(CommandLine& line) {
+  const auto history = std::make_shared<HistoryArguments>();
+  auto* app =
+      line.add(line.app, "history", "Show who changed a key, when, and to what",
+               [history](const CommonOptions& options) { return show_history(options, *history); });
+  auto* key = app->add_option("key", history->key, "It need not exist any more");
+  app->add_option("--prefix", history->prefix, "All keys that start with this")->excludes(key);
+  app->add_option("--revision", history->revision, "Only changes up to this revision");
+  app->add_option("--after", history->after, "Only changes above this revision");
+  app->add_option("--limit", history->limit, "At most so many changes")
+      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
+  app->add_option("--node", history->node, "Ask only this node");
+  app->add_flag("--full", history->full, "Do not cut times, keys and values");
+}
+
+}  // namespace paxledger::cli

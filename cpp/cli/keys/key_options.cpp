@@ -1,0 +1,111 @@
+#include "cli/keys/key_options.hpp"
+
+#include <fmt/format.h>
+
+#include <iostream>
+#include <utility>
+
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/streams.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+constexpr const char* kKeysHelp = "File of `paxledger member keys` [those of the first use]";
+
+// The exit codes of most errors would promise that nothing was written.
+ExitCode report_no_receipt(const CommonOptions& options, Json put, Error error) {
+  if (error.code != ErrorCode::unverified) error.code = ErrorCode::io;
+  if (!options.json()) return report(options, error);
+  put.update({{"error", "no receipt"}, {"message", error.message}, {"outcome_unknown", false}});
+  print(options, put, {});
+  return exit_code_of(error.code);
+}
+
+}  // namespace
+
+kv::Consistency ReadArguments::mode() const {
+  if (consistency == "local") return kv::Consistency::local;
+  return consistency == "ledger" ? kv::Consistency::ledger : kv::Consistency::linearizable;
+}
+
+void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments,
+                      const char* revision_help) {
+  app.add_option("--node", arguments.node, "Ask only this node");
+  auto* verify = app.add_flag("--verify", arguments.verify, "Demand a proof of the answer");
+  add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(verify->excludes("--consistency"));
+  app.add_option("--revision", arguments.revision, revision_help)
+      ->excludes("--verify", "--consistency");
+}
+
+void say_verified(const CommonOptions& options, Json& json, Height height,
+                  const std::string& note) {
+  json["verified"] = true;
+  json["checkpoint"] = note;
+  if (options.json()) return;
+  std::cerr << fmt::format("verified against the signed checkpoint at height {}\n", height.value());
+}
+
+void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version) {
+  json["revision"] = revision.value();
+  if (version == 0) return;
+  json["created"] = created.value();
+  json["version"] = version;
+}
+
+void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments) {
+  auto* const receipt =
+      line.add_output(app, "--receipt", arguments.file, "Save a proof of the write in this file");
+  add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(receipt);
+}
+
+Result<client::ReceiptOutcome> run_write(const Connection& connection,
+                                         const ReceiptArguments& receipt,
+                                         const kv::Operation& operation) {
+  if (receipt.file.empty()) {
+    const auto* const transaction = std::get_if<kv::Transaction>(&operation);
+    client::Client& client = *connection.client;
+    return client::ReceiptOutcome{
+        (transaction != nullptr ? client.commit(transaction->body) : client.execute(operation))
+            .get(),
+        {}};
+  }
+  if (auto checked = check_not_terminal(receipt.file, "a receipt"); !checked) {
+    return checked.error();
+  }
+  const auto verifier = connection.verifier(receipt.keys);
+  if (!verifier) return verifier.error();
+  const auto put = [&](const std::optional<std::filesystem::path>& file) {
+    const auto start = [&](auto done) {
+      client::put_with_receipt(*verifier, operation, file, {}, std::move(done));
+    };
+    return client::as_future<client::ReceiptOutcome>(start).get();
+  };
+  if (!is_stream(receipt.file)) return put(receipt.file);
+  auto output = Output::open(receipt.file);
+  if (!output) return output.error();
+  client::ReceiptOutcome outcome = put(std::nullopt);
+  output->stream() << outcome.bytes;
+  if (auto written = output->finish(); !written) {
+    outcome.receipt =
+        Error{ErrorCode::io,
+              fmt::format("the value was written with revision {}, but there is no receipt: {}",
+                          outcome.put.revision.value(), written.error().message)};
+  }
+  return outcome;
+}
+
+ExitCode print_write(const CommonOptions& options, const ReceiptArguments& receipt,
+                     const client::ReceiptOutcome& outcome, Json json, std::string text) {
+  if (!outcome.receipt) return report_no_receipt(options, std::move(json), outcome.receipt.error());
+  if (receipt.file.empty()) return print(options, json, text);
+  std::string where = ", no receipt, for nothing changed";
+  if (!outcome.bytes.empty()) {
+    json["receipt"] = receipt.file;
+    where = options.is_output_taken ? ", receipt on standard output"
+                                    : ", receipt in " + escape(receipt.file);
+  }
+  return print(options, json, text.insert(std::min(text.find('\n'), text.size()), where));
+}
+
+}  // namespace paxledger::cli

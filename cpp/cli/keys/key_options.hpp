@@ -1,0 +1,48 @@
+// What the commands for keys share.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "client/receipt.hpp"
+#include "kv/entry.hpp"
+
+namespace paxledger::cli {
+
+struct ReadArguments {
+  std::string consistency = "linearizable";
+  std::optional<std::uint32_t> node;
+  std::optional<std::uint64_t> revision;
+  bool verify = false;
+  std::string keys;  // a cluster.pub
+
+  [[nodiscard]] kv::Consistency mode() const;
+  [[nodiscard]] std::optional<Revision> past() const {
+    return revision ? std::optional(Revision(*revision)) : std::nullopt;
+  }
+};
+// --node, --revision, --verify and --keys. Precondition: `app` has --consistency.
+void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments,
+                      const char* revision_help);
+void say_verified(const CommonOptions& options, Json& json, Height height, const std::string& note);
+
+// Adds `revision`; and `created` and `version`, if they are known.
+void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version);
+
+struct ReceiptArguments {
+  std::string file;  // empty: no receipt
+  std::string keys;
+};
+void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments);
+// Runs a write, and saves its receipt if one is wanted.
+[[nodiscard]] Result<client::ReceiptOutcome> run_write(const Connection& connection,
+                                                       const ReceiptArguments& receipt,
+                                                       const kv::Operation& operation);
+// Prints the result of a write that succeeded, and what became of its receipt.
+ExitCode print_write(const CommonOptions& options, const ReceiptArguments& receipt,
+                     const client::ReceiptOutcome& outcome, Json json, std::string text);
+
+}  // namespace paxledger::cli

@@ -1,0 +1,119 @@
+// scan.
+#include <memory>
+#include <utility>
+
+#include "cli/keys/key_options.hpp"
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/listing.hpp"
+#include "client/reads.hpp"
+#include "client/scan.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct ScanArguments {
+  ReadArguments read;
+  std::string prefix;
+  kv::KeyRange bounds;
+  std::optional<std::size_t> limit;
+  bool full = false;
+  bool reverse = false;
+  bool keys_only = false;
+  bool count = false;
+};
+
+Result<ExitCode> count_keys(const CommonOptions& options, const ScanArguments& arguments,
+                            client::Client& client, const client::CallOptions& call) {
+  const auto range = kv::KeyRange::of_prefix(arguments.prefix).intersection(arguments.bounds);
+  const auto counted =
+      client::as_future<client::Outcome>([&](auto done) {
+        client::count(client, range, arguments.read.mode(), arguments.read.past(), call, done);
+      }).get();
+  if (!counted.ok()) return counted.error();
+  return print(options,
+               {{"count", counted.count},
+                {"revision", counted.revision.value()},
+                {"height", counted.height.value()}},
+               std::to_string(counted.count));
+}
+
+void list_item(const CommonOptions& options, const ScanArguments& arguments,
+               const kv::ScanItem& item, Listing& listing) {
+  if (options.json()) {
+    Json json;
+    set_bytes(json, "key", item.key.view());
+    if (!arguments.keys_only) set_bytes(json, "value", item.value.view());
+    add_revisions(json, item.revision, item.created, item.version);
+    return listing.add_item(json);
+  }
+  if (arguments.keys_only) return listing.add_text(escape(item.key.view()) + "\n");
+  const auto cell = [&](const SharedBytes& bytes) {
+    return arguments.full ? escape(bytes.view()) : shorten(bytes.view());
+  };
+  const auto known = [&item](std::uint64_t number) {
+    return item.version == 0 ? "" : std::to_string(number);
+  };
+  listing.add_row({cell(item.key), cell(item.value), std::to_string(item.revision.value()),
+                   known(item.created.value()), known(item.version)});
+}
+
+Result<ExitCode> scan_keys(const CommonOptions& options, const ScanArguments& arguments) {
+  auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto call = connection->call_to(arguments.read.node);
+  if (!call) return call.error();
+  if (arguments.count) return count_keys(options, arguments, *connection->client, *call);
+  client::Query query{.prefix = arguments.prefix,
+                      .mode = arguments.read.mode(),
+                      .limit = arguments.limit.value_or(SIZE_MAX),
+                      .bounds = arguments.bounds,
+                      .keys_only = arguments.keys_only,
+                      .reverse = arguments.reverse,
+                      .revision = arguments.read.past(),
+                      .streams = true};
+  if (arguments.read.verify) {
+    const auto verifier = connection->verifier(arguments.read.keys);
+    if (!verifier) return verifier.error();
+    query.verifier = *verifier;
+  }
+  const auto scanned = client::scan(*connection->client, std::move(query), *call);
+  if (!scanned) return scanned.error();
+  Listing listing(options, Listing::Lines::allowed);
+  listing.open({{"height", scanned->height.value()}}, "items");
+  if (!arguments.keys_only) listing.add_row({"KEY", "VALUE", "REVISION", "CREATED", "VERSION"});
+  while (!scanned->pages->empty()) {
+    const auto page = scanned->pages->pop();
+    if (!page) return listing.fail(page.error());
+    for (const kv::ScanItem& item : page->items) {
+      list_item(options, arguments, item, listing);
+      if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
+    }
+  }
+  Json proof = Json::object();
+  if (arguments.read.verify) say_verified(options, proof, scanned->height, scanned->note);
+  listing.close(proof);
+  return listing.finish();
+}
+
+}  // namespace
+
+void add_scan_command(CommandLine& line) {
+  const auto scan = std::make_shared<ScanArguments>();
+  auto* app = line.add(line.app, "scan", "List keys",
+                       [scan](const CommonOptions& options) { return scan_keys(options, *scan); });
+  app->add_option("prefix", scan->prefix, "Only keys that start with this");
+  app->add_option("--start", scan->bounds.from, "Only keys from this one on");
+  app->add_option("--stop", scan->bounds.to, "Only keys below this one");
+  app->add_option("--consistency", scan->read.consistency, "How fresh the values must be")
+      ->check(CLI::IsMember({"linearizable", "local"}));
+  app->add_flag("--full", scan->full, "Do not cut long keys and values");
+  app->add_option("--limit", scan->limit, "At most so many keys")
+      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
+  add_read_options(line, *app, scan->read, "The keys at this recent revision");
+  app->add_flag("--reverse", scan->reverse, "The last key first")->excludes("--verify");
+  app->add_flag("--keys-only", scan->keys_only, "One key per line, without values");
+  app->add_flag("--count", scan->count, "Only the number of keys")
+      ->excludes("--verify", "--limit", "--keys-only");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,98 @@
+// txn.
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+#include "base/text.hpp"
+#include "cli/keys/key_options.hpp"
+#include "cli/keys/transaction_json.hpp"
+#include "cli/terminal/escape.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct TransactionArguments {
+  std::string file{net::kStandardInput};
+  ReceiptArguments receipt;
+};
+
+// One line for each step, and for each entry.
+void add_result_lines(const kv::StepResult& transaction, const std::string& indent,
+                      std::string& text) {
+  using Kind = kv::Step::Kind;
+  for (const kv::StepResult& result : transaction.results) {
+    const kv::Step& step = result.step;
+    const std::string key = shorten(step.keys.from);
+    const std::string keys = fmt::format("{} key{}", result.count, result.count == 1 ? "" : "s");
+    text += "\n" + indent;
+    if (step.kind == Kind::transaction) {
+      text += result.succeeded ? "transaction succeeded" : "transaction: conditions failed";
+      add_result_lines(result, indent + "  ", text);
+    } else if (step.kind == Kind::put) {
+      text += "put " + key;
+    } else if (step.keys.to) {
+      text += (step.kind == Kind::remove ? "deleted " : "found ") + keys;
+    } else {
+      text += (result.count == 0           ? "not found: "
+               : step.kind == Kind::remove ? "deleted "
+                                           : "found ") +
+              key;
+    }
+    for (const kv::Entry& entry : result.decode_entries()) {
+      text += fmt::format("\n{}  {}{}, revision {}", indent, shorten(entry.key),
+                          step.keys_only ? "" : " \"" + shorten(entry.value) + "\"",
+                          entry.revision.value());
+    }
+  }
+}
+
+Result<std::string> read_transaction(const std::string& path) {
+  const auto text = net::read_whole_file(path);
+  if (!text) return text.error();
+  try {
+    return transaction_from_json(Json::parse(decode_text(*text)));
+  } catch (const Json::exception& error) {
+    const std::string_view what = error.what();  // begins with an id in brackets
+    return Error{ErrorCode::bad_request,
+                 "the transaction is not JSON: " + printable(what.substr(what.find(']') + 2), 200)};
+  }
+}
+
+Result<ExitCode> run_transaction(const CommonOptions& options,
+                                 const TransactionArguments& arguments) {
+  const auto bytes = read_transaction(arguments.file);
+  if (!bytes) return Error{bytes.error().code, bytes.error().message + "; nothing was written"};
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto executed = run_write(*connection, arguments.receipt, kv::Transaction{*bytes});
+  if (!executed) return executed.error();
+  const client::Outcome& outcome = executed->put;
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  const auto result = kv::decode_results(*bytes, outcome.value.view());
+  if (!result) return result.error();
+  Json json = results_json(*result);
+  json.update({{"revision", outcome.revision.value()}, {"height", outcome.height.value()}});
+  std::string text =
+      fmt::format("{}, revision {}", result->succeeded ? "succeeded" : "conditions failed",
+                  outcome.revision.value());
+  add_result_lines(*result, "", text);
+  const ExitCode code =
+      print_write(options, arguments.receipt, *executed, std::move(json), std::move(text));
+  return code != ExitCode::ok || result->succeeded ? code : ExitCode::compare_failed;
+}
+
+}  // namespace
+
+void add_transaction_command(CommandLine& line) {
+  const auto arguments = std::make_shared<TransactionArguments>();
+  auto* app = line.add(
+      line.app, "txn", "Run a transaction",
+      [arguments](const CommonOptions& options) { return run_transaction(options, *arguments); });
+  line.add_input(*app, "from", arguments->file,
+                 "JSON with when, then and otherwise [standard input]")
+      ->default_str("");
+  add_receipt_options(line, *app, arguments->receipt);
+}
+
+}  // namespace paxledger::cli

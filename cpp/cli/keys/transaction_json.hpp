@@ -1,0 +1,19 @@
+// Transactions and their results in JSON (docs/guide/transactions.md). `log` shows them in the same
+// form.
+#pragma once
+
+#include <string>
+
+#include "base/result.hpp"
+#include "cli/terminal/json.hpp"
+#include "kv/transaction_results.hpp"
+
+namespace paxledger::cli {
+
+// Errors: bad_request, which names the place; too_large.
+[[nodiscard]] Result<std::string> transaction_from_json(const Json& json);
+
+// {"succeeded": …, "results": […]}
+[[nodiscard]] Json results_json(const kv::StepResult& transaction);
+
+}  // namespace paxledger::cli

@@ -1,0 +1,77 @@
+#include "engine/block_record.hpp"
+
+#include "kv/transaction_results.hpp"
+#include "kv/user.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+constexpr std::uint64_t kKeyAtMask = (std::uint64_t{1} << 48) - 1;
+constexpr std::uint64_t kKeySizeMask = (std::uint64_t{1} << 15) - 1;
+
+}  // namespace
+
+void KeyChanges::add(const KeyChange& change) {
+  items_.push_back({keys_.size() & kKeyAtMask, change.key.size() & kKeySizeMask, change.deleted,
+                    change.revision, change.previous, change.created, change.version});
+  keys_ += change.key;
+}
+
+void KeyChanges::add_all(const KeyChanges& other) {
+  for (Item item : other.items_) {
+    item.key_at = (item.key_at + keys_.size()) & kKeyAtMask;
+    items_.push_back(item);
+  }
+  keys_ += other.keys_;
+}
+
+void KeyChanges::reserve(std::size_t count) {
+  constexpr std::size_t kUsualKeyBytes = 24;
+  items_.reserve(count);
+  keys_.reserve(count * kUsualKeyBytes);
+}
+
+BlockRecorder::BlockRecorder(const ledger::Block& block, const kv::StateMachine& store)
+    : store_(store),
+      record_{block.header.height, block.header.proposal.timestamp, block.hash},
+      outcomes_(store.revision()) {
+  record_.changes.reserve(block.header.op_count);
+}
+
+std::uint64_t BlockRecorder::user_of(std::string_view owner) {
+  if (owner.empty()) return kv::OutcomeWriter::kNoUser;
+  if (const auto known = users_.find(owner); known != users_.end()) return known->second;
+  const auto entry = store_.find(std::string(kv::kUserPrefix) + std::string(owner));
+  const auto user = entry ? kv::parse_user(entry->value) : std::nullopt;
+  return users_[std::string(owner)] = outcomes_.add_user(user ? user->name : owner);
+}
+
+void BlockRecorder::add(const kv::Command& command, const kv::Effect& effect) {
+  std::uint64_t count = 0;
+  for (const kv::Change& change : effect.changes) {
+    if (change.is_of_range()) {
+      count += record_.deleted.emplace_back(change.revision, kv::Tree(change.before)).second.size();
+      continue;
+    }
+    const bool deleted = change.after.get() == nullptr;
+    const kv::Entry before = change.before.get() == nullptr ? kv::Entry() : change.before->entry();
+    record_.changes.add({deleted ? before.key : change.after->entry().key, change.revision, deleted,
+                         before.revision, before.created, before.version});
+    ++count;
+  }
+  const kv::CommandResult& result = effect.result;
+  const bool has_choices =
+      command.as<kv::Transaction>() != nullptr && result.code == ErrorCode::ok && !effect.repeated;
+  // The result of a repeat depends on when its client acknowledged the first one.
+  outcomes_.add(effect.repeated ? ErrorCode::ok : result.code, store_.revision(), count,
+                user_of(effect.owner), effect.repeated,
+                has_choices ? kv::choices_of(result.value.view()) : "");
+}
+
+BlockRecord BlockRecorder::finish() {
+  record_.revision = store_.revision();
+  record_.outcomes = outcomes_.finish();
+  return std::move(record_);
+}
+
+}  // namespace paxledger::engine

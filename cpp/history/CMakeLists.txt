@@ -1,0 +1,1 @@
+paxledger_module(history DEPS base ledger kv engine storage)

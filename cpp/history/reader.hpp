@@ -1,0 +1,95 @@
+// Answers questions about the past, from the history and the blocks.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "history/store.hpp"
+#include "kv/entry.hpp"
+#include "kv/outcome.hpp"
+#include "kv/past.hpp"
+#include "ledger/block.hpp"
+
+namespace paxledger::history {
+
+// The blocks of the node.
+struct Blocks {
+  Height first;  // that is not pruned
+  // One encoded block. Precondition: the node has it.
+  std::function<Result<SharedBytes>(Height)> read;
+};
+
+// The state for which a question is asked. The store has all its blocks.
+struct Present {
+  Revision revision;
+  std::optional<kv::Entry> entry;  // for a lookup: of its key
+};
+
+// For one question: it keeps what it has read, and the store must not change meanwhile.
+//
+// Errors of all functions: io; damaged, of the history or of a block.
+class Reader {
+ public:
+  // What one page may cost.
+  static constexpr std::size_t kPageBytesMax = std::size_t{1} << 20;
+  static constexpr std::size_t kBlockBytesMax = std::size_t{16} << 20;
+  static constexpr std::size_t kPartsMax = 512;
+
+  Reader(const Store& store, Blocks blocks) : store_(store), blocks_(std::move(blocks)) {}
+
+  // As kv/outcome.hpp encodes them; empty if the store lacks the block.
+  Result<std::string> outcomes(Height height);
+
+  // A page may be empty although it has `next`. Errors: bad_request (a future revision); pruned,
+  // once all changes that this node has are given and older ones could be missing.
+  Result<kv::PastPage> answer(const kv::PastQuery& query, const Present& present);
+
+ private:
+  // A change that owns its key.
+  struct Found {
+    std::string key;
+    KeyChange change;
+  };
+  struct OpenBlock {
+    Height height;
+    SharedBytes bytes;
+    std::vector<std::string_view> commands;
+    std::vector<kv::Outcome> outcomes;
+    Revision revision;  // of the command that `puts` is of
+    std::vector<std::pair<std::string_view, std::string_view>> puts;  // sorted
+  };
+
+  Result<Segment*> segment(std::size_t part);
+  Result<void> visit(std::size_t part, const kv::KeyRange& range, const ChangeVisitor& visit);
+  // The last block for which `has` holds, as a span of one. It must hold for spans that contain
+  // such a block, and is asked only of those of `part`.
+  Result<std::optional<BlockSummary>> find_block(std::size_t part,
+                                                 const std::function<bool(const Span&)>& has);
+  // The part that has this change; one past the newest change gives the table.
+  [[nodiscard]] std::size_t part_of(Revision revision) const;
+  // The changes up to this revision are missing. Sets `is_whole_`.
+  Result<Revision> find_floor();
+  Result<Revision> revision_at(Timestamp time, Revision floor);
+  // The first `count` changes of a part in the order of kv::PastPlace.
+  Result<std::vector<Found>> search(std::size_t part, const kv::KeyRange& range,
+                                    const kv::PastPlace& from, Revision after, std::size_t count);
+  Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
+  Result<kv::PastPage> look_up(const kv::KeyRange& key, Revision at, Revision floor,
+                               const Present& present);
+  Result<void> open_block(const BlockSummary& summary);
+  Result<kv::PastChange> describe(std::size_t part, const Found& found);
+
+  const Store& store_;
+  Blocks blocks_;
+  bool is_whole_ = false;  // the node has the history from block 1 on
+  std::optional<std::pair<std::size_t, Segment>> segment_;
+  BlockPage page_;
+  std::vector<BlockSummary> page_blocks_;
+  OpenBlock block_;
+  std::size_t block_bytes_ = 0;  // that were read
+};
+
+}  // namespace paxledger::history

@@ -1,0 +1,316 @@
+#include "history/segment.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/byte_reader.hpp"
+#include "storage/crc32c.hpp"
+#include "storage/height_files.hpp"
+#include "storage/large_files.hpp"
+
+namespace paxledger::history {
+namespace {
+
+constexpr std::string_view kMagicAndFormat{"PXLH\x01\0\0\0", 8};
+constexpr std::size_t kCrcBytes = 4;
+constexpr std::size_t kHeaderBytes = 72;
+constexpr std::size_t kBucketBytes = 252;
+constexpr std::size_t kKeysPerBucket = 200;  // ten bits each: one false hit in 80
+constexpr std::size_t kKeyPageBytes = std::size_t{4} << 10;
+
+// Where a key is in the filter.
+struct FilterPlace {
+  std::uint64_t bucket;
+  std::array<unsigned, 4> bits;
+};
+
+std::uint64_t hash_of(std::string_view key) {
+  std::uint64_t hash = storage::crc32c(key) * 0x9e3779b97f4a7c15;
+  hash ^= hash >> 32;
+  return hash * 0x9e3779b97f4a7c15;
+}
+
+FilterPlace place_of(std::uint64_t hash, std::uint64_t buckets) {
+  FilterPlace place{(hash >> 44) * buckets >> 20, {}};
+  for (unsigned& bit : place.bits) {
+    bit = static_cast<unsigned>((hash & 2047) % (8 * kBucketBytes));
+    hash >>= 11;
+  }
+  return place;
+}
+
+void append_span(std::string& out, const Span& span) {
+  for (const std::uint64_t number : {span.first.value(), span.last.value(), span.before.value(),
+                                     span.revision.value(), span.time_min.microseconds()}) {
+    append_le(out, number);
+  }
+}
+
+Span read_span(ByteReader& in) {
+  return {in.id<Height>(), in.id<Height>(), in.id<Revision>(), in.id<Revision>(),
+          Timestamp(in.number<std::uint64_t>())};
+}
+
+void append_checked(std::string& file, std::string_view bytes) {
+  file += bytes;
+  append_le(file, storage::crc32c(bytes));
+}
+
+// Encodes changes that come by keys, then by revisions.
+class KeyPageWriter {
+ public:
+  explicit KeyPageWriter(Revision before) : before_(before) {}
+
+  void add(const KeyChange& change) {
+    if (!hashes.empty() && change.key == key_) {
+      append_varint(pages.back().second, last_change_);
+    } else {
+      finish();
+      begin_key(change);
+    }
+    last_change_ = (change.revision.value() - revision_.value()) * 4 + (change.deleted ? 2 : 0);
+    revision_ = change.revision;
+  }
+  void finish() {
+    if (!pages.empty()) append_varint(pages.back().second, last_change_ + 1);
+  }
+
+  std::vector<std::pair<std::string_view, std::string>> pages;  // with their first keys
+  std::vector<std::uint64_t> hashes;                            // of all keys
+
+ private:
+  void begin_key(const KeyChange& change) {
+    if (pages.empty() || pages.back().second.size() >= kKeyPageBytes) {
+      pages.emplace_back(change.key, "").second.reserve(kKeyPageBytes + kKeyPageBytes / 8);
+      key_ = {};
+    }
+    std::string& page = pages.back().second;
+    const auto shared =
+        static_cast<std::size_t>(std::ranges::mismatch(key_, change.key).in1 - key_.begin());
+    append_varint(page, shared);
+    append_varint_sized(page, change.key.substr(shared));
+    append_varint(page, change.previous.value());
+    if (change.previous != Revision(0)) {
+      append_varint(page, change.previous.value() - change.created.value());
+      append_varint(page, change.version);
+    }
+    key_ = change.key;
+    revision_ = before_;
+    hashes.push_back(hash_of(key_));
+  }
+
+  Revision before_;
+  std::string_view key_;
+  Revision revision_;
+  std::uint64_t last_change_ = 0;  // not written until it is known whether another follows
+};
+
+// Returns whether the page is well-formed.
+bool visit_page(std::string_view page, Revision before, const kv::KeyRange& range,
+                const ChangeVisitor& visit) {
+  std::string key;
+  ByteReader in(page);
+  while (!in.empty()) {
+    key.resize(std::min<std::uint64_t>(in.varint(), key.size()));
+    key += in.varint_sized();
+    if (!range.ends_after(key)) break;
+    KeyChange change{.key = key, .revision = before, .previous = Revision(in.varint())};
+    if (change.previous != Revision(0)) {
+      change.created = Revision(change.previous.value() - in.varint());
+      change.version = in.varint();
+    }
+    const bool is_wanted = key >= range.from;
+    for (std::uint64_t word = 0; word % 2 == 0;) {
+      word = in.varint();
+      if (in.failed()) return false;
+      change.revision = change.revision.plus(word / 4);
+      change.deleted = (word & 2) != 0;
+      if (is_wanted) visit(change);
+      if (change.version++ == 0) change.created = change.revision;
+      change.previous = change.revision;
+      if (change.deleted) change = {.key = key, .revision = change.revision};
+    }
+  }
+  return !in.failed();
+}
+
+}  // namespace
+
+std::string segment_path(const std::string& directory, Height first) {
+  return directory + "/" + storage::height_name(first, kSegmentSuffix);
+}
+
+Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& directory,
+                                    const Table& table) {
+  KeyPageWriter keys(table.span().before);
+  table.visit_sorted([&keys](const KeyChange& change) { keys.add(change); });
+  keys.finish();
+
+  SegmentHeader header{table.span(), keys.hashes.size() / kKeysPerBucket + 1};
+  std::string filter(header.buckets * kBucketBytes, '\0');
+  for (const std::uint64_t hash : keys.hashes) {
+    const auto [bucket, bits] = place_of(hash, header.buckets);
+    char* const bytes = filter.data() + bucket * kBucketBytes;
+    for (const unsigned bit : bits)
+      bytes[bit / 8] = static_cast<char>(bytes[bit / 8] | 1 << bit % 8);
+  }
+  std::string file(kHeaderBytes + kCrcBytes, '\0');
+  for (std::size_t at = 0; at < filter.size(); at += kBucketBytes) {
+    append_checked(file, std::string_view(filter).substr(at, kBucketBytes));
+  }
+  std::string listing;
+  const auto add_page = [&](std::string_view page) {
+    append_varint(listing, file.size());
+    append_varint(listing, page.size());
+    append_checked(file, page);
+  };
+  append_varint(listing, keys.pages.size());
+  for (const auto& [first_key, page] : keys.pages) {
+    add_page(page);
+    append_varint_sized(listing, first_key);
+  }
+  for (const BlockPage& page : table.pages()) {
+    add_page(page.bytes);
+    append_span(listing, page.span);
+  }
+  header.directory_at = file.size();
+  header.directory_bytes = listing.size();
+  append_checked(file, listing);
+
+  std::string head(kMagicAndFormat);
+  append_span(head, header.span);
+  for (const auto number : {header.buckets, header.directory_at, header.directory_bytes}) {
+    append_le(head, number);
+  }
+  append_le(head, storage::crc32c(head));
+  file.replace(0, head.size(), head);
+  const std::string path = segment_path(directory, header.span.first);
+  const auto written = storage::write_atomically(
+      disk, path + ".new", path, [&file](storage::File& out) { return out.write_at(0, file); });
+  if (!written) return written.error();
+  return header;
+}
+
+Result<Segment> Segment::open(storage::Disk& disk, const std::string& directory,
+                              const SegmentHeader& header) {
+  std::string path = segment_path(directory, header.span.first);
+  auto file = disk.open(path, storage::Disk::Access::read);
+  if (file) return Segment(std::move(*file), std::move(path), header);
+  const auto exists = disk.exists(path);
+  return exists && !*exists ? Error{ErrorCode::damaged, path + " is missing"} : file.error();
+}
+
+Result<SegmentHeader> Segment::read_header(storage::Disk& disk, const std::string& directory,
+                                           Height first) {
+  auto segment = open(disk, directory, {{first}});
+  const auto bytes = segment ? segment->read({0, kHeaderBytes}) : segment.error();
+  if (!bytes) return bytes.error();
+  ByteReader in(*bytes);
+  const bool is_known = in.bytes(kMagicAndFormat.size()) == kMagicAndFormat;
+  const SegmentHeader header{read_span(in), in.number<std::uint64_t>(), in.number<std::uint64_t>(),
+                             in.number<std::uint64_t>()};
+  const auto size = segment->file_->size();
+  if (!size) return size.error();
+  if (!is_known || header.span.first != first || header.span.empty() ||
+      header.directory_at > *size ||
+      *size - header.directory_at != header.directory_bytes + kCrcBytes) {
+    return segment->damaged(0);
+  }
+  return header;
+}
+
+Error Segment::damaged(std::uint64_t at) const {
+  return {ErrorCode::damaged,
+          path_ + " at offset " + std::to_string(at) + " is not what was written"};
+}
+
+Result<std::string> Segment::read(Place place) {
+  std::string bytes(place.bytes + kCrcBytes, '\0');
+  const auto count = file_->read_at(place.at, bytes);
+  if (!count) return count.error();
+  const auto crc = read_le<std::uint32_t>(bytes, place.bytes);
+  bytes.resize(place.bytes);
+  if (*count != place.bytes + kCrcBytes || crc != storage::crc32c(bytes)) return damaged(place.at);
+  return bytes;
+}
+
+Result<bool> Segment::may_have(std::string_view key) {
+  const auto [bucket, bits] = place_of(hash_of(key), header_.buckets);
+  const auto bytes =
+      read({kHeaderBytes + kCrcBytes + bucket * (kBucketBytes + kCrcBytes), kBucketBytes});
+  if (!bytes) return bytes.error();
+  return std::ranges::all_of(bits,
+                             [&](unsigned bit) { return ((*bytes)[bit / 8] >> bit % 8 & 1) != 0; });
+}
+
+Result<void> Segment::read_directory() {
+  if (directory_) return {};
+  auto bytes = read({header_.directory_at, header_.directory_bytes});
+  if (!bytes) return bytes.error();
+  directory_ = std::make_unique<std::string>(std::move(*bytes));
+  ByteReader in(*directory_);
+  for (std::uint64_t key_pages = in.varint(); !in.empty();) {
+    const Place place{in.varint(), in.varint()};
+    if (place.bytes > header_.directory_at) in.fail();
+    if (key_pages_.size() < key_pages) {
+      key_pages_.emplace_back(in.varint_sized(), place);
+    } else {
+      block_pages_.emplace_back(read_span(in), place);
+    }
+  }
+  if (in.failed() || block_pages_.empty()) return damaged(header_.directory_at);
+  return {};
+}
+
+Result<void> Segment::visit(const kv::KeyRange& range, const ChangeVisitor& visit) {
+  if (range.is_one_key()) {
+    const auto possible = may_have(range.from);
+    if (!possible) return possible.error();
+    if (!*possible) return {};
+  }
+  if (auto listed = read_directory(); !listed) return listed;
+  auto page = std::ranges::partition_point(
+      key_pages_, [&range](const auto& each) { return each.first <= range.from; });
+  if (page != key_pages_.begin()) --page;
+  for (; page != key_pages_.end() && range.ends_after(page->first); ++page) {
+    const auto bytes = read(page->second);
+    if (!bytes) return bytes.error();
+    if (!visit_page(*bytes, header_.span.before, range, visit)) return damaged(page->second.at);
+  }
+  return {};
+}
+
+Result<std::vector<Span>> Segment::spans() {
+  if (auto listed = read_directory(); !listed) return listed.error();
+  std::vector<Span> spans;
+  spans.reserve(block_pages_.size());
+  for (const auto& [span, place] : block_pages_) spans.push_back(span);
+  return spans;
+}
+
+Result<BlockPage> Segment::block_page(std::size_t index) {
+  auto bytes = read(block_pages_[index].second);
+  if (!bytes) return bytes.error();
+  return BlockPage{block_pages_[index].first, std::move(*bytes)};
+}
+
+Result<Table> Segment::load(Height last) {
+  if (auto listed = read_directory(); !listed) return listed.error();
+  const Span& all = header_.span;
+  Table table({all.first, Height(all.first.value() - 1), all.before, all.before});
+  for (std::size_t index = 0; index < block_pages_.size(); ++index) {
+    const auto page = block_page(index);
+    if (!page) return page.error();
+    for (const BlockSummary& block : page->blocks()) {
+      if (block.height <= last) table.add(block);
+    }
+  }
+  const auto visited = visit({}, [&table](const KeyChange& change) {
+    if (change.revision <= table.span().revision) table.add(change);
+  });
+  if (!visited) return visited.error();
+  return table;
+}
+
+}  // namespace paxledger::history

@@ -1,0 +1,85 @@
+// A table on disk (docs/reference/history-format.md). The file is written once, as a whole.
+//
+//   file      := <dir>/history/<height of its first block, 20 digits>.history
+//                header bucket* ( key_page | block_page )* directory      each followed by its
+//                CRC32C
+//   header    := "PXLH" format:u32 span buckets:u64 directory_at:u64 directory_bytes:u64
+//   span      := first:u64 last:u64 before:u64 revision:u64 time_min:u64
+//   bucket    := bytes[252]                       a Bloom filter of the keys, in parts
+//   key_page  := { shared:var rest:varstr previous:var [ created:var version:var ] change+ }*
+//   change    := var                              4 × revision, plus 2 if deleted, plus 1 if the
+//   last block_page := summary*                        history/table.hpp directory := count:var {
+//   at:var bytes:var first_key:varstr }*  { at:var bytes:var span }*
+//
+// Keys rise, and begin with `shared` bytes of the one before. `previous`, `created` and `version`
+// are of the key before its first change here; `created` counts down from `previous`. The revision
+// of a change counts from that of the one before, or from `before`.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "history/table.hpp"
+#include "storage/disk.hpp"
+
+namespace paxledger::history {
+
+inline constexpr std::string_view kSegmentSuffix = ".history";
+
+// All that is kept in memory of a segment.
+struct SegmentHeader {
+  Span span;
+  std::uint64_t buckets = 0;
+  std::uint64_t directory_at = 0;
+  std::uint64_t directory_bytes = 0;
+};
+
+[[nodiscard]] std::string segment_path(const std::string& directory, Height first);
+
+// Atomic and durable. Replaces a segment that begins with the same block. Errors: io, disk_full.
+[[nodiscard]] Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& directory,
+                                                  const Table& table);
+
+// Errors of all functions: io; damaged, also for another format.
+class Segment {
+ public:
+  static Result<SegmentHeader> read_header(storage::Disk& disk, const std::string& directory,
+                                           Height first);
+  static Result<Segment> open(storage::Disk& disk, const std::string& directory,
+                              const SegmentHeader& header);
+
+  // By keys, then by revisions.
+  Result<void> visit(const kv::KeyRange& range, const ChangeVisitor& visit);
+  // Those of its block pages.
+  Result<std::vector<Span>> spans();
+  // Precondition: spans() has this index.
+  Result<BlockPage> block_page(std::size_t index);
+  // Its blocks up to `last`, with their changes.
+  Result<Table> load(Height last);
+
+ private:
+  struct Place {
+    std::uint64_t at = 0;
+    std::uint64_t bytes = 0;
+  };
+  Segment(std::unique_ptr<storage::File> file, std::string path, const SegmentHeader& header)
+      : file_(std::move(file)), path_(std::move(path)), header_(header) {}
+  Result<std::string> read(Place place);
+  Result<bool> may_have(std::string_view key);
+  Result<void> read_directory();
+  [[nodiscard]] Error damaged(std::uint64_t at) const;
+
+  std::unique_ptr<storage::File> file_;
+  std::string path_;
+  SegmentHeader header_;
+  // After read_directory().
+  std::unique_ptr<std::string> directory_;
+  std::vector<std::pair<std::string_view, Place>> key_pages_;  // with their first keys
+  std::vector<std::pair<Span, Place>> block_pages_;
+};
+
+}  // namespace paxledger::history

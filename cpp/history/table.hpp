@@ -1,0 +1,85 @@
+// The records of consecutive blocks, in memory. A full table becomes a segment on disk.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/block_record.hpp"
+#include "kv/key_range.hpp"
+
+namespace paxledger::history {
+
+using engine::KeyChange;
+
+// What is kept of a block beside its changes. Does not own its bytes.
+//
+//   summary := time:u64 hash:u32 step:var outcomes:varstr
+//
+// `step` is how much the block raised the revision.
+struct BlockSummary {
+  Height height;
+  Timestamp time;
+  std::uint32_t hash = 0;  // short_hash()
+  Revision revision;       // after the block
+  std::string_view outcomes;
+};
+// Tells one chain from another. It does not resist forgery.
+[[nodiscard]] inline std::uint32_t short_hash(const Digest& hash) {
+  return read_le<std::uint32_t>(hash.view(), 0);
+}
+
+// Which blocks a table, a segment or a page has.
+struct Span {
+  Height first;
+  Height last;        // first - 1 without blocks
+  Revision before;    // the revision before the first block
+  Revision revision;  // after the last
+  Timestamp time_min{UINT64_MAX};
+
+  [[nodiscard]] bool empty() const { return last < first; }
+  [[nodiscard]] Span next() const { return {last.next(), last, revision, revision}; }
+};
+
+// Consecutive summaries.
+struct BlockPage {
+  Span span;
+  std::string bytes;
+
+  void add(const BlockSummary& block);
+  // Fewer than the span has if the bytes are malformed.
+  [[nodiscard]] std::vector<BlockSummary> blocks() const;
+};
+
+using ChangeVisitor = std::function<void(const KeyChange&)>;
+
+// Invariant: the changes of each key are in the order of their revisions.
+class Table {
+ public:
+  explicit Table(Span span) : span_(span) {}
+
+  // Precondition: it is of the next block.
+  void add(engine::BlockRecord record);
+  // To load a segment: its blocks in order, and their changes.
+  void add(const BlockSummary& block);
+  void add(const KeyChange& change) { changes_.add(change); }
+
+  [[nodiscard]] bool is_full(std::size_t changes_max) const;
+  [[nodiscard]] const Span& span() const { return span_; }
+  [[nodiscard]] const std::vector<BlockPage>& pages() const { return pages_; }
+  [[nodiscard]] std::size_t change_count() const { return changes_.size(); }
+
+  // In the order in which they were added.
+  void visit(const kv::KeyRange& range, const ChangeVisitor& visit) const;
+  // By keys, then by revisions.
+  void visit_sorted(const ChangeVisitor& visit) const;
+
+ private:
+  Span span_;
+  std::vector<BlockPage> pages_;
+  engine::KeyChanges changes_;
+};
+
+}  // namespace paxledger::history

@@ -1,0 +1,148 @@
+#include "node/history_keeper.hpp"
+
+#include <spdlog/spdlog.h>
+
+#include <future>
+#include <memory>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "engine/applied_state.hpp"
+
+namespace paxledger::node {
+namespace {
+
+constexpr std::size_t kLoadBytes = std::size_t{1} << 20;
+
+}  // namespace
+
+void HistoryKeeper::start(storage::BlockThread& blocks) {
+  blocks_ = &blocks;
+  blocks.call([this](storage::BlockStore& store) {
+    derive_if_missing(store);
+    return Result<void>();
+  });
+}
+
+void HistoryKeeper::submit(std::vector<engine::BlockRecord> records) {
+  const std::lock_guard lock(mutex_);
+  std::ranges::move(records, std::back_inserter(submitted_));
+}
+
+Result<void> HistoryKeeper::follow(storage::BlockStore& blocks) {
+  while (store_.last() < blocks.height()) {
+    std::unique_lock lock(mutex_);
+    invariant(!submitted_.empty(), "a record is submitted before its block");
+    engine::BlockRecord record = std::move(submitted_.front());
+    submitted_.pop_front();
+    lock.unlock();
+    // On a full disk the table grows only until no block fits either.
+    auto added = store_.add(std::move(record));
+    if (!added && added.error().code != ErrorCode::disk_full) return added;
+  }
+  return {};
+}
+
+// --- reads ---------------------------------------------------------------------------------------
+
+std::vector<SharedBytes> HistoryKeeper::outcomes(storage::BlockStore& blocks, Height first,
+                                                 std::size_t count) {
+  std::vector<SharedBytes> outcomes(count);
+  history::Reader reader(store_, {});
+  for (std::size_t i = 0; i < count; ++i) {
+    auto read = reader.outcomes(first.plus(i));
+    if (!read) return on_damage(blocks, read.error()), outcomes;
+    outcomes[i] = SharedBytes(std::move(*read));
+  }
+  return outcomes;
+}
+
+Result<kv::PastPage> HistoryKeeper::answer(storage::BlockStore& blocks, const kv::PastQuery& query,
+                                           const history::Present& present) {
+  if (store_.table().span().revision < present.revision) {
+    return Error{ErrorCode::repairing, "the newest blocks of this node wait for room on its disk"};
+  }
+  bool has_block_failed = false;
+  const auto read = [&](Height height) -> Result<SharedBytes> {
+    const auto found = blocks.read(height, 0);
+    has_block_failed = !found;
+    if (!found) return found.error();
+    if (found->empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
+    return found->front();
+  };
+  auto page = history::Reader(store_, {blocks.first(), read}).answer(query, present);
+  if (page || has_block_failed) return page;
+  const ErrorCode code = page.error().code;
+  if (code == ErrorCode::io || code == ErrorCode::damaged) {
+    on_damage(blocks, page.error());
+    return Error{ErrorCode::repairing, page.error().message};
+  }
+  if (code != ErrorCode::pruned || !is_deriving_) return page;
+  return Error{ErrorCode::repairing, "this node derives the history of its older blocks"};
+}
+
+void HistoryKeeper::on_damage(storage::BlockStore& blocks, const Error& error) {
+  spdlog::error("cannot read the history: {}", error.message);
+  if (error.code != ErrorCode::damaged || is_deriving_) return;
+  if (const auto dropped = store_.drop_segments(); !dropped) {
+    spdlog::error("cannot remove the history: {}", dropped.error().message);
+  }
+  derive_if_missing(blocks);
+}
+
+// --- deriving the history of old blocks ----------------------------------------------------------
+
+void HistoryKeeper::derive_if_missing(const storage::BlockStore& blocks) {
+  if (store_.first() == Height(1) || blocks.first() > Height(1)) return;
+  is_deriving_ = true;
+  const Height last(store_.first().value() - 1);
+  spdlog::info("derives the history of the blocks up to {}", last.value());
+  thread_.run([this, last, earlier = std::make_shared<history::Store>(store_.beginning())] {
+    const auto derived = derive(*earlier, last);
+    if (!derived && derived.error().code == ErrorCode::shutting_down) return;
+    blocks_->call([this, earlier, derived](storage::BlockStore& /*store*/) {
+      if (derived) {
+        store_.prepend(*earlier);
+        spdlog::info("has the history of all blocks");
+      } else {
+        spdlog::error(
+            "cannot derive the history of old blocks, and tries again at the next start: {}",
+            derived.error().message);
+      }
+      is_deriving_ = false;
+      return Result<void>();
+    });
+  });
+}
+
+Result<void> HistoryKeeper::derive(history::Store& earlier, Height last) {
+  engine::AppliedState state(cluster_);
+  state.keep_recent_changes(0);
+  while (state.height() < last) {
+    const auto loaded = load(state.height().next());
+    if (!loaded) return loaded.error();
+    if (loaded->empty()) return Error{ErrorCode::damaged, "blocks are missing"};
+    for (const SharedBytes& bytes : *loaded) {
+      const auto block = ledger::decode_block(bytes);
+      auto applied = block ? state.apply_block(*block) : block.error();
+      if (!applied) return applied.error();
+      if (auto added = earlier.add(std::move(applied->record)); !added) return added;
+      state.drop_trees_below(Height(UINT64_MAX));
+      if (state.height() == last) break;
+    }
+  }
+  return earlier.save();
+}
+
+Result<std::vector<SharedBytes>> HistoryKeeper::load(Height first) {
+  const auto promise = std::make_shared<std::promise<Result<std::vector<SharedBytes>>>>();
+  auto loaded = promise->get_future();
+  blocks_->load(first, kLoadBytes,
+                [promise](auto blocks) { promise->set_value(std::move(blocks)); });
+  do {
+    if (auto runs = thread_.sleep({}); !runs) return runs.error();
+  } while (loaded.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready);
+  return loaded.get();
+}
+
+}  // namespace paxledger::node

@@ -1,0 +1,227 @@
+#include "sim/checks/model.hpp"
+
+#include <algorithm>
+
+#include "base/byte_reader.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+using ModelState = Model::State;
+
+// A key or a range.
+struct NamedKeys {
+  explicit NamedKeys(ByteReader& in) : is_range(in.number<std::uint8_t>() == 1), from(in.sized()) {
+    if (is_range) to = in.sized();
+  }
+  [[nodiscard]] bool has(const std::string& key) const {
+    constexpr std::string_view kSystem = "\xffpaxledger/";
+    if (!is_range) return key == from;
+    return key >= from && (to.empty() || key < to) &&
+           (from.starts_with(kSystem) || !key.starts_with(kSystem));
+  }
+  [[nodiscard]] std::vector<std::string> find_in(const ModelState& state) const {
+    std::vector<std::string> keys;
+    for (const auto& [key, item] : state) {
+      if (has(key)) keys.push_back(key);
+    }
+    return keys;
+  }
+
+  bool is_range;
+  std::string from;
+  std::string to;
+};
+
+template <class Value>
+bool compares(const Value& left, unsigned relation, const Value& right) {
+  const std::vector<bool> truths{left == right, left != right,
+                                 left<right, left <= right, left> right, left >= right};
+  return truths.at(relation - 1);
+}
+
+void put_item(ModelState& state, const std::string& key, std::string_view value,
+              std::uint64_t revision) {
+  Model::Item& item = state[key];
+  item = {std::string(value), item.version == 0 ? revision : item.created, revision,
+          item.version + 1};
+}
+
+struct ModelTransaction {
+  const ModelState& before;
+  ModelState after;
+  std::uint64_t revision;  // for its writes
+  std::string choices{};
+  std::string results{};
+  std::set<std::string> touched{};
+  std::vector<std::string> puts{};
+  std::vector<NamedKeys> deletes{};
+
+  bool holds(ByteReader& in) {
+    const unsigned target = in.number<std::uint8_t>();
+    const unsigned relation = in.number<std::uint8_t>();
+    const std::vector<std::string> keys = NamedKeys(in).find_in(before);
+    touched.insert(keys.begin(), keys.end());
+    if (target == 1) {
+      const std::string value(in.sized());
+      return !keys.empty() && std::ranges::all_of(keys, [&](const std::string& key) {
+        return compares(before.at(key).value, relation, value);
+      });
+    }
+    const auto number = in.number<std::uint64_t>();
+    if (target == 5 || keys.empty()) return compares<std::uint64_t>(keys.size(), relation, number);
+    return std::ranges::all_of(keys, [&](const std::string& key) {
+      const Model::Item& item = before.at(key);
+      return compares(target == 2   ? item.revision
+                      : target == 3 ? item.created
+                                    : item.version,
+                      relation, number);
+    });
+  }
+
+  void add_result(std::uint64_t count, bool more, const std::vector<std::string>& keys,
+                  bool has_values) {
+    std::string entries;
+    for (const std::string& key : keys) {
+      const Model::Item& item = after.at(key);
+      append_sized(entries, key);
+      for (const std::uint64_t number : {item.created, item.revision, item.version})
+        append_le(entries, number);
+      append_sized(entries, has_values ? item.value : "");
+    }
+    append_le(results, count);
+    results += static_cast<char>(more);
+    append_sized(results, entries);
+  }
+
+  void step(ByteReader& in) {
+    const unsigned kind = in.number<std::uint8_t>();
+    const unsigned flags = in.number<std::uint8_t>();
+    if (kind == 4) return run(in.sized());
+    if (kind == 1) {
+      const std::string key(in.sized());
+      std::vector<std::string> replaced(after.count(key), key);
+      if (flags == 1) add_result(replaced.size(), false, replaced, true);
+      put_item(after, key, in.sized(), revision);
+      puts.push_back(key);
+      touched.insert(key);
+      return;
+    }
+    const NamedKeys named(in);
+    std::vector<std::string> keys = named.find_in(after);
+    const std::size_t all = keys.size();
+    touched.insert(keys.begin(), keys.end());
+    if (kind == 2) {
+      add_result(all, false, flags == 1 ? keys : std::vector<std::string>(), true);
+      for (const std::string& key : keys) after.erase(key);
+      deletes.push_back(named);
+      return;
+    }
+    if ((flags & 2) != 0) std::ranges::reverse(keys);
+    keys.resize(std::min<std::size_t>(all, in.number<std::uint32_t>()));
+    add_result((flags & 8) != 0 ? all : keys.size(), keys.size() < all, keys, (flags & 4) == 0);
+  }
+
+  void run(std::string_view bytes) {
+    ByteReader in(bytes);
+    ByteReader when(in.sized());
+    const std::string_view then = in.sized();
+    const std::string_view otherwise = in.sized();
+    bool held = true;
+    while (!when.empty()) held = holds(when) && held;
+    choices += static_cast<char>(held);
+    for (ByteReader steps(held ? then : otherwise); !steps.empty();) step(steps);
+  }
+
+  [[nodiscard]] bool writes_twice() const {
+    return std::ranges::any_of(puts, [this](const std::string& key) {
+      return std::ranges::count(puts, key) > 1 ||
+             std::ranges::any_of(deletes, [&key](const NamedKeys& keys) { return keys.has(key); });
+    });
+  }
+
+  [[nodiscard]] std::string value() const {
+    const bool all_held = choices.find('\0') == std::string::npos;
+    std::string bytes;
+    if (!all_held || !results.empty()) append_sized(bytes, all_held ? "" : choices);
+    return bytes + results;
+  }
+};
+
+}  // namespace
+
+Model::Answer Model::run(std::string_view command) {
+  enum Kind : std::uint8_t {
+    put = 3,
+    remove,
+    read,
+    compare_and_put,
+    raise_revision = 10,
+    transaction = 12
+  };
+  const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
+  const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
+  const auto argument = read_le<std::uint64_t>(command, 32);
+  const std::string key(command.substr(40, read_le<std::uint16_t>(command, 2)));
+  const std::string_view value = command.substr(40 + key.size());
+  const Item present = state_.contains(key) ? state_.at(key) : Item();
+  const ErrorCode found = present.version == 0 ? ErrorCode::not_found : ErrorCode::ok;
+  if (kind == read) return {found, present.revision, present.value, {key}};
+  if (answers_.contains(id)) return answers_.at(id);
+
+  Answer answer{.touched = {key}};
+  if (kind == raise_revision) {
+    answer = {.revision = revision_ = std::max(revision_, argument)};
+  } else if (kind == transaction) {
+    ModelTransaction running{state_, state_, revision_ + 1};
+    running.run(value);
+    if (running.writes_twice()) return answers_[id] = {ErrorCode::bad_request};
+    commit(std::move(running.after), revision_ + 1);
+    answer = {ErrorCode::ok, revision_, running.value(), running.touched};
+  } else if (kind == remove && found == ErrorCode::not_found) {
+    answer.code = found;
+  } else if ((kind == compare_and_put || argument != 0) && argument != present.revision) {
+    answer = {ErrorCode::compare_failed, present.revision, {}, {key}};
+  } else if (kind == remove) {
+    state_.erase(key);
+    changes_.push_back({key, std::nullopt, ++revision_});
+  } else {
+    put_item(state_, key, value, answer.revision = ++revision_);
+    changes_.push_back({key, state_.at(key), revision_});
+  }
+  return answers_[id] = answer;
+}
+
+void Model::commit(State next, std::uint64_t revision) {
+  if (next == state_) return;
+  State all = state_;
+  all.insert(next.begin(), next.end());
+  for (const auto& [key, old] : all) {
+    if (!next.contains(key)) {
+      changes_.push_back({key, std::nullopt, revision});
+    } else if (next.at(key).revision == revision) {
+      changes_.push_back({key, next.at(key), revision});
+    }
+  }
+  state_ = std::move(next);
+  revision_ = revision;
+}
+
+Model::State Model::state_at(std::uint64_t revision) const {
+  if (revision == revision_) return state_;
+  State state;
+  for (const Change& change : changes_) {
+    if (change.revision > revision) break;
+    change.item ? void(state[change.key] = *change.item) : void(state.erase(change.key));
+  }
+  return state;
+}
+
+std::string Model::view(std::string_view transaction, std::uint64_t revision) const {
+  const State state = state_at(revision);
+  ModelTransaction running{state, state, 0};
+  running.run(transaction);
+  return running.value();
+}
+
+}  // namespace paxledger::sim

@@ -1,0 +1,95 @@
+"""The bytes of transactions (docs/reference/chain-format.md)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from .reader import Damage, Reader
+from .tree import STATE_PREFIX, SYSTEM_PREFIX
+
+KEY_BYTES_MAX = 4096
+PARTS_MAX = 16_384
+RANGES_MAX = 512
+DEPTH_MAX = 128
+PUT, DELETE, GET, NESTED = 1, 2, 3, 4
+FLAGS = {PUT: 1, DELETE: 1, GET: 2 | 4 | 8, NESTED: 0}  # that each kind may have
+
+
+@dataclass(frozen=True)
+class Step:
+    """A step; with the kind 0, a condition.
+
+    Attributes:
+        stop: The end of a range that begins at `key`; None for one key.
+        value: Of a put; or a nested transaction.
+    """
+
+    kind: int
+    key: bytes = b""
+    stop: bytes | None = None
+    value: bytes = b""
+
+
+def _read_keys(reader: Reader) -> tuple[bytes, bytes | None]:
+    is_range = reader.integer(1)
+    if is_range > 1:
+        raise Damage("neither a key nor a range")
+    return reader.string(), reader.string() if is_range else None
+
+
+def read_steps(data: bytes) -> list[Step]:
+    """Read a list of steps. Raises Damage."""
+    reader, steps = Reader(data), []
+    while reader.left:
+        kind, flags = reader.integer(1), reader.integer(1)
+        if kind not in FLAGS or flags & ~FLAGS[kind]:
+            raise Damage("an unknown step")
+        if kind in (PUT, NESTED):
+            steps.append(Step(kind, reader.string() if kind == PUT else b"", None, reader.string()))
+        else:
+            steps.append(Step(kind, *_read_keys(reader)))
+            reader.take(4 if kind == GET else 0)
+    return steps
+
+
+def _read_parts(data: bytes, depth: int) -> list[Step]:
+    """The conditions and steps of all branches."""
+    if depth > DEPTH_MAX:
+        raise ValueError("too large")
+    reader = Reader(data)
+    when = Reader(reader.string())
+    steps = read_steps(reader.string()) + read_steps(reader.string())
+    parts = list(steps)
+    while when.left:
+        target, relation = when.integer(1), when.integer(1)
+        parts.append(Step(0, *_read_keys(when)))
+        when.take(when.integer(4) if target == 1 else 8)
+        if not (1 <= target <= 5 and 1 <= relation <= 6):
+            raise Damage("an unknown condition")
+    if reader.left:
+        raise Damage("bytes follow the transaction")
+    for step in steps:
+        if step.kind == NESTED:
+            parts += _read_parts(step.value, depth + 1)
+    return parts
+
+
+def check_transaction(data: bytes) -> None:
+    """Raise ValueError: "bad request" or "too large", as the database says."""
+    try:
+        parts = _read_parts(data, 1)
+    except Damage:
+        raise ValueError("bad request") from None
+    ranges = [part for part in parts if part.stop is not None]
+    keys = [part.key for part in parts if part.stop is None and part.kind != NESTED]
+    if (
+        len(parts) > PARTS_MAX
+        or len(ranges) > RANGES_MAX
+        or any(len(key) > KEY_BYTES_MAX for key in keys)
+        or any(max(len(each.key), len(each.stop or b"")) > KEY_BYTES_MAX + 1 for each in ranges)
+    ):
+        raise ValueError("too large")
+    if any(not key or key.startswith(STATE_PREFIX) for key in keys) or any(
+        each.key.startswith(SYSTEM_PREFIX) for each in ranges
+    ):
+        raise ValueError("bad request")

@@ -1,0 +1,100 @@
+"""Transactions of `paxledger.op` as bytes, and their results."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from paxledger import _core, op
+from paxledger._calls import decode_value, encode_value, key_like
+from paxledger.codecs import Codec, find_codec
+from paxledger.entries import make_entry
+from paxledger.errors import TooLarge
+
+# The numbers and the limit of cpp/kv/transaction.hpp.
+_TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5}
+_RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
+_KINDS = {"put": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}
+_NO_LIMIT = (1 << 32) - 1
+_DEPTH_MAX = 128
+
+
+@dataclass(frozen=True)
+class Commit:
+    """The result of a transaction. It is true if it succeeded.
+
+    Attributes:
+        succeeded: Whether all conditions held, so that `then` ran and not `otherwise`.
+        revision: That of its changes; without any, the newest at that moment.
+        results: One for each operation that ran; `paxledger.op` says what they are.
+
+    Example:
+        >>> from paxledger import op
+        >>> result = db.commit(when=[op.exists("nothing")], otherwise=[op.get("nothing")])
+        >>> result.succeeded, result.results
+        (False, [None])
+    """
+
+    succeeded: bool
+    revision: int
+    results: list[Any]
+
+    def __bool__(self) -> bool:
+        return self.succeeded
+
+
+def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
+    """Return the bytes of an `op.commit`."""
+    if depth > _DEPTH_MAX:
+        raise TooLarge(f"the transaction has more than {_DEPTH_MAX} levels; nothing was written")
+
+    def condition(each: op.Condition) -> Any:
+        keys, is_value = each.keys, each.target == "value"
+        value = encode_value(codec, keys.named, each.operand) if is_value else b""
+        number = 0 if is_value else each.operand
+        return (
+            _TARGETS[each.target],
+            _RELATIONS[each.relation],
+            keys.start,
+            keys.stop,
+            number,
+            value,
+        )
+
+    def step(each: op.Operation) -> Any:
+        keys, value, counts = each.keys, b"", each.kind == "count"
+        if each.kind == "put":
+            value = encode_value(_codec_of(each, codec), keys.named, each.value)
+        elif each.kind == "commit":
+            value = encode(each, codec, depth + 1)
+        flags = each.previous, each.reverse, each.keys_only, counts
+        limit = 0 if counts else each.limit or _NO_LIMIT
+        return _KINDS[each.kind], keys.start, keys.stop, value, *flags, limit
+
+    return _core.encode_transaction(
+        [condition(each) for each in transaction.when],
+        [step(each) for each in transaction.then],
+        [step(each) for each in transaction.otherwise],
+    )
+
+
+def decode(step: op.Operation, result: Any, codec: Codec, revision: int, height: int) -> Any:
+    """Return the result of a step, from what `_core.decode_results` gives for it."""
+    if step.kind == "commit":
+        succeeded, results = result
+        steps = zip(step.then if succeeded else step.otherwise, results, strict=True)
+        decoded = [decode(each, its, codec, revision, height) for each, its in steps]
+        return Commit(succeeded, revision, decoded)
+    count, _, found = result
+    if step.kind != "get" and not step.previous:
+        return None if step.kind == "put" else count
+    reader, entries = _codec_of(step, codec), []
+    for data, value, changed, created, version in found:
+        key = key_like(step.keys.named, data)
+        value = None if step.keys_only else decode_value(reader, key, value)
+        entries.append(make_entry(key, value, changed, height, created, version))
+    return entries if step.keys.stop is not None else next(iter(entries), None)
+
+
+def _codec_of(step: op.Operation, default: Codec) -> Codec:
+    return default if step.codec is None else find_codec(step.codec)

@@ -1,0 +1,86 @@
+"""What reads return: entries of the present, and changes of the past."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, NamedTuple
+
+
+class _EntryFields(NamedTuple):
+    key: Any
+    value: Any
+    revision: int
+    height: int
+
+
+class Entry(_EntryFields):
+    """A key with its value and its place in the history.
+
+    As a tuple it has the first four attributes.
+
+    Attributes:
+        key: `str` or `bytes`, as it was asked for.
+        value: The decoded value; None from a scan with `keys_only`.
+        revision: The number of the key's last change; `put(if_revision=)` compares with it.
+        height: The height of the chain that was read.
+        created: The revision of its first put since it was absent.
+        version: The number of puts since then. Both are None after a `"ledger"` read, and from
+            nodes of version 0.1.
+
+    Example:
+        >>> first = db.put("carol", "1")
+        >>> revision = db.put("carol", "2")
+        >>> entry = db.entry("carol")
+        >>> entry.value, entry.revision == revision, entry.created == first, entry.version
+        (b'2', True, True, 2)
+    """
+
+    created: int | None = None
+    version: int | None = None
+
+    def __repr__(self) -> str:
+        return f"{super().__repr__()[:-1]}, created={self.created}, version={self.version})"
+
+
+def make_entry(
+    key: Any, value: Any, revision: int, height: int, created: int, version: int
+) -> Entry:
+    """Return an entry. A version of 0 is unknown."""
+    entry = tuple.__new__(Entry, (key, value, revision, height))
+    if version:
+        entry.created = created
+        entry.version = version
+    return entry
+
+
+@dataclass(frozen=True)
+class Change:
+    """A put or a delete that took effect.
+
+    Attributes:
+        key: `str` or `bytes`, as it was asked for.
+        value: The decoded value; None for a delete.
+        revision: Changes of one transaction share it.
+        deleted: Whether it is a delete.
+        time: When the leader proposed it, by its clock.
+        user: Who sent it; empty in a cluster without keys.
+        created: See `Entry`; 0 for a delete.
+        version: The same.
+        height: Of its block.
+
+    Example:
+        >>> _ = db.put("k", "v"), db.delete("k")
+        >>> [(change.deleted, change.value) for change in db.history("k", limit=2)]
+        [(True, None), (False, b'v')]
+    """
+
+    key: Any
+    value: Any
+    revision: int
+    deleted: bool
+    time: datetime
+    user: str
+    created: int
+    version: int
+    height: int

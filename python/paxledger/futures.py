@@ -1,0 +1,169 @@
+"""The operations of a client as futures, and the thread that completes them."""
+
+from __future__ import annotations
+
+import logging
+import select
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import Future
+from concurrent.futures._base import FINISHED, RUNNING
+from typing import Any
+
+from paxledger import _core, transactions
+from paxledger._calls import Call, RawOutcome, T
+from paxledger._connection import Connection
+from paxledger.codecs import Codec
+from paxledger.operations import Blocking, Futures
+from paxledger.transactions import Transaction
+
+_log = logging.getLogger("paxledger")
+_FULL_S = 0.0005  # between two looks whether another request may be sent
+_IDLE_S = 1.0  # The thread that completes futures ends after so long without work.
+
+
+class _LazyFuture(Future[T]):
+    """A running future that gets its condition variable only when somebody waits for it.
+
+    Most are done before they are looked at, and that variable costs more than a put. It relies on
+    the attributes that `concurrent.futures.wait` relies on.
+    """
+
+    _state = RUNNING
+    _result: Any = None
+    _exception = None
+    watched = False
+
+    def __init__(self, lock: threading.RLock, call: Call[T]) -> None:
+        self._lock = lock  # guards `watched`, and the state until then
+        self.call: Call[T] | None = call  # until it has ended
+
+    def __getattr__(self, name: str) -> Any:
+        if name not in ("_condition", "_waiters", "_done_callbacks"):
+            raise AttributeError(name)
+        with self._lock:
+            if not self.watched:
+                self._waiters, self._condition = [], threading.Condition()
+                self._done_callbacks: list[Callable[[Future[T]], object]] = []
+                self.watched = True
+        return object.__getattribute__(self, name)
+
+    def done(self) -> bool:
+        return self._state is FINISHED
+
+    def result(self, timeout: float | None = None) -> T:
+        if self._state is FINISHED and self._exception is None:
+            result: T = self._result
+            return result
+        return super().result(timeout)
+
+
+class PendingFutures(Futures):
+    """The operations of a client as futures: `db.futures.put(...)` returns at once.
+
+    Operations may overtake each other, also two writes of the same key; wait for the first where
+    the order matters. A call blocks while 1,024 others are pending. All callbacks run on one
+    thread, so a callback must not wait for another future.
+
+    Example:
+        >>> futures = [db.futures.put(f"k{i}", "v") for i in range(3)]
+        >>> [future.result() > 0 for future in futures]
+        [True, True, True]
+    """
+
+    def __init__(self, connection: Connection, codec: str | Codec) -> None:
+        super().__init__(connection, codec)
+        self._queue = _core.CompletionQueue()
+        self._check = connection.core.check
+        self._lock = threading.RLock()  # guards what follows
+        self._pending: dict[int, _LazyFuture[Any]] = {}
+        self._thread: threading.Thread | None = None
+
+    def _run(self, call: Call[T]) -> Future[T]:
+        self._check()  # in a fork, the lock may be locked for ever
+        future = _LazyFuture(self._lock, call)
+        # Ctrl-C could leave a condition variable locked. A callback must not wait for its thread.
+        while (
+            len(self._pending) >= self._connection.pending_max
+            and threading.current_thread() is not self._thread
+        ):
+            time.sleep(_FULL_S)
+        with self._lock:
+            if self._thread is None:
+                thread = threading.Thread(
+                    target=self._complete, name="paxledger futures", daemon=True
+                )
+                thread.start()
+                self._thread = thread
+            self._pending[call.start(self._queue)] = future
+        return future
+
+    def transact(
+        self,
+        function: Callable[[Transaction], T],
+        *,
+        retry_for: float = 30.0,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Future[T]:
+        """Run `Client.transact` in a thread of its own.
+
+        Example:
+            >>> db.futures.transact(lambda txn: txn.put("k", "v")).result()
+        """
+        self._connection.core.check()
+        client = Blocking(self._connection, self._choose(codec))
+        future: Future[T] = Future()
+        future.set_running_or_notify_cancel()
+
+        def run() -> None:
+            try:
+                result = transactions.run(client, function, client._codec, timeout, retry_for)
+            except BaseException as failure:
+                future.set_exception(failure)
+            else:
+                future.set_result(result)
+
+        threading.Thread(target=run, name="paxledger transaction", daemon=True).start()
+        return future
+
+    def _continue(self, future: _LazyFuture[Any], call: Call[Any]) -> None:
+        try:
+            with self._lock:
+                future.call = call
+                self._pending[call.start(self._queue)] = future
+        except Exception as failure:
+            future.set_exception(failure)
+
+    def _take_ended(self) -> list[tuple[_LazyFuture[Any], Call[Any], RawOutcome]]:
+        """Complete the puts that nobody watches, and return the other calls that have ended."""
+        ended = []
+        for token, outcome in self._queue.drain():
+            if (future := self._pending.pop(token, None)) is None or future.call is None:
+                continue  # Ctrl-C kept the call from being remembered
+            call, future.call = future.call, None
+            if isinstance(outcome, int) and not future.watched:
+                future._result = outcome
+                future._state = FINISHED
+            else:
+                ended.append((future, call, outcome))
+        return ended
+
+    def _complete(self) -> None:
+        """Complete futures until there are none for a while."""
+        poll = select.poll()
+        poll.register(self._queue.fileno(), select.POLLIN)
+        while True:
+            idle = not poll.poll(_IDLE_S * 1000)
+            with self._lock:
+                if idle and not self._pending:
+                    self._thread = None
+                    return
+                ended = self._take_ended()
+            for future, call, outcome in ended:
+                try:
+                    if following := call.complete(future, outcome):
+                        self._continue(future, following)
+                except BaseException:  # such as sys.exit() in a callback
+                    _log.exception("a callback of a future raised")

@@ -1,0 +1,383 @@
+"""The conditions and operations of `Client.commit`.
+
+Where a function takes a key, it takes a range instead: `prefix=`, or `start=` and `stop=`. A
+condition on a range must hold for each of its keys. For a key that does not exist, and for an empty
+range, the numbers are 0 and every comparison of the value is false.
+
+Example:
+    >>> from paxledger import op
+    >>> result = db.commit(
+    ...     when=[op.revision("owner") == 0],
+    ...     then=[op.put("owner", "web-1")],
+    ...     otherwise=[op.get("owner")],
+    ... )
+    >>> result.succeeded, db.get("owner")
+    (True, b'web-1')
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any, NoReturn
+
+from paxledger._calls import U64_MAX, Key, key_bytes, key_range
+from paxledger._connection import whole
+from paxledger.codecs import Codec
+
+__all__ = [
+    "Condition",
+    "Operation",
+    "commit",
+    "count",
+    "created",
+    "delete",
+    "exists",
+    "get",
+    "missing",
+    "put",
+    "revision",
+    "scan",
+    "value",
+    "version",
+]
+
+
+@dataclass(frozen=True)
+class Keys:
+    """One key, or if `stop` is not None, a range. `named` is what the caller wrote."""
+
+    start: bytes
+    stop: bytes | None
+    named: Key
+
+
+def _keys(key: Key | None, prefix: Key | None, start: Key | None, stop: Key | None) -> Keys:
+    bounds = [each for each in (prefix, start, stop) if each is not None]
+    if (key is None) == (not bounds):
+        raise TypeError("name either a key, or a range with prefix=, start= or stop=")
+    if key is not None:
+        return Keys(key_bytes(key), None, key)
+    return Keys(*key_range(prefix, start, stop), bounds[0])
+
+
+@dataclass(frozen=True)
+class Condition:
+    """A comparison, for `when=`.
+
+    Example:
+        >>> from paxledger import op
+        >>> isinstance(op.version("k") > 2, op.Condition)
+        True
+    """
+
+    target: str
+    keys: Keys
+    relation: str
+    operand: Any
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError(
+            "only the cluster can decide a condition: pass each in when=[...], without 'and', "
+            "'or', 'not' or a chain such as a < b < c"
+        )
+
+
+class Subject:
+    """What a condition is about. Compare it with ==, !=, <, <=, > or >=."""
+
+    def __init__(self, target: str, keys: Keys) -> None:
+        self._target = target
+        self._keys = keys
+
+    def _compare(self, relation: str, operand: Any) -> Condition:
+        if self._target != "value":
+            operand = whole(operand, f"the {self._target} of a condition", 0, U64_MAX)
+        return Condition(self._target, self._keys, relation, operand)
+
+    def __eq__(self, other: object) -> Condition:  # type: ignore[override]
+        return self._compare("==", other)
+
+    def __ne__(self, other: object) -> Condition:  # type: ignore[override]
+        return self._compare("!=", other)
+
+    def __lt__(self, other: Any) -> Condition:
+        return self._compare("<", other)
+
+    def __le__(self, other: Any) -> Condition:
+        return self._compare("<=", other)
+
+    def __gt__(self, other: Any) -> Condition:
+        return self._compare(">", other)
+
+    def __ge__(self, other: Any) -> Condition:
+        return self._compare(">=", other)
+
+    __hash__ = None  # type: ignore[assignment]
+
+
+@dataclass(frozen=True)
+class Operation:
+    """A step of a transaction, for `then=` and `otherwise=`.
+
+    Example:
+        >>> from paxledger import op
+        >>> op.delete(prefix="tmp/").kind
+        'delete'
+    """
+
+    kind: str
+    keys: Keys = Keys(b"", None, "")
+    value: Any = None
+    codec: str | Codec | None = None
+    previous: bool = False
+    reverse: bool = False
+    keys_only: bool = False
+    limit: int | None = None
+    when: tuple[Condition, ...] = ()
+    then: tuple[Operation, ...] = ()
+    otherwise: tuple[Operation, ...] = ()
+
+
+class Count(Subject):
+    """The number of keys in a range."""
+
+    def operation(self) -> Operation:
+        """Return the step that counts them."""
+        return Operation("count", self._keys)
+
+
+# ---- conditions
+
+
+def value(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Subject:
+    """The value. It is compared as the bytes that the codec makes, so `<` does not order numbers.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(when=[op.value("k") == "v"]).succeeded
+        True
+    """
+    return Subject("value", _keys(key, prefix, start, stop))
+
+
+def revision(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Subject:
+    """The revision of the last change.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(when=[op.revision("k") == 0]).succeeded
+        False
+    """
+    return Subject("revision", _keys(key, prefix, start, stop))
+
+
+def created(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Subject:
+    """The revision of the first put since the key was absent.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(when=[op.created("k") > 0]).succeeded
+        True
+    """
+    return Subject("created", _keys(key, prefix, start, stop))
+
+
+def version(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Subject:
+    """The number of puts since the key was absent.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(when=[op.version("k") >= 1]).succeeded
+        True
+    """
+    return Subject("version", _keys(key, prefix, start, stop))
+
+
+def exists(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Condition:
+    """The key exists; or the range has a key.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(when=[op.exists("k")]).succeeded
+        True
+    """
+    return Condition("count", _keys(key, prefix, start, stop), ">", 0)
+
+
+def missing(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Condition:
+    """The key does not exist; or the range has no key.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(when=[op.missing(prefix="jobs/")]).succeeded
+        True
+    """
+    return Condition("count", _keys(key, prefix, start, stop), "==", 0)
+
+
+def count(prefix: Key = "", *, start: Key | None = None, stop: Key | None = None) -> Count:
+    """The number of keys in a range: a condition once it is compared, else an operation.
+
+    Example:
+        >>> from paxledger import op
+        >>> db.commit(when=[op.count("jobs/") < 10], then=[op.count("jobs/")]).results
+        [0]
+    """
+    return Count("count", _keys(None, prefix, start, stop))
+
+
+# ---- operations
+
+
+def put(
+    key: Key, value: Any, *, previous: bool = False, codec: str | Codec | None = None
+) -> Operation:
+    """Store a value. The result is None; with `previous`, the entry that it replaces, if any.
+
+    Example:
+        >>> from paxledger import op
+        >>> db.commit(then=[op.put("a", "1"), op.put("b", "2")]).results
+        [None, None]
+    """
+    return Operation("put", Keys(key_bytes(key), None, key), value, codec, bool(previous))
+
+
+def delete(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+    previous: bool = False,
+    codec: str | Codec | None = None,
+) -> Operation:
+    """Delete a key or a range. The result is the number of deleted keys.
+
+    With `previous`, the result is what `get` or `scan` would have returned before.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v")
+        >>> db.commit(then=[op.delete("k")]).results
+        [1]
+    """
+    return Operation(
+        "delete", _keys(key, prefix, start, stop), codec=codec, previous=bool(previous)
+    )
+
+
+def get(key: Key, *, codec: str | Codec | None = None) -> Operation:
+    """Read a key, after the earlier steps. The result is an `Entry`, or None.
+
+    Example:
+        >>> from paxledger import op
+        >>> db.commit(then=[op.put("k", "v"), op.get("k")]).results[1].value
+        b'v'
+    """
+    return Operation("get", Keys(key_bytes(key), None, key), codec=codec)
+
+
+def scan(
+    prefix: Key = "",
+    *,
+    start: Key | None = None,
+    stop: Key | None = None,
+    reverse: bool = False,
+    limit: int | None = None,
+    keys_only: bool = False,
+    codec: str | Codec | None = None,
+) -> Operation:
+    """Read a range, as `Client.scan` does. The result is a list of entries.
+
+    Example:
+        >>> from paxledger import op
+        >>> db.commit(then=[op.put("a/1", "x"), op.scan("a/")]).results[1][0].key
+        'a/1'
+    """
+    named = next((each for each in (prefix, start, stop) if each), prefix)
+    return Operation(
+        "get",
+        Keys(*key_range(prefix, start, stop), named),
+        codec=codec,
+        reverse=bool(reverse),
+        keys_only=bool(keys_only),
+        limit=None if limit is None else whole(limit, "limit", 1, (1 << 32) - 2),
+    )
+
+
+def commit(
+    *,
+    when: Iterable[Condition] = (),
+    then: Iterable[Operation | Count] = (),
+    otherwise: Iterable[Operation | Count] = (),
+) -> Operation:
+    """A nested transaction. Its conditions see the state before the outermost one.
+
+    Its result is a `Commit`.
+
+    Example:
+        >>> from paxledger import op
+        >>> inner = op.commit(when=[op.exists("nothing")], otherwise=[op.put("k", "v")])
+        >>> db.commit(then=[inner]).results[0].succeeded
+        False
+    """
+    return Operation(
+        "commit",
+        when=_all_of(Condition, when, "when"),
+        then=_all_of(Operation, then, "then"),
+        otherwise=_all_of(Operation, otherwise, "otherwise"),
+    )
+
+
+def _all_of(kind: type, items: Iterable[Any], name: str) -> tuple[Any, ...]:
+    example = "op.exists(key)" if kind is Condition else "op.put(key, value)"
+    if not isinstance(items, Iterable):
+        raise TypeError(f"{name} must be a list, such as [{example}]")
+    found = tuple(each.operation() if isinstance(each, Count) else each for each in items)
+    for each in found:
+        if not isinstance(each, kind):
+            raise TypeError(f"{name} takes items such as {example}, not {type(each).__qualname__}")
+    return found

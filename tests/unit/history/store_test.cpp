@@ -1,0 +1,234 @@
+#include "history/store.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "history/reader.hpp"
+#include "sim/disk/simulated_disk.hpp"
+#include "unit/history/random_ledger.hpp"
+
+namespace paxledger::history {
+namespace {
+
+// revision, key, value, created, version
+using Row = std::tuple<std::uint64_t, std::string, std::optional<std::string>, std::uint64_t,
+                       std::uint64_t>;
+
+Row row_of(const kv::PastChange& change) {
+  return {change.revision.value(), std::string(change.key.view()),
+          change.value ? std::optional(std::string(change.value->view())) : std::nullopt,
+          change.created.value(), change.version};
+}
+
+// A node as far as its history goes.
+class HistoryNode {
+ public:
+  explicit HistoryNode(std::uint64_t seed)
+      : ledger(seed), table_changes_(ledger.prng.between(3, 300)) {
+    EXPECT_TRUE(disk.make_directories("/node").ok());
+    EXPECT_TRUE(disk.sync_directory("/").ok());
+    start();
+  }
+
+  // From the snapshot, as a node does.
+  void start() {
+    engine::AppliedState state(RandomLedger::kCluster);
+    while (state.height() < snapshot)
+      (void)state.apply_block(ledger.blocks[state.height().value()]);
+    store = *Store::open(disk, "/node/history",
+                         {snapshot, state.head().hash, state.store().revision()}, table_changes_);
+    while (state.height() < ledger.state.height()) {
+      EXPECT_TRUE(
+          store->add(state.apply_block(ledger.blocks[state.height().value()])->record).ok());
+    }
+  }
+  void grow(int blocks) {
+    while (blocks-- > 0) EXPECT_TRUE(store->add(ledger.grow()).ok());
+  }
+  void take_snapshot() {
+    if (store->save()) snapshot = store->last();
+  }
+
+  // All pages, and how they ended.
+  std::pair<std::vector<Row>, ErrorCode> ask(kv::PastQuery query) {
+    const auto read = [this](Height height) -> Result<SharedBytes> {
+      EXPECT_GE(height, first_block);
+      return SharedBytes(ledger::encode_block(ledger.blocks.at(height.value() - 1)));
+    };
+    const Present present{ledger.state.store().revision(),
+                          ledger.state.store().find(query.range.from)};
+    std::vector<Row> rows;
+    do {
+      const auto page = Reader(*store, {first_block, read}).answer(query, present);
+      if (!page) return {rows, page.error().code};
+      for (const kv::PastChange& change : page->changes) rows.push_back(row_of(change));
+      query.from = page->next;
+      query.time.reset();
+    } while (query.from);
+    return {rows, ErrorCode::ok};
+  }
+
+  [[nodiscard]] std::uint64_t floor() const {
+    return ledger.revisions[std::max(first_block, store->first()).value() - 1];
+  }
+
+  void check_listing() {
+    Prng& prng = ledger.prng;
+    const kv::KeyRange range =
+        prng.chance(1, 2) ? kv::KeyRange::of_key(ledger.key()) : ledger.range();
+    const std::uint64_t newest =
+        ledger.model.revision() - (prng.chance(1, 2) ? 0 : prng.below(ledger.model.revision() + 1));
+    const std::uint64_t after = prng.chance(1, 2) ? 0 : prng.below(newest + 1);
+    std::vector<Row> expected;
+    bool is_any_gone = false;
+    for (const auto& [key, item, revision] : ledger.model.changes()) {
+      if (!range.contains(key) || key.starts_with("\xffpaxledger/") || revision > newest ||
+          revision <= after)
+        continue;
+      is_any_gone |= revision <= floor();
+      if (revision <= floor()) continue;
+      expected.push_back(item ? Row{revision, key, item->value, item->created, item->version}
+                              : Row{revision, key, {}, 0, 0});
+    }
+    std::ranges::stable_sort(expected, std::greater(),
+                             [](const Row& row) { return std::get<0>(row); });
+    const auto [rows, end] = ask({range,
+                                  kv::PastPlace{Revision(newest), {}},
+                                  {},
+                                  Revision(after),
+                                  static_cast<std::uint32_t>(prng.between(1, 30))});
+    EXPECT_EQ(rows, expected);
+    if (end == ErrorCode::ok) {
+      EXPECT_FALSE(is_any_gone);
+    } else {
+      EXPECT_EQ(end, ErrorCode::pruned);
+      EXPECT_LT(after, std::min(floor(), newest));
+    }
+  }
+
+  void check_lookup() {
+    const std::string key = ledger.key();
+    const std::uint64_t height = ledger.prng.below(ledger.revisions.size());
+    const std::uint64_t revision = ledger.revisions[height];
+    const bool by_time = ledger.prng.chance(1, 2);
+    kv::PastQuery query{.range = kv::KeyRange::of_key(key), .is_lookup = true};
+    by_time ? void(query.time = Timestamp(1000 * height + 500))
+            : void(query.from = {Revision(revision), {}});
+    auto [rows, end] = ask(query);
+    const auto then = ledger.model.state_at(revision);
+    const auto item = then.find(key);
+    if (end == ErrorCode::pruned) {
+      const bool is_gone = revision < floor() + (by_time ? 1 : 0) ||
+                           (item != then.end() && item->second.revision <= floor());
+      EXPECT_TRUE(is_gone && floor() > 0);
+      return;
+    }
+    EXPECT_EQ(end, ErrorCode::ok);
+    std::erase_if(rows, [](const Row& row) { return !std::get<2>(row); });
+    std::vector<Row> expected;
+    if (item != then.end())
+      expected.emplace_back(item->second.revision, key, item->second.value, item->second.created,
+                            item->second.version);
+    EXPECT_EQ(rows, expected);
+  }
+
+  void check() {
+    for (int i = 0; i < 15; ++i) {
+      check_listing();
+      check_lookup();
+    }
+  }
+
+  RandomLedger ledger;
+  sim::SimulatedDisk disk;
+  std::optional<Store> store;
+  Height snapshot;
+  Height first_block{1};
+
+ private:
+  std::size_t table_changes_;
+};
+
+TEST(History, EqualsTheModelAfterPowerLossesAndPruning) {
+  for (std::uint64_t seed = 1; seed <= 25 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    HistoryNode node(seed);
+    Prng& prng = node.ledger.prng;
+    for (int round = 0; round < 6; ++round) {
+      node.grow(15);
+      node.disk.crash_at(node.disk.operations() + prng.below(12));
+      node.take_snapshot();
+      node.disk.power_loss(sim::SimulatedDisk::Unsynced::random, prng);
+      node.start();
+      EXPECT_LE(node.store->first(), node.first_block);
+      node.grow(5);
+      if (seed % 2 == 0 && prng.chance(1, 2)) {
+        node.first_block =
+            std::max(node.first_block, Height(prng.below(node.snapshot.value() + 1)));
+        EXPECT_TRUE(node.store->prune(node.first_block).ok());
+      }
+      node.check();
+    }
+  }
+}
+
+TEST(History, BeginsAfterASnapshotThatItDoesNotLeadUpTo) {
+  HistoryNode node(1);
+  node.grow(30);
+  node.take_snapshot();
+  for (int i = 0; i < 30; ++i) (void)node.ledger.grow();  // as an older program, or a peer
+  node.snapshot = Height(50);
+  node.start();
+  EXPECT_EQ(node.store->first(), Height(51));
+  node.check();
+
+  Store earlier = node.store->beginning();
+  engine::AppliedState state(RandomLedger::kCluster);
+  for (std::size_t i = 0; i < 50; ++i)
+    ASSERT_TRUE(earlier.add(state.apply_block(node.ledger.blocks[i])->record).ok());
+  ASSERT_TRUE(earlier.save().ok());
+  node.store->prepend(earlier);
+  EXPECT_EQ(node.floor(), 0U);
+  node.check();
+}
+
+TEST(History, OfAnotherChainIsNotUsed) {
+  HistoryNode node(1);
+  node.grow(30);
+  node.take_snapshot();
+  const auto other = Store::open(node.disk, "/node/history",
+                                 {node.snapshot, Digest(), node.ledger.state.store().revision()});
+  EXPECT_EQ(other->first(), node.snapshot.next());
+  EXPECT_TRUE(node.disk.list("/node/history")->empty());
+}
+
+TEST(History, GivesNoWrongAnswerWhicheverByteIsDamaged) {
+  HistoryNode node(2);
+  while (node.store->part_count() < 2) node.grow(1);
+  const auto whole = node.ask({});
+  const std::string path = segment_path("/node/history", Height(1));
+  std::size_t noticed = 0;
+  const std::size_t size = node.disk.content(path).size();
+  for (std::size_t offset = 0; offset < size; offset += 7) {
+    node.disk.flip(path, offset, 4);
+    const auto answer = node.ask({});
+    noticed += answer.second == ErrorCode::damaged ? 1 : 0;
+    EXPECT_TRUE(answer.second == ErrorCode::damaged || answer == whole) << offset;
+    node.disk.flip(path, offset, 4);
+  }
+  EXPECT_GT(noticed,
+            (size - 400) / 7);  // all but the header and the filter, which it does not read
+}
+
+TEST(History, RefusesAFutureRevision) {
+  HistoryNode node(1);
+  node.grow(5);
+  EXPECT_EQ(
+      node.ask({.from = kv::PastPlace{node.ledger.state.store().revision().next(), {}}}).second,
+      ErrorCode::bad_request);
+}
+
+}  // namespace
+}  // namespace paxledger::history
