@@ -37,7 +37,7 @@ Value = TypeVar("Value")
 class Load:
     """Requests of which a fixed number, `outstanding`, is pending at any time."""
 
-    workload: str = "put"  # or get, or mixed
+    workload: str = "put"  # or get, mixed, txn or range; for Paxledger also batch
     outstanding: int = 64
     connections: int = 16
     value_bytes: int = 256

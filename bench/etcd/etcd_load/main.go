@@ -24,7 +24,7 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "addresses, separated by commas")
-	workload    = flag.String("workload", "put", "put, get or mixed (half of each)")
+	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn or range")
 	connections = flag.Int("connections", 16, "number of connections")
 	outstanding = flag.Int("outstanding", 64, "requests that are pending at any time")
 	valueBytes  = flag.Int("value-bytes", 256, "size of a value")
@@ -74,6 +74,22 @@ func request(client *clientv3.Client, key string, value *string) error {
 	}
 }
 
+// many runs a transaction of one condition and two puts, or reads a range of 1,000 keys.
+func many(client *clientv3.Client, number int, value string) error {
+	all, cancel := context.WithTimeout(context.Background(), *timeout)
+	defer cancel()
+	if *workload == "range" {
+		first := number % (*keys - 999)
+		_, err := client.Get(all, key(first), clientv3.WithRange(key(first+1000)))
+		return err
+	}
+	_, err := client.Txn(all).
+		If(clientv3.Compare(clientv3.Version(key(number)), "<", 1<<32-1)).
+		Then(clientv3.OpPut(key(number), value), clientv3.OpPut(key((number+*keys/2)%*keys), value)).
+		Commit()
+	return err
+}
+
 // inParallel calls work(0) to work(count-1) at the same time.
 func inParallel(count int, work func(number int)) {
 	var group sync.WaitGroup
@@ -119,7 +135,11 @@ func main() {
 			if *workload == "get" || *workload == "mixed" && random.Intn(2) == 0 {
 				what = nil
 			}
-			check(request(client, key(random.Intn(*keys)), what))
+			if *workload == "txn" || *workload == "range" {
+				check(many(client, random.Intn(*keys), value))
+			} else {
+				check(request(client, key(random.Intn(*keys)), what))
+			}
 			now := time.Now()
 			if now.Before(begin) {
 				warmUps[number]++
