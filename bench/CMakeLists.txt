@@ -7,3 +7,9 @@ set_target_properties(paxledger_writes PROPERTIES RUNTIME_OUTPUT_DIRECTORY
 
 add_executable(paxledger_proofs EXCLUDE_FROM_ALL proofs.cpp)
 target_link_libraries(paxledger_proofs PRIVATE paxledger::kv)
+
+# For bench/coordination.py.
+add_executable(paxledger_coordination EXCLUDE_FROM_ALL coordination.cpp)
+target_link_libraries(paxledger_coordination PRIVATE paxledger_options paxledger::client)
+set_target_properties(paxledger_coordination PROPERTIES RUNTIME_OUTPUT_DIRECTORY
+                      ${PROJECT_BINARY_DIR}/bench)

@@ -199,7 +199,8 @@ def python(folder: Path, options: argparse.Namespace) -> Figures:
                 )
 
 
-PARTS: dict[str, Callable[[Path, argparse.Namespace], Figures]] = {
+Parts = dict[str, Callable[[Path, argparse.Namespace], Figures]]
+PARTS: Parts = {
     "etcd": against_etcd,
     "release": against_release,
     "history": history,
@@ -207,20 +208,20 @@ PARTS: dict[str, Callable[[Path, argparse.Namespace], Figures]] = {
 }
 
 
-def main() -> None:
-    """Run the program."""
-    parser = argparse.ArgumentParser(description="Measure transactions, ranges, history, Python.")
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+def main(parts: Parts, description: str) -> None:
+    """Measure the parts that the command line names, and print a table."""
+    parser = argparse.ArgumentParser(description=description)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(parts))
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
     parser.add_argument("--writes", type=int, default=1_000_000, help="of the shorter ledger")
     options = parser.parse_args()
-    if unknown := set(options.parts) - set(PARTS):
+    if unknown := set(options.parts) - set(parts):
         parser.error(f"unknown part: {unknown.pop()}")
     rows: dict[str, list[tuple[float, float]]] = defaultdict(list)
-    for part in options.parts or PARTS:
+    for part in options.parts or parts:
         with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
-            for row, value, other in PARTS[part](Path(folder), options):
+            for row, value, other in parts[part](Path(folder), options):
                 print(f"  {row:<64} {value:>12,.2f} {other:>12,.2f}", file=sys.stderr, flush=True)
                 rows[row].append((value, other))
     print("| figure; compared with | Paxledger | the other | ratio |\n|---|---|---|---|")
@@ -231,4 +232,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(PARTS, "Measure transactions, ranges, history, Python.")

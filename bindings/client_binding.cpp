@@ -300,6 +300,7 @@ void define_client(py::module_& module) {
 
   ClientClass client(module, "Client", "The client of the C++ library.");
   define_many_keys(client);
+  define_coordination(module, client);
   client
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),

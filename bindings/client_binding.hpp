@@ -78,11 +78,13 @@ class ClientBinding {
   template <class Start>
   Started begin(const Call& call, Start start) {
     check_usable();
-    return begin_unchecked(call, std::move(start));
+    return start_call(call, std::move(start));
   }
+  // The same for what needs no open client.
   template <class Start>
-  Started begin_unchecked(const Call& call, Start start);
+  static Started start_call(const Call& call, Start start);
   [[nodiscard]] client::Client& client() const { return *client_; }
+  [[nodiscard]] const std::shared_ptr<client::Verifier>& verifier() const { return verifier_; }
 
  private:
   const unsigned generation_ = fork_generation;
@@ -96,8 +98,7 @@ class ClientBinding {
 };
 
 template <class Start>
-ClientBinding::Started ClientBinding::begin_unchecked(const Call& call, Start start) {
-  if (is_forked()) check_usable();
+ClientBinding::Started ClientBinding::start_call(const Call& call, Start start) {
   const client::CallOptions options = call.options();
   if (call.queue) {
     const std::uint64_t token = call.queue->next_token();
@@ -118,6 +119,7 @@ using Queue = std::optional<std::shared_ptr<CompletionQueue>>;
 
 using ClientClass = pybind11::class_<ClientBinding, std::shared_ptr<ClientBinding>>;
 void define_many_keys(ClientClass& client);
+void define_coordination(pybind11::module_& module, ClientClass& client);
 void define_client(pybind11::module_& module);
 
 }  // namespace paxledger::bindings

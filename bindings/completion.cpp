@@ -32,12 +32,13 @@ PythonOutcome make_outcome(const client::Outcome& outcome, py::object value) {
   return PythonOutcome(py::make_tuple(
       code_of(outcome.code), std::move(value), outcome.revision.value(), outcome.height.value(),
       text_for_people(outcome.message), outcome.leader.value(), outcome.outcome_unknown,
-      py::make_tuple(outcome.created.value(), outcome.version, outcome.count)));
+      py::make_tuple(outcome.created.value(), outcome.version, outcome.count,
+                     outcome.lease.value())));
 }
 
 py::tuple item_of(const kv::ScanItem& item) {
   return py::make_tuple(bytes_of(item.key), bytes_of(item.value), item.revision.value(),
-                        item.created.value(), item.version);
+                        item.created.value(), item.version, item.lease.value());
 }
 
 py::list list_of(const std::vector<SharedBytes>& items) {
@@ -82,7 +83,8 @@ PythonOutcome convert(const wire::HistoryReply& reply) {
     changes.append(py::make_tuple(
         bytes_of(change.key), change.value ? py::object(bytes_of(*change.value)) : py::none(),
         change.revision.value(), change.time.microseconds(), text_for_people(change.user),
-        change.created.value(), change.version, change.height.value()));
+        change.created.value(), change.version, change.height.value(), change.lease.value(),
+        change.expired));
   }
   py::object next = py::none();
   if (const auto& place = reply.page.next)
@@ -90,12 +92,23 @@ PythonOutcome convert(const wire::HistoryReply& reply) {
   return make_outcome({.height = reply.height}, py::make_tuple(changes, next));
 }
 
+PythonOutcome convert(const kv::LeasePage& page) {
+  py::list leases;
+  for (const kv::LeaseInfo& lease : page.leases) {
+    py::list keys;
+    for (const std::string& key : lease.keys) keys.append(py::bytes(key));
+    leases.append(py::make_tuple(lease.id.value(), lease.ttl_ms, lease.left_ms,
+                                 text_for_people(lease.owner), lease.key_count, keys));
+  }
+  return make_outcome({.lease = page.next}, leases);
+}
+
 template <class Value>
 PythonOutcome convert(const Result<Value>& result) {
   return result ? convert(*result) : convert(result.error());
 }
 
-using PythonPage = py::typing::List<py::typing::Tuple<py::bytes, py::bytes, int, int, int>>;
+using PythonPage = py::typing::List<py::typing::Tuple<py::bytes, py::bytes, int, int, int, int>>;
 
 std::optional<PythonPage> next_page(client::Spool& pages) {
   if (!pages.is_ready()) throw py::value_error("the next page is still on its way");
@@ -223,7 +236,7 @@ void define_completions(py::module_& module) {
       .def("is_ready", &client::Spool::is_ready, py::arg("until_finished"),
            "Whether pop() may be called; or whether all pages have arrived.")
       .def("pop", &next_page,
-           "[(key, value, revision, created, version)]; None after the last page.");
+           "[(key, value, revision, created, version, lease)]; None after the last page.");
 }
 
 }  // namespace paxledger::bindings

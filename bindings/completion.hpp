@@ -30,13 +30,14 @@ struct ChainPage {
   std::string doubt;  // why it may lack acknowledged writes
 };
 // A revision alone is a put that succeeded.
-using Completion = std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
-                                Result<client::Entries>, Result<wire::HistoryReply>>;
+using Completion =
+    std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
+                 Result<client::Entries>, Result<wire::HistoryReply>, Result<kv::LeasePage>>;
 
 // A revision, or the fields of `Outcome` in python/paxledger/_calls.py. Needs the GIL.
 using PythonOutcome = pybind11::typing::Union<
     int, pybind11::typing::Tuple<int, pybind11::object, int, int, pybind11::str, int, bool,
-                                 pybind11::typing::Tuple<int, int, int>>>;
+                                 pybind11::typing::Tuple<int, int, int, int>>>;
 [[nodiscard]] PythonOutcome to_python(const Completion& completion);
 
 // One call that Python waits for. Shared by the Python object and the I/O thread's callback.

@@ -90,7 +90,8 @@ Started scan(ClientBinding& self, const py::bytes& prefix, const py::bytes& from
 // Also once the client is closed.
 Started await_spool(ClientBinding& self, client::Spool& spool, bool until_finished,
                     const Queue& q) {
-  return self.begin_unchecked(call_of(-1, -1, q), [&](const CallOptions& /*call*/, auto done) {
+  if (self.is_forked()) self.check_usable();
+  return ClientBinding::start_call(call_of(-1, -1, q), [&](const CallOptions& /*call*/, auto done) {
     spool.when_ready(until_finished, [done] { done(client::Outcome()); });
   });
 }

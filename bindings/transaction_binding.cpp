@@ -30,9 +30,10 @@ using Bytes = std::string_view;
 // target, relation, key, end of the range, number, value
 using PythonCondition =
     std::tuple<std::uint8_t, std::uint8_t, Bytes, std::optional<Bytes>, std::uint64_t, Bytes>;
-// kind, key, end of the range, value, previous, reverse, keys only, count, limit
+// kind, key, end of the range, value, previous, reverse, keys only, count, limit, lease,
+// time to live, numbered
 using PythonStep = std::tuple<std::uint8_t, Bytes, std::optional<Bytes>, Bytes, bool, bool, bool,
-                              bool, std::uint32_t>;
+                              bool, std::uint32_t, std::uint64_t, std::uint64_t, bool>;
 
 py::bytes encode_transaction(const std::vector<PythonCondition>& when,
                              const std::vector<PythonStep>& then,
@@ -46,9 +47,11 @@ py::bytes encode_transaction(const std::vector<PythonCondition>& when,
                  value});
   }
   for (const auto* const steps : {&then, &otherwise}) {
-    for (const auto& [kind, key, to, value, previous, reverse, keys_only, count, limit] : *steps) {
+    for (const auto& [kind, key, to, value, previous, reverse, keys_only, count, limit, lease,
+                      ttl_ms, numbered] : *steps) {
       const kv::Step step{
-          kv::Step::Kind{kind}, {key, to}, value, previous, reverse, keys_only, count, limit};
+          kv::Step::Kind{kind}, {key, to}, value,   previous, reverse, keys_only, count, limit,
+          LeaseId(lease),       ttl_ms,    numbered};
       steps == &then ? writer.then(step) : writer.otherwise(step);
     }
   }
@@ -62,9 +65,9 @@ py::tuple result_of(const kv::StepResult& result) {
     for (const kv::StepResult& each : result.results) parts.append(result_of(each));
     return py::make_tuple(result.succeeded, parts);
   }
-  for (const auto& [key, value, created, revision, version] : result.decode_entries()) {
+  for (const auto& [key, value, created, revision, version, lease] : result.decode_entries()) {
     parts.append(py::make_tuple(py::bytes(key), py::bytes(value), revision.value(), created.value(),
-                                version));
+                                version, lease.value()));
   }
   return py::make_tuple(result.count, result.more, parts);
 }

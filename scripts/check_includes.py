@@ -20,12 +20,13 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "ledger": frozenset({"base"}),
     "paxos": frozenset({"base"}),
     "kv": frozenset({"base", "ledger"}),
+    "recipes": frozenset({"base", "kv"}),
     "engine": frozenset({"base", "ledger", "paxos", "kv"}),
     "wire": frozenset({"base", "paxos", "kv", "ledger"}),
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
     "history": frozenset({"base", "ledger", "kv", "engine", "storage"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
-    "client": frozenset({"base", "wire", "ledger", "net", "kv"}),
+    "client": frozenset({"base", "wire", "ledger", "net", "kv", "recipes"}),
     "config": frozenset(
         {"base", "ledger", "net", "kv/user.hpp", "engine/settings.hpp", "client/client.hpp"}
     ),
@@ -47,9 +48,9 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
         {"base", "kv", "client", "ledger", "control/client_options.hpp", "config"}
     ),
     "console": frozenset(
-        {"base", "client", "control", "ledger", "kv", "net/address.hpp", "config"}
+        {"base", "client", "control", "ledger", "kv", "recipes", "net/address.hpp", "config"}
     ),
-    "sim": frozenset({"base", "ledger", "paxos", "kv", "engine", "wire", "storage"}),
+    "sim": frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage"}),
     "compat": frozenset({"base", "ledger", "kv", "engine", "storage"}),
     "cli": frozenset(
         {
@@ -63,6 +64,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "engine/applied_state.hpp",
             "engine/snapshot.hpp",
             "kv",
+            "recipes",
             "net/address.hpp",
             "net/curve.hpp",
             "net/input_file.hpp",
@@ -86,7 +88,7 @@ COMPAT_HOOKS = {
 }
 
 # The modules that are a function of their inputs alone.
-PURE = frozenset({"base", "ledger", "paxos", "kv", "engine"})
+PURE = frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine"})
 
 # Headers that a pure module has no use for: clocks, threads, files, sockets, randomness. The
 # header <chrono> is allowed for its durations; scripts/check_purity.py sees the call of a clock.

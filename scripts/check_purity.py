@@ -15,7 +15,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-MODULES = ("base", "ledger", "paxos", "kv", "engine")
+MODULES = ("base", "ledger", "paxos", "kv", "recipes", "engine")
 
 # Symbols as the linker sees them, whole; C++ names are mangled.
 FORBIDDEN = {

@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 from typing import TypedDict
 
-MODULES = ("base", "ledger", "paxos", "kv", "engine", "wire", "storage", "sim")
+MODULES = ("base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage", "sim")
 IS = "::paxledger::planted::is"
 
 

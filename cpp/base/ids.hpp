@@ -54,6 +54,10 @@ using Sequence = StrongId<struct SequenceTag, std::uint64_t>;
 // Counts the changes of the key-value map, over the whole history; the first is 1.
 using Revision = StrongId<struct RevisionTag, std::uint64_t>;
 
+// A lease: a number that the cluster gives out once.
+using LeaseId = StrongId<struct LeaseIdTag, std::uint64_t>;
+inline constexpr LeaseId kNoLease{0};
+
 // Microseconds that the applied blocks have accumulated (ledger/cluster_clock.hpp).
 using ClusterTime = StrongId<struct ClusterTimeTag, std::uint64_t>;
 

@@ -21,9 +21,9 @@ namespace paxledger::cli {
 namespace {
 
 constexpr const char* kExitCodes =
-    "Exit codes: 0 ok, 1 not found, 2 wrong usage or configuration, 3 compare failed,\n"
-    "4 no quorum, 5 timeout (a write may have been applied), 6 refused, 7 verification\n"
-    "failed, 8 other errors; of sim: 10 assertion, 11 liveness, 12 correctness.";
+    "Exit codes: 0 ok, 1 not found, 2 wrong usage or configuration, 3 compare failed or\n"
+    "lock lost, 4 no quorum, 5 timeout (a write may have been applied), 6 refused,\n"
+    "7 verification failed, 8 other errors; of sim: 10 assertion, 11 liveness, 12 correctness.";
 
 // What is wrong with a command line, and where to read on.
 std::string explain(const CLI::App& app, const CLI::ParseError& error) {
@@ -34,7 +34,8 @@ std::string explain(const CLI::App& app, const CLI::ParseError& error) {
     help += " " + command->get_name();
   }
   const bool is_group = !command->get_subcommands([](const CLI::App*) { return true; }).empty();
-  const auto extras = app.remaining(true);
+  auto extras = app.remaining(true);
+  std::erase(extras, "--");
   std::string problem = error.what();
   if (!extras.empty() && extras.front().starts_with('-')) {
     problem = fmt::format("unknown option '{}' (put -- before a key or value that starts with -)",
@@ -98,6 +99,10 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_transaction_command(line);
   add_import_command(line);
   add_history_command(line);
+  add_watch_command(line);
+  add_lease_commands(line);
+  add_lock_commands(line);
+  add_topic_commands(line);
   add_log_commands(line);
   add_lost_commands(line);
   add_verify_command(line);
@@ -109,7 +114,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_notebooks_command(line);
   line.app.footer(kExitCodes);
   // An empty prefix means all keys. The client refuses an empty key, with its own exit code.
-  const std::set<std::string> may_be_empty{"key", "value", "prefix", "--prefix"};
+  const std::set<std::string> may_be_empty{"key", "value", "prefix", "--prefix", "command"};
   config::check_arguments(line.app, may_be_empty);
   try {
     line.app.parse(config::parser_input(arguments, may_be_empty));

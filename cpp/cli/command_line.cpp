@@ -10,6 +10,7 @@
 #include "cli/terminal/streams.hpp"
 #include "config/quantities.hpp"
 #include "config/typed_path.hpp"
+#include "kv/leases.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -102,6 +103,20 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& targ
   option->type_name("DURATION");
   if (target > Duration::zero()) option->default_str(config::format_duration(target));
   return option;
+}
+
+CLI::Option* add_ttl(CLI::App& app, const std::string& name, std::uint64_t& target,
+                     const std::string& description) {
+  const auto parse = [&target, name](const std::string& text) {
+    const auto duration = config::parse_duration(text);
+    if (!duration) throw CLI::ValidationError(name, duration.error().message);
+    target = static_cast<std::uint64_t>(*duration / std::chrono::milliseconds(1));
+    if (!kv::check_ttl(target))
+      throw CLI::ValidationError(name, "found \"" + text + "\", expected 100ms to 365d");
+  };
+  auto* option = app.add_option_function<std::string>(name, parse, description);
+  if (target > 0) option->default_str(config::format_duration(std::chrono::milliseconds(target)));
+  return option->type_name("DURATION");
 }
 
 }  // namespace paxledger::cli

@@ -51,6 +51,10 @@ CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& targ
 CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
                           const std::string& description);
 
+// The same for a time to live, in milliseconds.
+CLI::Option* add_ttl(CLI::App& app, const std::string& name, std::uint64_t& target,
+                     const std::string& description);
+
 void add_cluster_commands(CommandLine& line);  // up, down, restart, status and queue
 void add_join_commands(CommandLine& line);     // init and join
 void add_recover_command(CommandLine& line);
@@ -63,8 +67,12 @@ void add_scan_command(CommandLine& line);
 void add_transaction_command(CommandLine& line);
 void add_import_command(CommandLine& line);
 void add_history_command(CommandLine& line);
-void add_log_commands(CommandLine& line);   // log and export
-void add_lost_commands(CommandLine& line);  // lost show and dismiss
+void add_watch_command(CommandLine& line);
+void add_lease_commands(CommandLine& line);  // lease grant, renew, revoke and list
+void add_lock_commands(CommandLine& line);   // lock, elect and leader
+void add_topic_commands(CommandLine& line);  // publish, subscribe and topic
+void add_log_commands(CommandLine& line);    // log and export
+void add_lost_commands(CommandLine& line);   // lost show and dismiss
 void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);

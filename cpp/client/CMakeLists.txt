@@ -1,2 +1,2 @@
 
-paxledger_module(client DEPS base kv ledger wire net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)
+paxledger_module(client DEPS base kv recipes ledger wire net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "client/background.hpp"
 #include "client/file_thread.hpp"
 #include "client/io_loop.hpp"
 #include "client/request.hpp"
@@ -110,21 +111,23 @@ Result<std::unique_ptr<Client>> Client::connect(Options options) {
 Client::Client(Options options, std::unique_ptr<IoLoop> loop)
     : options_(std::move(options)),
       loop_(std::move(loop)),
-      files_(std::make_unique<FileThread>()) {}
+      files_(std::make_unique<FileThread>()),
+      background_(std::make_shared<Background>(*this)) {}
 
 Client::~Client() {
   close();
 }
 
 void Client::close() {
-  is_closing_ = true;
+  begin_close();
   loop_->close();
   files_->stop();
+  background_->stop();
 }
 
 void Client::begin_close(bool abandon_session) {
   is_closing_ = true;
-  loop_->begin_close(abandon_session);
+  loop_->begin_close(abandon_session, background_->begin_close());
 }
 
 void Client::on_file_thread(std::function<void()> task, Duration delay) {
@@ -139,6 +142,8 @@ void Client::execute(const kv::Operation& operation, const CallOptions& call, Ca
   Result<void> fits;
   if (const auto* const transaction = std::get_if<kv::Transaction>(&operation)) {
     fits = transaction->check();
+  } else if (const auto* const grant = std::get_if<kv::GrantLease>(&operation)) {
+    fits = grant->check();
   } else {
     kv::for_each_access(operation, [&fits](const kv::KeyAccess& access) {
       if (fits) fits = check_sizes(access.key, access.value);
@@ -197,6 +202,40 @@ void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::Hi
                   auto* page = std::get_if<wire::HistoryReply>(&ended.reply);
                   page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
                 });
+}
+
+void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
+                     Done<wire::ChangesReply> done) {
+  if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
+    return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
+  }
+  const auto wait_ms = std::chrono::ceil<milliseconds>(std::max(wait, Duration::zero()));
+  loop_->submit(wire::WatchRequest{.query = std::move(query),
+                                   .wait_ms = static_cast<std::uint32_t>(wait_ms.count())},
+                {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint},
+                [done = std::move(done)](Ended ended) {
+                  auto* page = std::get_if<wire::ChangesReply>(&ended.reply);
+                  page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
+                });
+}
+
+void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
+  execute(kv::RenewLeases(kv::encode_lease_ids({&lease, 1})), call,
+          [lease, done = std::move(done)](Outcome outcome) {
+            const Error error = kv::unknown_lease(lease);
+            done(outcome.ok() && !outcome.value.empty()
+                     ? Outcome{.code = error.code, .message = error.message}
+                     : std::move(outcome));
+          });
+}
+
+void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
+                    Done<kv::LeasePage> done) {
+  loop_->submit(
+      wire::LeasesRequest{.query = query}, call,
+      to_outcome([done = std::move(done)](const Outcome& outcome) {
+        done(outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error());
+      }));
 }
 
 void Client::catch_up(const CallOptions& call, Callback done) {

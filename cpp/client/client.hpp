@@ -35,6 +35,7 @@
 
 namespace paxledger::client {
 
+class Background;
 class FileThread;
 class IoLoop;
 
@@ -97,6 +98,7 @@ struct Outcome {
   Revision created;
   std::uint64_t version = 0;
   std::uint64_t count = 0;
+  LeaseId lease;
 
   [[nodiscard]] bool ok() const { return code == ErrorCode::ok; }
   [[nodiscard]] Error error() const {
@@ -123,7 +125,7 @@ std::future<Value> as_future(Start start) {
 //  1. A call's callback runs exactly once: on the I/O thread, or, when the call is refused before
 //     it begins (overloaded, too_large, bad_request, shutting_down), on the caller's thread before
 //     the call returns.
-//  2. At most Options::outstanding_max calls are under way.
+//  2. At most Options::outstanding_max calls are under way, beside those of watches.
 class Client {
  public:
   using Callback = std::function<void(Outcome)>;
@@ -150,6 +152,14 @@ class Client {
   // Of these two, the client sets id and budget. If a node answers `pruned`, it asks the others.
   void view(wire::ViewRequest request, const CallOptions& call, Callback done);
   void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);
+  // The next changes; client/watch.hpp follows them. The node waits up to `wait` for one, and the
+  // deadline counts from then.
+  void changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
+               Done<wire::ChangesReply> done);
+  // Of one lease; the code is not_found if it does not exist.
+  void renew(LeaseId lease, const CallOptions& call, Callback done);
+  // One page of leases.
+  void leases(const kv::LeaseQuery& query, const CallOptions& call, Done<kv::LeasePage> done);
   // One page of keys; client/scan.hpp reads all pages. The client sets id and budget.
   void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
   // The value of the outcome is a proof that nobody has checked; client/verifier.hpp does.
@@ -181,8 +191,8 @@ class Client {
                              const CallOptions& call = {});
 
   // Ends: calls under way complete with `shutting_down`, or, where a write was already sent, with
-  // `timeout`; later ones with `shutting_down`. Closes the session, waiting at most 250 ms for
-  // that. Idempotent.
+  // `timeout`; later ones with `shutting_down`. Revokes the leases that it renews and
+  // closes the session, waiting at most 250 ms for that. Idempotent.
   void close();
   // Begins what close() does, and waits for nothing. Many clients that begin together end together.
   // With `abandon_session` the session is left to expire, also if an earlier call is closing it.
@@ -196,6 +206,7 @@ class Client {
   // Runs a task that reads or writes files, as FileThread::post. close() waits for it.
   void on_file_thread(std::function<void()> task, Duration delay = {});
 
+  [[nodiscard]] const std::shared_ptr<Background>& background() const { return background_; }
   [[nodiscard]] const Options& options() const { return options_; }
 
  private:
@@ -203,6 +214,7 @@ class Client {
   Options options_;
   std::unique_ptr<IoLoop> loop_;
   std::unique_ptr<FileThread> files_;
+  std::shared_ptr<Background> background_;
   std::atomic<bool> is_closing_ = false;
 };
 

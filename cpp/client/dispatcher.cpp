@@ -55,8 +55,7 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
   request.phase = Phase::queued;
   request.since = now;
-  for (std::size_t endpoint = 0; request.is_view_or_history() && endpoint < links_.size();
-       ++endpoint) {
+  for (std::size_t endpoint = 0; request.needs_new_node() && endpoint < links_.size(); ++endpoint) {
     if (!links_[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
     request.unable.set(endpoint);
     if (!request.inability) request.inability = too_old(endpoint);
@@ -125,6 +124,7 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
       link.tcp.reset();
     }
     link.sent_bytes += request.command_bytes();
+    if (request.is_poll()) park(endpoint, id, now);
   }
 }
 
@@ -224,6 +224,7 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   link.probe.reset();
   link.probe_id = 0;
   prefer_another(endpoint);
+  unpark_all(endpoint);
   std::vector<std::uint64_t> affected;
   for (const auto& [id, request] : requests_) {
     const bool is_here = request.phase == Phase::sent || request.phase == Phase::queued;
@@ -276,6 +277,7 @@ bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
 }
 
 void Dispatcher::tick(Clock::time_point now) {
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);
   std::vector<std::uint64_t> expired, slow, ready;
   for (const auto& [id, request] : requests_) {
     if (now >= request.deadline) {

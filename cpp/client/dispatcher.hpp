@@ -88,8 +88,11 @@ class Dispatcher {
   // Handles deadlines, silent nodes and the end of Phase::backing_off.
   void tick(Clock::time_point now);
 
-  // Ends every request as Client::close() says, then closes the session; done when idle().
-  void close(Clock::time_point now);
+  // Ends every request as Client::close() says, then revokes the leases and closes the session;
+  // done when idle().
+  void close(Clock::time_point now, const std::vector<LeaseId>& leases = {});
+  // Polls that wait at their nodes do not count for idle(). They need a tick() only now and then.
+  [[nodiscard]] bool has_polls() const;
   [[nodiscard]] bool idle() const { return requests_.empty(); }
 
  private:
@@ -113,6 +116,12 @@ class Dispatcher {
     std::optional<wire::GetRequest> probe;  // to be sent
     std::uint64_t probe_id = 0;             // of the one that has no reply yet
     Clock::time_point last_probe_reply;
+    // dispatcher_polls.cpp
+    std::unordered_map<std::uint64_t, Request> polls;  // in Phase::sent, but not counted in `sent`
+    Clock::time_point check_at;
+    bool is_checking = false;
+    bool received_during_check = false;  // bytes of any reply
+    bool check_failed = false;
 
     [[nodiscard]] bool is_unreachable() const { return state == LinkState::down && !accepted; }
   };
@@ -139,6 +148,13 @@ class Dispatcher {
   // Large requests and replies (dispatcher_transfers.cpp).
   void probe_if_silent(const Request& request, Clock::time_point now);
   [[nodiscard]] bool is_on_its_way(const Request& request, Clock::time_point now) const;
+
+  // Polls of watches (dispatcher_polls.cpp).
+  void park(std::size_t endpoint, std::uint64_t id, Clock::time_point now);
+  void unpark(std::size_t endpoint, std::uint64_t id);
+  std::vector<std::uint64_t> unpark_all(std::size_t endpoint,
+                                        Clock::time_point due_by = Clock::time_point::max());
+  void tend_polls(std::size_t endpoint, Clock::time_point now);
 
   // Replies and ends (dispatcher_replies.cpp).
   void on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,

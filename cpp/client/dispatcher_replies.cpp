@@ -29,6 +29,7 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
     return;
   }
   link.last_reply = now;
+  if (!link.polls.empty()) unpark(endpoint, id);
   const auto found = requests_.find(id);
   if (found == requests_.end()) return;  // it was answered before, or its deadline passed
   // One node must not answer in the name of another.
@@ -118,8 +119,8 @@ bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::Val
   const bool is_old = reply.code == ErrorCode::bad_request && reply.value.empty() &&
                       (says("a known kind of request") || says("command: unknown kind"));
   const bool lacks_it =
-      request.is_view_or_history() && (reply.code == ErrorCode::pruned ||
-                                       (request.inability && reply.code == ErrorCode::no_quorum));
+      request.needs_new_node() && (reply.code == ErrorCode::pruned ||
+                                   (request.inability && reply.code == ErrorCode::no_quorum));
   if (!is_old && !lacks_it) return false;
   if (request.unanswered > 0) --request.unanswered;
   if (is_old) links_[endpoint].is_old = true;
@@ -303,8 +304,9 @@ void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_p
   release_waiting(now);
 }
 
-void Dispatcher::close(Clock::time_point now) {
+void Dispatcher::close(Clock::time_point now, const std::vector<LeaseId>& leases) {
   closing_ = true;
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) unpark_all(endpoint);
   waiting_.clear();
   std::vector<std::uint64_t> ids;
   ids.reserve(requests_.size());
@@ -314,11 +316,15 @@ void Dispatcher::close(Clock::time_point now) {
     if (requests_.contains(id)) fail(id, ErrorCode::shutting_down, "the client was closed", now);
   }
   if (!session_is_fresh(now) || !session_.has_room()) return;
-  Request close_session;
-  close_session.body = Write(kv::CloseSession{});
-  close_session.deadline = now + kCloseSessionTimeout;
-  close_session.done = [](const Ended&) {};
-  submit(std::move(close_session), now);
+  const auto send = [&](const kv::Operation& operation) {
+    Request request;
+    request.body = Write(operation);
+    request.deadline = now + kCloseSessionTimeout;
+    request.done = [](const Ended&) {};
+    submit(std::move(request), now);
+  };
+  for (const LeaseId lease : leases) send(kv::RevokeLease(lease));
+  send(kv::CloseSession{});
 }
 
 }  // namespace paxledger::client

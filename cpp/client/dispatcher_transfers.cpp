@@ -22,6 +22,7 @@ void Dispatcher::measured(std::size_t endpoint, const net::TcpState& tcp, Clock:
   const bool is_sending = tcp.bytes_acknowledged > before->bytes_acknowledged &&
                           before->unacknowledged_bytes >= kLargeBytes;
   if (is_sending || tcp.bytes_received > before->bytes_received) link.last_transfer = now;
+  if (tcp.bytes_received > before->bytes_received) link.received_during_check = true;
 }
 
 // A large write may take seconds between the nodes. A small local read shows that the node lives.

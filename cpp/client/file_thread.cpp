@@ -31,8 +31,8 @@ void FileThread::stop() {
   thread_.join();
 }
 
-void FileThread::run() {
-  ::pthread_setname_np(::pthread_self(), "client files");
+void FileThread::run(const char* name) {
+  ::pthread_setname_np(::pthread_self(), name);
   std::unique_lock lock(mutex_);
   while (!stopping_ || !tasks_.empty()) {
     if (tasks_.empty()) {

@@ -18,7 +18,7 @@ namespace paxledger::client {
 // delays do not count; once it has ended, tasks run in the caller of post().
 class FileThread {
  public:
-  FileThread() : thread_([this] { run(); }) {}
+  explicit FileThread(const char* name = "client files") : thread_([this, name] { run(name); }) {}
   FileThread(const FileThread&) = delete;
   FileThread& operator=(const FileThread&) = delete;
   ~FileThread() { stop(); }
@@ -28,7 +28,7 @@ class FileThread {
   void stop();
 
  private:
-  void run();
+  void run(const char* name);
 
   std::mutex mutex_;  // guards what follows, up to the thread
   std::condition_variable changed_;

@@ -59,7 +59,9 @@ void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended
     return done({failure(ErrorCode::bad_request,
                          "the client has no endpoint number " + std::to_string(*call.endpoint))});
   }
-  if (outstanding_.fetch_add(1) >= options_.outstanding_max) {
+  // Each watch has one request, however many there are.
+  const std::size_t weight = std::holds_alternative<wire::WatchRequest>(body) ? 0 : 1;
+  if (outstanding_.fetch_add(weight) >= options_.outstanding_max && weight > 0) {
     outstanding_.fetch_sub(1);
     return done({failure(ErrorCode::overloaded, std::to_string(options_.outstanding_max) +
                                                     " calls are under way already")});
@@ -69,8 +71,8 @@ void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended
   request.only_endpoint = call.endpoint;
   request.deadline = Clock::now() + std::clamp<Duration>(call.deadline.value_or(options_.deadline),
                                                          Duration::zero(), std::chrono::hours(24));
-  request.done = [this, done = std::move(done)](Ended ended) {
-    outstanding_.fetch_sub(1);  // first, so that the callback may call again
+  request.done = [this, weight, done = std::move(done)](Ended ended) {
+    outstanding_.fetch_sub(weight);  // first, so that the callback may call again
     done(std::move(ended));
   };
   {
@@ -84,8 +86,9 @@ void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended
   request.done({failure(ErrorCode::shutting_down, "the client was closed")});
 }
 
-void IoLoop::begin_close(bool abandon_session) {
+void IoLoop::begin_close(bool abandon_session, const std::vector<LeaseId>& revoked) {
   const std::lock_guard lock(mutex_);
+  revoked_.insert(revoked_.end(), revoked.begin(), revoked.end());
   close_requested_ = true;
   session_abandoned_ |= abandon_session;
   wakeup_.wake();
@@ -122,17 +125,19 @@ bool IoLoop::take_submitted() {
   std::vector<Request> taken;
   bool close_requested = false;
   bool session_abandoned = false;
+  std::vector<LeaseId> revoked;
   {
     const std::lock_guard lock(mutex_);
     taken.swap(submitted_);
     close_requested = close_requested_;
     session_abandoned = session_abandoned_;
+    revoked.swap(revoked_);
   }
   const auto now = Clock::now();
   for (Request& request : taken) dispatcher_.submit(std::move(request), now);
   if (close_requested && !closing_) {
     closing_ = true;
-    dispatcher_.close(now);
+    dispatcher_.close(now, revoked);
   }
   // Once it closes, the dispatcher has only the request that closes the session.
   return !(closing_ && (session_abandoned || dispatcher_.idle()));
@@ -184,6 +189,7 @@ void IoLoop::tick(Clock::time_point now) {
 
 void IoLoop::poll() {
   std::optional<Duration> timeout;
+  if (dispatcher_.has_polls()) timeout = 10 * kTickInterval;
   if (!dispatcher_.idle()) timeout = next_tick_ - Clock::now();
   poller_.clear();
   poller_.add(wakeup_.fd());

@@ -42,7 +42,7 @@ class IoLoop {
   // Any thread but the loop's own. Idempotent.
   void close();
   // Any thread: as Client's.
-  void begin_close(bool abandon_session);
+  void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked = {});
   [[nodiscard]] bool wait_closed(Clock::time_point until);
 
  private:
@@ -87,6 +87,7 @@ class IoLoop {
   bool asleep_ = false;
   bool close_requested_ = false;
   bool session_abandoned_ = false;
+  std::vector<LeaseId> revoked_;
   bool ended_ = false;  // the thread has nothing left to do but to end
   std::condition_variable has_ended_;
 

@@ -32,7 +32,8 @@ void look_up(Client& client, kv::PastQuery query, const Budget& budget, Client::
               .height = reply->height,
               .value = *change.value,
               .created = change.created,
-              .version = change.version});
+              .version = change.version,
+              .lease = change.lease});
       });
 }
 
@@ -93,8 +94,8 @@ std::vector<kv::ScanItem> items_of(std::string_view entries, const SharedBytes& 
     const kv::Entry entry = kv::read_entry(in);
     if (items.empty())
       items.reserve(std::min(entries.size() / entry.encoded_size(), std::size_t{4096}));
-    items.push_back(
-        {slice(entry.key), slice(entry.value), entry.revision, entry.created, entry.version});
+    items.push_back({slice(entry.key), slice(entry.value), entry.revision, entry.created,
+                     entry.version, entry.lease});
   }
   return items;
 }
@@ -117,7 +118,8 @@ void read_entry(Client& client, std::string key, kv::Consistency mode, const Cal
                       .height = outcome.height,
                       .value = item.value,
                       .created = item.created,
-                      .version = item.version});
+                      .version = item.version,
+                      .lease = item.lease});
               });
 }
 

@@ -65,9 +65,9 @@ struct Write {
 };
 
 // What is to be sent; ids and budgets of the messages are filled in when they are sent.
-using Body =
-    std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
-                 wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest>;
+using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
+                          wire::AdminRequest, wire::ProveRequest, wire::ViewRequest,
+                          wire::HistoryRequest, wire::WatchRequest, wire::LeasesRequest>;
 
 // Where a request stands.
 enum class Phase : std::uint8_t {
@@ -130,9 +130,16 @@ struct Request {
   std::optional<Error> inability;
 
   // Whether nodes of version 0.1 lack its kind, and another node may have what one has pruned.
-  [[nodiscard]] bool is_view_or_history() const {
+  [[nodiscard]] bool needs_new_node() const {
     return std::holds_alternative<wire::ViewRequest>(body) ||
-           std::holds_alternative<wire::HistoryRequest>(body);
+           std::holds_alternative<wire::HistoryRequest>(body) ||
+           std::holds_alternative<wire::WatchRequest>(body) ||
+           std::holds_alternative<wire::LeasesRequest>(body);
+  }
+  // Whether it waits at its node for a change.
+  [[nodiscard]] bool is_poll() const {
+    const auto* const watch = std::get_if<wire::WatchRequest>(&body);
+    return watch != nullptr && watch->wait_ms > 0;
   }
   [[nodiscard]] bool is_write() const { return std::holds_alternative<Write>(body); }
   [[nodiscard]] bool is_admin() const { return std::holds_alternative<wire::AdminRequest>(body); }

@@ -1,4 +1,5 @@
-// In the file:  page := proof:str {key:str value:str revision:u64 created:u64 version:u64}*
+// In the file:  page := proof:str {key:str value:str revision:u64 created:u64 version:u64
+// lease:u64}*
 #include "client/spool.hpp"
 
 #include <fcntl.h>
@@ -103,6 +104,7 @@ void Spool::store(Page page) {
     append_le(bytes, item.revision.value());
     append_le(bytes, item.created.value());
     append_le(bytes, item.version);
+    append_le(bytes, item.lease.value());
   }
   if (file_ < 0 || !net::write_fully(file_, bytes)) {
     is_unwritable_ = true;
@@ -135,7 +137,8 @@ Result<Page> Spool::pop() {
   page.proof = SharedBytes::copy_of(in.sized());
   while (!in.empty()) {
     page.items.push_back({SharedBytes::copy_of(in.sized()), SharedBytes::copy_of(in.sized()),
-                          in.id<Revision>(), in.id<Revision>(), in.number<std::uint64_t>()});
+                          in.id<Revision>(), in.id<Revision>(), in.number<std::uint64_t>(),
+                          in.id<LeaseId>()});
   }
   return page;
 }

@@ -42,7 +42,7 @@ Result<Proven> read_proof(const Client& client, const kv::KeyRange& asked, const
   page.items.reserve(entries->size());
   for (const kv::Entry& entry : *entries) {
     page.items.push_back({SharedBytes::copy_of(entry.key), SharedBytes::copy_of(entry.value),
-                          entry.revision, entry.created, entry.version});
+                          entry.revision, entry.created, entry.version, entry.lease});
   }
   return Proven{*checkpoint, proof->note,     proof->consistency,
                 range,       std::move(page), answer.endpoint};
@@ -59,7 +59,8 @@ Outcome outcome_of(const Result<Proven>& proven) {
           .height = height,
           .value = item.value,
           .created = item.created,
-          .version = item.version};
+          .version = item.version,
+          .lease = item.lease};
 }
 
 struct Verifier::Call {

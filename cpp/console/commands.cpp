@@ -16,6 +16,7 @@
 #include "client/block_reader.hpp"
 #include "client/reads.hpp"
 #include "client/verifier.hpp"
+#include "console/coordination.hpp"
 #include "control/local_cluster.hpp"
 #include "kv/command.hpp"
 #include "kv/proof.hpp"
@@ -180,14 +181,16 @@ Result<Json> get(const Context& context) {
   const auto outcome =
       client::as_future<client::Outcome>([&](auto done) {
         if (!context.command.contains("revision"))
-          return context.db.get(key, kv::Consistency::linearizable, {}, done);
+          return client::read_entry(context.db, key, kv::Consistency::linearizable, {}, done);
         client::read_entry_at(context.db, key,
                               {Revision(context.command.at("revision").get<std::uint64_t>()), {}},
                               {}, done);
       }).get();
   if (outcome.code == ErrorCode::not_found) return Json::object();
   if (!outcome.ok()) return outcome.error();
-  return Json{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
+  Json entry{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
+  if (outcome.lease != kNoLease) entry["lease"] = outcome.lease.value();
+  return entry;
 }
 
 // Asks for the keys each time, since the page changes the voters.
@@ -201,6 +204,26 @@ Result<Json> verify(const Context& context) {
               {"state", proven->checkpoint.state.hex()},
               {"note", proven->note},
               {"tree", to_hex(proof->tree)}};
+}
+
+// The scan that all nodes know does not tell leases. Nodes of version 0.1 refuse this read.
+void add_leases(client::Client& db, Json& entries) {
+  if (entries.empty()) return;
+  kv::TransactionWriter gets;
+  for (const Json& entry : entries) {
+    const std::string key = bytes_of(entry, "key");
+    gets.then({.keys = {key}, .keys_only = true});
+  }
+  const std::string read = gets.encode();
+  const client::Outcome outcome = db.commit(read).get();
+  const auto found =
+      outcome.ok() ? kv::decode_results(read, outcome.value.view()) : outcome.error();
+  if (!found) return;
+  for (std::size_t i = 0; i < found->results.size(); ++i) {
+    for (const kv::Entry& entry : found->results[i].decode_entries()) {
+      if (entry.lease != kNoLease) entries[i]["lease"] = entry.lease.value();
+    }
+  }
 }
 
 Result<Json> scan(const Context& context) {
@@ -224,6 +247,7 @@ Result<Json> scan(const Context& context) {
     has_unread = page->more;
     if (has_unread) after = page->items.back().key.view();
   }
+  add_leases(context.db, entries);
   Json answer{{"entries", std::move(entries)}, {"more", count > limit}};
   if (context.command.value("count", false)) {
     // Nodes of version 0.1 cannot count.
@@ -261,7 +285,9 @@ Result<Json> history(const Context& context) {
       const std::string_view value = change.value ? change.value->view() : "";
       changes.push_back({{"height", change.height.value()},
                          {"time", change.time.microseconds() / 1000},
-                         {"kind", change.value ? "put" : "delete"},
+                         {"kind", change.value     ? "put"
+                                  : change.expired ? "expire"
+                                                   : "delete"},
                          {"value", to_hex(value.substr(0, kValueBytesShown))},
                          {"value_bytes", value.size()},
                          {"revision", change.revision.value()},
@@ -278,9 +304,11 @@ Json describe(std::string_view bytes, const kv::Outcome& outcome, const Context&
       {"text", outcome.text()},
       {"user", printable(context.configuration.user_name(outcome.user))},
       {"is_refused", outcome.code != ErrorCode::ok || outcome.repeated || !outcome.succeeded()}};
-  // The page has no parser for transactions.
+  // The page has no parser for transactions and leases.
   if (const auto command = kv::parse_command(bytes);
-      command && command->as<kv::Transaction>() != nullptr) {
+      command &&
+      (command->as<kv::ExpireLeases>() != nullptr || command->as<kv::Transaction>() != nullptr ||
+       command->as<kv::GrantLease>() != nullptr || !kv::leases_of(command->operation).empty())) {
     json["transaction"] = kv::text_of(
         *command, [](std::string_view part) { return printable(part); }, 8);
   }
@@ -313,6 +341,24 @@ Result<Json> block(const Context& context) {
   return answer;
 }
 
+// --- Watches and leases -------------------------------------------------------------------------
+
+Result<Json> changes(const Context& context) {
+  std::optional<Revision> after;
+  if (context.command.contains("after"))
+    after = Revision(context.command.at("after").get<std::uint64_t>());
+  return await_changes(context.db, kv::KeyRange::of_prefix(bytes_of(context.command, "prefix")),
+                       after);
+}
+
+Result<Json> coordination(const Context& context) {
+  return coordination_json(context.db, bytes_of(context.command, "prefix"));
+}
+
+Result<Json> revoke(const Context& context) {
+  return write(context, kv::RevokeLease(LeaseId(context.command.at("lease").get<std::uint64_t>())));
+}
+
 // --- All commands -------------------------------------------------------------------------------
 
 struct Action {
@@ -336,6 +382,9 @@ const std::map<std::string, Action>& actions() {
       {"put", {put}},
       {"delete", {remove}},
       {"commit", {commit}},
+      {"revoke", {revoke}},
+      {"changes", {changes, true}},
+      {"coordination", {coordination, true}},
       {"get", {get, true}},
       {"verify", {verify, true}},
       {"scan", {scan, true}},

@@ -17,18 +17,36 @@ constexpr std::size_t kUnmeasuredKeyBytesMax = 48;
 std::uint64_t memory_needed(const kv::KeyAccess& access) {
   constexpr std::uint64_t kReceiptBytes = kv::kReceiptPrefix.size() + 56;
   if (access.kind != kv::KeyAccess::Kind::put || kv::is_system_key(access.key)) return 0;
-  const std::uint64_t entry = kv::Tree::memory_of({access.key, access.value});
+  std::uint64_t entry = kv::Tree::memory_of({access.key, access.value});
+  if (access.has_ttl || access.lease != kNoLease)
+    entry += kv::Leases::kBytesEach + access.key.size();
   return entry + (access.receipt ? kv::Tree::memory_of({access.key, {}}) + kReceiptBytes : 0);
+}
+
+std::uint64_t memory_of_grant(const kv::Operation& operation) {
+  return std::holds_alternative<kv::GrantLease>(operation) ? kv::Leases::kBytesEach : 0;
+}
+
+// What it costs to renew leases, or to delete the keys of one.
+std::uint64_t steps_for_leases(const kv::Leases* leases, const kv::Operation& operation) {
+  constexpr std::uint64_t kStepsEach = 8;
+  if (const auto* const renew = std::get_if<kv::RenewLeases>(&operation)) {
+    return kStepsEach * renew->ids.size() / sizeof(LeaseId);
+  }
+  const auto* const revoke = std::get_if<kv::RevokeLease>(&operation);
+  return revoke == nullptr || leases == nullptr ? 0 : kStepsEach * leases->key_bound(revoke->id);
 }
 
 // The same of all accesses, less the entries that they replace in `tree`.
 std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
-  std::uint64_t growth = 0;
+  std::uint64_t growth = memory_of_grant(operation);
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
     const std::uint64_t needed = memory_needed(access);
     if (needed == 0) return;
-    const auto old = tree.find(access.key);
-    growth += needed - std::min(needed, old ? kv::Tree::memory_of(*old) : 0);
+    const auto old = access.to ? std::nullopt : tree.find(access.key);
+    std::uint64_t freed = old ? kv::Tree::memory_of(*old) : 0;
+    if (old && old->lease != kNoLease) freed += kv::Leases::kBytesEach + access.key.size();
+    growth += needed - std::min(needed, freed);
   });
   return growth;
 }
@@ -75,12 +93,14 @@ Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
 
 Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cutting) {
   using Verdict = Requests::Verdict;
-  const auto& [tree, applied, slot, unknown_through, limit, now] = cutting.situation;
+  const auto& [tree, applied, slot, unknown_through, limit, now, leases] = cutting.situation;
   Load& total = cutting.total;
   const bool has_steps_left = total.steps < kStepsMax;
-  bool is_measured = false;
+  const std::uint64_t lease_steps = steps_for_leases(leases, request.operation);
+  if (has_steps_left) total.steps += lease_steps;
+  bool is_measured = lease_steps > 0;
   bool is_first = true;
-  std::uint64_t growth = 0;
+  std::uint64_t growth = memory_of_grant(request.operation);
   kv::for_each_access(request.operation, [&](const kv::KeyAccess& access) {
     growth += memory_needed(access);
     // The number of commands in flight is limited, but one may have many keys.
@@ -103,7 +123,8 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
     return is_settled ? Verdict::refuse : Verdict::wait;
   }
   // Far from the limit, count every key as new, which saves a search.
-  const std::uint64_t used = tree->memory_bytes() + total.bytes;
+  const std::uint64_t used =
+      tree->memory_bytes() + (leases == nullptr ? 0 : leases->index_bytes()) + total.bytes;
   if (used + growth + cutting.window_bytes > limit) {
     growth = growth_in(*tree, request.operation);
     if (growth > 0 && !is_settled) return Verdict::wait;

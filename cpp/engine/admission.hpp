@@ -37,6 +37,7 @@ class Admission {
     Slot unknown_through;
     std::uint64_t data_bytes_max = 0;  // 0: no limit
     Instant now;
+    const kv::Leases* leases = nullptr;
   };
 
   // Takes the next batch from the queue of `requests`. It is empty if the first command must wait

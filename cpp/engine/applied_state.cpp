@@ -40,7 +40,9 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   history_.append(applied.block.hash);
   history_bytes_ += ledger::kHeaderBytes + applied.block.ops.size();
   const ledger::Proposal& proposal = applied.block.header.proposal;
-  store_.advance_time(clock_.advance(proposal), height(), proposal.timestamp);
+  const bool is_strict = store_.version() > kFirstVersion;
+  const ClusterTime now = clock_.advance(proposal, is_strict, encoded.size());
+  store_.advance_time(now, height(), proposal.timestamp);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
   BlockRecorder recorder(applied.block, store_);

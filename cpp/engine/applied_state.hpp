@@ -59,6 +59,10 @@ class AppliedState {
   [[nodiscard]] const kv::StateMachine& store() const { return store_; }
   [[nodiscard]] const kv::RecentChanges& recent_changes() const { return recent_changes_; }
   void keep_recent_changes(std::size_t bytes_max) { recent_bytes_max_ = bytes_max; }
+  // Of a next block with this proposal.
+  [[nodiscard]] ClusterTime time_of(const ledger::Proposal& proposal) const {
+    return ledger::ClusterClock(clock_).advance(proposal);
+  }
   // Of epoch 0 before the first block.
   [[nodiscard]] const paxos::Membership& membership() const { return membership_; }
   // The block that began this epoch; 0 in the first one.

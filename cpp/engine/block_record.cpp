@@ -65,7 +65,7 @@ void BlockRecorder::add(const kv::Command& command, const kv::Effect& effect) {
   // The result of a repeat depends on when its client acknowledged the first one.
   outcomes_.add(effect.repeated ? ErrorCode::ok : result.code, store_.revision(), count,
                 user_of(effect.owner), effect.repeated,
-                has_choices ? kv::choices_of(result.value.view()) : "");
+                has_choices ? kv::choices_of(result.value.view()) : "", effect.lease);
 }
 
 BlockRecord BlockRecorder::finish() {

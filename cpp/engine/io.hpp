@@ -13,7 +13,9 @@
 #include "base/time.hpp"
 #include "engine/block_record.hpp"
 #include "engine/state_copy.hpp"
+#include "kv/change_page.hpp"
 #include "kv/consistency.hpp"
+#include "kv/lease_list.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
@@ -56,10 +58,18 @@ struct View {
   std::optional<Revision> revision;  // nothing: the newest
   std::size_t page_bytes = 0;        // as in kv/evaluation.hpp
 };
+// Of a watch. The reply is a kv::ChangePage; or `pruned` with the newest revision, if the changes
+// are too old for the memory.
+struct Poll {
+  kv::ChangeQuery query;  // its place is at revision 1 or above
+  Instant waits_until;    // for a change
+  std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal;
+  bool has_waited = false;
+};
 struct ClientRead {
   RequestKey request;
   kv::Consistency consistency = kv::Consistency::linearizable;
-  std::variant<Lookup, Scan, Prove, View> what;
+  std::variant<Lookup, Scan, Prove, View, Poll, kv::LeaseQuery> what;
   Instant deadline;
 };
 
@@ -183,7 +193,7 @@ struct Persist {
 
 struct Reply {
   RequestKey request;
-  std::variant<kv::CommandResult, kv::ScanPage> what;
+  std::variant<kv::CommandResult, kv::ScanPage, kv::ChangePage> what;
   Height height;        // the replica's height when it answered
   std::string message;  // for people, if something went wrong
 };

@@ -23,6 +23,12 @@ void hash_into(StateHasher& hasher, const View& view) {
   hasher.add(view.transaction, view.revision, view.page_bytes);
 }
 
+void hash_into(StateHasher& hasher, const Poll& poll) {
+  hasher.add(poll.query.range.from, poll.query.range.to, poll.waits_until);
+}
+void hash_into(StateHasher& hasher, const kv::LeaseQuery& query) {
+  hasher.add(query.first, query.count_max);
+}
 void hash_into(StateHasher& hasher, const Prove& prove) {
   const auto& [range, known, at, bytes_max, prefix] = prove;
   hasher.add(range.from, range.to, known, at, bytes_max, prefix);
@@ -143,6 +149,10 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
       item.what = "get " + printable(lookup->key.view());
     } else if (std::holds_alternative<View>(read->what)) {
       item.what = "view";
+    } else if (const auto* poll = std::get_if<Poll>(&read->what)) {
+      item.what = "watch " + printable(poll->query.range.from);
+    } else if (std::holds_alternative<kv::LeaseQuery>(read->what)) {
+      item.what = "leases";
     } else if (const auto* prove = std::get_if<Prove>(&read->what)) {
       item.what = "prove " + printable(prove->range.from);
     } else {

@@ -264,6 +264,7 @@ void Replica::Impl::on(TimerFired& input) {
     if (backlog_.size() == 0) stop_rewinding();
   }
   watch_election();
+  confirm_quiet_polls();
   expire();
   if (now_ >= retry_at_ && is_busy()) {
     retry_at_ = now_ + settings_.timing.heartbeat_interval / 2;
@@ -319,6 +320,7 @@ void Replica::Impl::advance() {
       answer_read(read);
     }
   }
+  answer_watches();
 }
 
 Instant Replica::Impl::next_deadline() const {
@@ -327,7 +329,7 @@ Instant Replica::Impl::next_deadline() const {
   if (!leader_ && !candidate_) due = std::min(due, election_.deadline());
   if (is_busy()) due = std::min(due, retry_at_);
   return std::min({due, batch_leaves_at_, round_begins_at_, requests_.next_expiry(),
-                   reads_.next_expiry(), backlog_.next_deadline(),
+                   reads_.next_expiry(), backlog_.next_deadline(), watches_.next_deadline(),
                    waiting_proofs_.empty() ? Instant::never() : waiting_proofs_.begin()->first,
                    planned_change_ ? planned_change_->expires : Instant::never()});
 }
@@ -348,8 +350,10 @@ Status Replica::Impl::status(Instant now) const {
   status.revision = applied_.store().revision();
   status.keys = applied_.store().key_count();
   status.sessions = applied_.store().session_count();
+  status.leases = applied_.store().leases().size();
+  status.watches = watches_.size();
   const DataLimit::Limit limit = data_limit_.lowest(voters_);
-  status.data_bytes = applied_.store().tree().memory_bytes();
+  status.data_bytes = applied_.store().memory_bytes();
   status.data_bytes_max = limit.bytes;
   status.data_limit_node = limit.node;
   status.data_full = limit.is_reached_by(status.data_bytes);

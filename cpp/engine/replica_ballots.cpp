@@ -26,6 +26,7 @@ paxos::Heartbeat Replica::Impl::own_heartbeat() const {
   heartbeat.disputed = is_disputed();
   heartbeat.versions = gate_.own(version());
   heartbeat.data_bytes_max = settings_.limits.data_bytes_max;
+  heartbeat.is_watched = watches_.is_watched(now_);
   return heartbeat;
 }
 
@@ -229,6 +230,7 @@ void Replica::Impl::lead() {
   notice(Notice::Level::info, "leads with ballot " + to_string(won.ballot()));
 
   batch_wait_ = BatchWait(settings_.timing.batch_wait_max);
+  expiry_proposed_ = Slot(0);
   propose_recovered();
   send_to_peers(own_heartbeat());
   reads_.abandon_round();
@@ -256,12 +258,14 @@ bool Replica::Impl::window_has_room() const {
          leader_->window_bytes() < settings_.limits.window_bytes && !log_.is_backpressured();
 }
 
-void Replica::Impl::propose_batch(const std::vector<SharedBytes>& commands) {
+ledger::Proposal Replica::Impl::next_proposal() const {
   const Ballot ballot = leader_->ballot();
   const auto led_for = std::chrono::duration_cast<std::chrono::microseconds>(leader_->led_for);
-  const ledger::Proposal proposal{wall_, ballot.round, ballot.node,
-                                  static_cast<std::uint64_t>(led_for.count())};
-  propose(encode_batch(proposal, settings_.work_bits, commands));
+  return {wall_, ballot.round, ballot.node, static_cast<std::uint64_t>(led_for.count())};
+}
+
+void Replica::Impl::propose_batch(const std::vector<SharedBytes>& commands) {
+  propose(encode_batch(next_proposal(), settings_.work_bits, commands));
 }
 
 void Replica::Impl::propose(paxos::Value value) {
@@ -271,6 +275,7 @@ void Replica::Impl::propose(paxos::Value value) {
   // Send first, so that all nodes write to their logs at the same time. The vote of this node
   // counts once its own log is durable.
   send_to_voters(paxos::Accept{ballot, slot, value, applied_slot()});
+  told_applied_ = applied_slot();
   const bool accepted = acceptor_.accept(ballot, slot, value);
   invariant(accepted, "a leader accepts what it proposes");
   const Ticket ticket = persist(paxos::AcceptRecord{ballot, slot, std::move(value)});

@@ -46,6 +46,7 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
     notice(Notice::Level::info, "the cluster has version " + std::to_string(version().value()));
     watch_versions();
   }
+  watches_.wake(applied.record);
   out_->new_blocks.push_back(std::move(applied.block));
   out_->records.push_back(std::move(applied.record));
   std::ranges::move(applied.released, std::back_inserter(out_->released));
@@ -103,8 +104,11 @@ void Replica::Impl::catch_up(bool urgent) {
 
 // Heartbeats overtake Accepts, which arrive in order: only a later one shows that one is missing.
 bool Replica::Impl::awaits_accept() const {
-  return links_.is_receiving(election_.leader(), now_) && !is_non_voting() &&
-         acceptor_.accepted().empty() &&
+  const auto& held = acceptor_.accepted();
+  const bool has_no_gap =
+      held.empty() || (held.begin()->second.ballot == acceptor_.promised() &&
+                       held.rbegin()->first.value() == applied_slot().value() + held.size());
+  return links_.is_receiving(election_.leader(), now_) && !is_non_voting() && has_no_gap &&
          learner_.highest().value() < applied_slot().value() + accepts_ahead();
 }
 

@@ -9,6 +9,8 @@
 //   replica_requests.cpp     commands and reads of clients and peers
 //   replica_answers.cpp      values, pages and proofs for reads
 //   replica_views.cpp        transactions without writes, also at recent revisions
+//   replica_watches.cpp      the polls of watches
+//   replica_leases.cpp       the expiry and the list of leases
 //   replica_checkpoints.cpp  checkpoints and snapshots
 //   replica_versions.cpp     the cluster version, outdated directories
 //   replica_fingerprint.cpp  hash_into()
@@ -40,6 +42,7 @@
 #include "engine/snapshot_schedule.hpp"
 #include "engine/snapshot_transfer.hpp"
 #include "engine/version_gate.hpp"
+#include "engine/watches.hpp"
 #include "paxos/acceptor.hpp"
 #include "paxos/candidate.hpp"
 #include "paxos/election.hpp"
@@ -107,6 +110,7 @@ class Replica::Impl {
   void end_leadership();
   void follow(paxos::Ballot ballot);
   void step_down_for(paxos::Ballot ballot);
+  [[nodiscard]] ledger::Proposal next_proposal() const;
   void propose_batch(const std::vector<SharedBytes>& commands);
   void propose(paxos::Value value);
   void propose_recovered();
@@ -250,6 +254,18 @@ class Replica::Impl {
   // Returns whether the client may ask for another page.
   bool answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision);
 
+  // --- watches (replica_watches.cpp) ---
+  // Returns whether it can be answered without a majority.
+  [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline);
+  void answer_read(const ClientRead& read, const Poll& poll);
+  // Those that new blocks have woken. A leader lets its followers answer theirs.
+  void answer_watches();
+  void confirm_quiet_polls();
+
+  // --- leases (replica_leases.cpp) ---
+  void propose_for_leases();
+  void answer_read(const ClientRead& read, const kv::LeaseQuery& query);
+
   // --- checkpoints and snapshots (replica_checkpoints.cpp) ---
   void on(StateHashed& input);
   void on(NodeId from, const paxos::CheckpointWanted& message);
@@ -370,6 +386,10 @@ class Replica::Impl {
   ReadBacklog backlog_;
   PagedStates paged_states_{settings_.limits.data_bytes_max};
   std::optional<kv::RecentChanges::Rewinding> rewinding_;  // for the first read of backlog_
+  Watches watches_;
+  // In this leadership.
+  Slot told_applied_;  // the followers have been sent that it is applied
+  Slot expiry_proposed_;
 
   Instant heartbeat_at_;
   Instant retry_at_;

@@ -148,6 +148,7 @@ void Replica::Impl::propose_queued() {
   if (leader_ && planned_change_) return propose_change();
   if (leader_) propose_checkpoint();
   if (leader_) propose_version();
+  if (leader_) propose_for_leases();
   if (leader_ && requests_.queued() == 0) batch_wait_.on_empty(!leader_->window().empty());
   while (leader_ && leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;
@@ -183,7 +184,8 @@ std::vector<SharedBytes> Replica::Impl::cut_batch() {
        .slot = leader_->next_slot(),
        .unknown_through = std::max(leader_->barrier(), requests_.expired_through()),
        .data_bytes_max = data_limit_.lowest(voters_).bytes,
-       .now = now_});
+       .now = now_,
+       .leases = &applied_.store().leases()});
   for (const auto& request : cut.refused) refuse_growth(request.origin, !request.is_exposed());
   return std::move(cut.commands);
 }
@@ -196,7 +198,7 @@ void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
 
 void Replica::Impl::watch_data_limit() {
   const DataLimit::Limit limit = data_limit_.lowest(voters_);
-  const bool is_reached = limit.is_reached_by(applied_.store().tree().memory_bytes());
+  const bool is_reached = limit.is_reached_by(applied_.store().memory_bytes());
   if (!data_limit_.set_reached(is_reached)) return;
   notice(is_reached ? Notice::Level::warning : Notice::Level::info,
          is_reached ? limit.explain() : "the data is below its limit again");
@@ -249,6 +251,9 @@ void Replica::Impl::on(ReadsRequested& input) {
     return view != nullptr && view->revision && *view->revision <= applied_.store().revision();
   };
   for (auto& read : input.reads) {
+    auto* const poll = std::get_if<Poll>(&read.what);
+    if (poll != nullptr && begin_poll(*poll, read.deadline))
+      read.consistency = kv::Consistency::local;
     const Instant expires = expiry(read.deadline);
     Reader reader{std::move(read), expires};
     const auto& wanted = std::get<ClientRead>(reader.who);
@@ -387,6 +392,9 @@ void Replica::Impl::stop_serving(const std::string& reason) {
   }
   for (const auto& reader : reads_.take_expired(Instant::never())) {
     refuse_read(reader, ErrorCode::repairing, message);
+  }
+  for (auto& polls : {watches_.take_woken(), watches_.take_due(Instant::never(), {})}) {
+    for (const ClientRead& read : polls) refuse_read({read, {}}, ErrorCode::repairing, message);
   }
   for (auto& read : backlog_.take_expired(Instant::never())) {
     refuse_read({std::move(read), {}}, ErrorCode::repairing, message);

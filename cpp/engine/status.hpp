@@ -46,6 +46,8 @@ struct Status {
   Revision revision;
   std::uint64_t keys = 0;
   std::uint64_t sessions = 0;
+  std::uint64_t leases = 0;
+  std::uint64_t watches = 0;          // that wait at this node
   std::uint64_t data_bytes = 0;       // memory of the keys and values
   std::uint64_t data_bytes_max = 0;   // the lowest limit of this node and the voters; 0: none
   NodeId data_limit_node;             // the node with that limit

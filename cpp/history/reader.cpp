@@ -10,22 +10,16 @@
 namespace paxledger::history {
 namespace {
 
-Error pruned_through(Revision floor) {
-  return {ErrorCode::pruned, "the history begins after revision " + std::to_string(floor.value()) +
-                                 "; earlier changes are pruned"};
-}
-
 Error mismatch(Height height) {
   return {ErrorCode::damaged, "the history does not match block " + std::to_string(height.value())};
 }
 
-// In the order of kv::PastPlace.
-bool comes_before(Revision revision, std::string_view key, Revision other,
-                  std::string_view other_key) {
-  return revision != other ? revision > other : key < other_key;
-}
-
 }  // namespace
+
+Error Reader::pruned_through(Revision floor) {
+  return {ErrorCode::pruned, "the history begins after revision " + std::to_string(floor.value()) +
+                                 "; earlier changes are pruned"};
+}
 
 // --- finding blocks and changes -----------------------------------------------------------------
 
@@ -120,9 +114,13 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
 }
 
 Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::KeyRange& range,
-                                                  const kv::PastPlace& from, Revision after,
-                                                  std::size_t count) {
-  const auto order = [](const Found& a, const Found& b) {
+                                                  const Stretch& stretch, std::size_t count) {
+  const auto comes_before = [&stretch](Revision revision, std::string_view key, Revision other,
+                                       std::string_view other_key) {
+    return revision != other ? (revision < other) == stretch.rises : key < other_key;
+  };
+  const kv::PastPlace& from = stretch.from;
+  const auto order = [&](const Found& a, const Found& b) {
     return comes_before(a.change.revision, a.key, b.change.revision, b.key);
   };
   std::vector<Found> found;
@@ -133,7 +131,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
     if (is_cut) found.resize(count);
   };
   const auto take = [&](const KeyChange& change) {
-    if (change.revision <= after ||
+    if (!comes_before(change.revision, {}, stretch.end, {}) ||
         comes_before(change.revision, change.key, from.revision, from.key) ||
         (is_cut && comes_before(found[count - 1].change.revision, found[count - 1].key,
                                 change.revision, change.key))) {
@@ -181,21 +179,24 @@ Result<kv::PastChange> Reader::describe(std::size_t part, const Found& found) {
                         .height = block_.height,
                         .time = (*summary)->time,
                         .user = outcome->user};
-  if (found.change.deleted) return change;
 
   if (std::exchange(block_.revision, revision) != revision) {
     block_.puts.clear();
     const auto command = kv::parse_command(
         block_.commands[static_cast<std::size_t>(outcome - block_.outcomes.begin())]);
     if (!command) return mismatch(block_.height);
-    kv::for_each_put(command->operation, outcome->choices,
-                     [this](auto key, auto value) { block_.puts.emplace_back(key, value); });
-    std::ranges::sort(block_.puts);
+    block_.expires = command->as<kv::ExpireLeases>() != nullptr;
+    kv::for_each_put(command->operation, *outcome, [this](const kv::Entry& put) {
+      block_.puts.push_back({std::string(put.key), put.value, put.lease});
+    });
+    std::ranges::sort(block_.puts, {}, &Put::key);
   }
-  const auto put = std::ranges::lower_bound(block_.puts, std::string_view(found.key), {},
-                                            [](const auto& each) { return each.first; });
-  if (put == block_.puts.end() || put->first != found.key) return mismatch(block_.height);
-  change.value = SharedBytes::copy_of(put->second);
+  change.expired = block_.expires;
+  if (found.change.deleted) return change;
+  const auto put = std::ranges::lower_bound(block_.puts, found.key, {}, &Put::key);
+  if (put == block_.puts.end() || put->key != found.key) return mismatch(block_.height);
+  change.value = SharedBytes::copy_of(put->value);
+  change.lease = put->lease;
   change.version = found.change.version + 1;
   change.created = change.version == 1 ? revision : found.change.created;
   return change;
@@ -234,7 +235,7 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
   for (; from.revision > after && parts < kPartsMax && !is_full(); ++parts) {
     const std::size_t part = part_of(from.revision);
     const auto found =
-        search(part, query.range, from, after, query.count_max - page.changes.size());
+        search(part, query.range, {from, after}, query.count_max - page.changes.size());
     if (!found) return found.error();
     for (const Found& each : *found) {
       auto change = describe(part, each);
@@ -260,8 +261,15 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
 Result<kv::PastPage> Reader::look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                      const Present& present) {
   if (const auto& entry = present.entry; entry && entry->revision <= at) {
-    return kv::PastPage{{{SharedBytes::copy_of(entry->key), SharedBytes::copy_of(entry->value),
-                          entry->revision, entry->created, entry->version}}};
+    return kv::PastPage{{{SharedBytes::copy_of(entry->key),
+                          SharedBytes::copy_of(entry->value),
+                          entry->revision,
+                          entry->created,
+                          entry->version,
+                          {},
+                          {},
+                          {},
+                          entry->lease}}};
   }
   if (at < floor) return pruned_through(floor);
   if (at > floor) {

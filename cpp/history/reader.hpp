@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "history/store.hpp"
+#include "kv/change_page.hpp"
 #include "kv/entry.hpp"
 #include "kv/outcome.hpp"
 #include "kv/past.hpp"
@@ -47,11 +48,21 @@ class Reader {
   // once all changes that this node has are given and older ones could be missing.
   Result<kv::PastPage> answer(const kv::PastQuery& query, const Present& present);
 
+  // The next changes up to `newest` for a watch; perhaps none, if many segments come first.
+  // Precondition: the query has a place, at most at `newest`. Errors: pruned.
+  Result<kv::ChangePage> follow(const kv::ChangeQuery& query, Revision newest,
+                                std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal);
+
  private:
   // A change that owns its key.
   struct Found {
     std::string key;
     KeyChange change;
+  };
+  struct Put {
+    std::string key;
+    std::string_view value;
+    LeaseId lease;
   };
   struct OpenBlock {
     Height height;
@@ -59,8 +70,17 @@ class Reader {
     std::vector<std::string_view> commands;
     std::vector<kv::Outcome> outcomes;
     Revision revision;  // of the command that `puts` is of
-    std::vector<std::pair<std::string_view, std::string_view>> puts;  // sorted
+    bool expires = false;
+    std::vector<Put> puts;  // sorted
   };
+  // Changes in the order of kv::PastPlace: from a place on, until the revision `end`.
+  struct Stretch {
+    kv::PastPlace from;
+    Revision end;
+    bool rises = false;
+  };
+
+  static Error pruned_through(Revision floor);
 
   Result<Segment*> segment(std::size_t part);
   Result<void> visit(std::size_t part, const kv::KeyRange& range, const ChangeVisitor& visit);
@@ -73,14 +93,15 @@ class Reader {
   // The changes up to this revision are missing. Sets `is_whole_`.
   Result<Revision> find_floor();
   Result<Revision> revision_at(Timestamp time, Revision floor);
-  // The first `count` changes of a part in the order of kv::PastPlace.
+  // The first `count` changes of a part.
   Result<std::vector<Found>> search(std::size_t part, const kv::KeyRange& range,
-                                    const kv::PastPlace& from, Revision after, std::size_t count);
+                                    const Stretch& stretch, std::size_t count);
   Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
   Result<kv::PastPage> look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                const Present& present);
   Result<void> open_block(const BlockSummary& summary);
   Result<kv::PastChange> describe(std::size_t part, const Found& found);
+  Result<kv::PastChange> describe_previous(const Found& found, Revision floor);
 
   const Store& store_;
   Blocks blocks_;

@@ -115,22 +115,40 @@ Need need_of(const Operation& operation) {
 }
 
 bool only_reads(const Operation& operation) {
-  bool reads = sender_of(operation) == Sender::writer;
+  bool reads =
+      std::holds_alternative<Read>(operation) || std::holds_alternative<Transaction>(operation);
   for_each_access(operation, [&reads](const KeyAccess& access) {
     reads = reads && access.kind == KeyAccess::Kind::read;
   });
   return reads;
 }
 
-void for_each_put(const Operation& operation, Choices choices,
-                  const std::function<void(std::string_view, std::string_view)>& visit) {
+std::vector<LeaseId> leases_of(const Operation& operation) {
+  if (const auto* const renew = std::get_if<RenewLeases>(&operation))
+    return decode_lease_ids(renew->ids);
+  if (const auto* const revoke = std::get_if<RevokeLease>(&operation)) return {revoke->id};
+  std::vector<LeaseId> ids;
+  for_each_access(operation, [&ids](const KeyAccess& access) {
+    if (access.lease != kNoLease) ids.push_back(access.lease);
+  });
+  return ids;
+}
+
+void for_each_put(const Operation& operation, const Outcome& outcome,
+                  const std::function<void(const Entry&)>& visit) {
   if (const auto* const transaction = std::get_if<Transaction>(&operation)) {
-    return for_each_step(transaction->body, choices, [&visit](const Step& step) {
-      if (step.kind == Step::Kind::put) visit(step.keys.from, step.value);
+    std::uint64_t granted = 0;
+    return for_each_step(transaction->body, outcome.choices, [&](const Step& step) {
+      if (step.kind != Step::Kind::put) return;
+      const std::string numbered =
+          step.numbered ? with_number(step.keys.from, outcome.revision) : "";
+      visit({.key = step.numbered ? numbered : step.keys.from,
+             .value = step.value,
+             .lease = step.ttl_ms == 0 ? step.lease : outcome.lease.plus(granted++)});
     });
   }
   for_each_access(operation, [&visit](const KeyAccess& access) {
-    if (access.kind == KeyAccess::Kind::put) visit(access.key, access.value);
+    if (access.kind == KeyAccess::Kind::put) visit({access.key, access.value});
   });
 }
 

@@ -15,6 +15,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "kv/operations.hpp"
+#include "kv/outcome.hpp"
 
 namespace paxledger::kv {
 
@@ -70,9 +71,12 @@ void for_each_access(const Operation& operation, Visit visit) {
       operation);
 }
 
-// Calls visit(key, value) for each put of an operation that took effect. `choices`: of its outcome.
-void for_each_put(const Operation& operation, Choices choices,
-                  const std::function<void(std::string_view, std::string_view)>& visit);
+// The leases that the operation names, in any branch.
+[[nodiscard]] std::vector<LeaseId> leases_of(const Operation& operation);
+
+// Gives key, value and lease of each put of an operation that had this outcome.
+void for_each_put(const Operation& operation, const Outcome& outcome,
+                  const std::function<void(const Entry&)>& visit);
 
 // E.g. `put alice "555-0100"`. `show` and `items_max` are those of TextContext.
 [[nodiscard]] std::string text_of(const Command& command,

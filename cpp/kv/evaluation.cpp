@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <compare>
+#include <list>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,6 +32,7 @@ bool holds_for(const Condition& condition, const std::optional<Entry>& found) {
   if (condition.target == revision) number = entry.revision.value();
   if (condition.target == created) number = entry.created.value();
   if (condition.target == version) number = entry.version;
+  if (condition.target == lease) number = entry.lease.value();
   return relates(number <=> condition.number, condition.relation);
 }
 
@@ -61,6 +64,10 @@ class Evaluation {
   CommandResult run(std::string_view transaction) {
     steps_.reserve(4);
     choose(transaction);
+    if (has_leases_or_numbers_) {
+      if (const auto prepared = prepare_puts(); !prepared)
+        return CommandResult::of(prepared.error());
+    }
     if (const auto key = find_conflict(steps_)) {
       return failure(ErrorCode::bad_request,
                      "the transaction writes the key \"" + printable(*key) + "\" twice");
@@ -82,6 +89,9 @@ class Evaluation {
     }
     if (work.bytes > kTransactionWorkMax.bytes) {
       return failure(ErrorCode::too_large, "the transaction reads more than 4 MiB");
+    }
+    for (const Step& step : has_leases_or_numbers_ ? std::span(steps_) : std::span<Step>()) {
+      if (step.ttl_ms != 0) writes_->grant(step.lease, step.ttl_ms, true);
     }
     return {ErrorCode::ok, {}, results_.empty() ? SharedBytes() : SharedBytes(std::move(results_))};
   }
@@ -112,7 +122,29 @@ class Evaluation {
     for (ByteReader in(held ? branches.then : branches.otherwise); !in.empty();) {
       const Step step = read_step(in);
       step.kind == Step::Kind::transaction ? choose(step.value) : steps_.push_back(step);
+      has_leases_or_numbers_ |= step.lease != kNoLease || step.ttl_ms != 0 || step.numbered;
     }
+  }
+
+  // Gives the puts their whole keys and their leases.
+  Result<void> prepare_puts() {
+    std::map<LeaseId, std::size_t> further_keys;
+    std::size_t granted = 0;
+    for (Step& step : steps_) {
+      if (step.numbered) {
+        step.keys.from =
+            numbered_keys_.emplace_back(with_number(step.keys.from, writes_->revision().next()));
+      }
+      if (step.lease != kNoLease) {
+        const bool has_it = tree_.find(step.keys.from).value_or(Entry()).lease == step.lease;
+        further_keys[step.lease] += has_it ? 0 : 1;
+      }
+      if (step.ttl_ms != 0) step.lease = writes_->next_lease().plus(granted++);
+    }
+    for (const auto& [lease, count] : further_keys) {
+      if (auto fits = writes_->check_attach(lease, count); !fits) return fits;
+    }
+    return writes_->check_new_leases(granted);
   }
 
   bool holds(const Condition& condition) {
@@ -140,14 +172,14 @@ class Evaluation {
   }
 
   void run(const Step& step) {
-    if (!step.has_result()) return (void)writes_->put(step.keys.from, step.value);
+    if (!step.has_result()) return (void)writes_->put(step.keys.from, step.value, step.lease);
     constexpr std::size_t kHeadBytes = 13;
     const std::size_t start = results_.size();
     results_.append(kHeadBytes, '\0');
     Found found;
     if (step.kind == Step::Kind::get || step.previous) found = read(step);
     append_taken();
-    if (step.kind == Step::Kind::put) writes_->put(step.keys.from, step.value);
+    if (step.kind == Step::Kind::put) writes_->put(step.keys.from, step.value, step.lease);
     if (step.kind == Step::Kind::remove) found.count = writes_->remove(step.keys);
     more = more || found.more;
     std::string head;
@@ -211,6 +243,8 @@ class Evaluation {
   WriteTransaction* writes_;
   std::size_t page_bytes_;
   std::vector<Step> steps_;
+  bool has_leases_or_numbers_ = false;
+  std::list<std::string> numbered_keys_;
   std::string choices_;
   std::string results_;
   std::vector<Entry> taken_;  // by the current step

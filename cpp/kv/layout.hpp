@@ -36,6 +36,10 @@ enum class CommandKind : std::uint8_t {
   raise_revision = 10,
   raise_version = 11,
   transaction = 12,
+  grant_lease = 13,
+  renew_leases = 14,
+  revoke_lease = 15,
+  expire_leases = 16,
 };
 
 // Does not own its bytes.

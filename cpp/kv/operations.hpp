@@ -61,6 +61,9 @@ struct KeyAccess {
   bool receipt = false;
   std::optional<std::string_view> to;  // of a range that begins at `key`
   std::uint32_t reads_max = 0;         // entries that it may copy or compare
+  // Of a put.
+  LeaseId lease;
+  bool has_ttl = false;
 
   [[nodiscard]] Keys keys() const { return {key, to}; }
 };
@@ -86,7 +89,7 @@ struct Field {
 
   std::string_view name;
   std::variant<std::uint64_t, bool, std::string_view, std::string, std::vector<std::uint32_t>,
-               std::vector<std::vector<Field>>>
+               std::vector<std::uint64_t>, std::vector<std::vector<Field>>>
       value;
 };
 using Fields = std::vector<Field>;
@@ -224,6 +227,74 @@ struct RaiseRevision {
   }
 };
 
+// --- leases (kv/leases.hpp) ----------------------------------------------------------------------
+
+// What the commands of clients for leases share. They touch keys only through a lease.
+struct LeaseOperation {
+  static constexpr Sender kSender = Sender::writer;
+  template <class Visit>
+  static void accesses(Visit& /*visit*/) {}
+  [[nodiscard]] static Need need() { return {Version(2), "a lease"}; }
+};
+
+// The value of the result is its id.
+struct GrantLease : LeaseOperation {
+  explicit GrantLease(std::uint64_t milliseconds) : ttl_ms(milliseconds) {}
+  std::uint64_t ttl_ms;
+
+  static constexpr std::array kKinds = {KindName{CommandKind::grant_lease, "grant_lease"}};
+  static GrantLease from(const Layout& layout) { return GrantLease(layout.argument); }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::grant_lease, .argument = ttl_ms};
+  }
+  [[nodiscard]] Result<void> check() const { return check_ttl(ttl_ms); }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const { return {{"ttl_ms", ttl_ms}}; }
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
+// The value of the result has the ids of those that do not exist.
+struct RenewLeases : LeaseOperation {
+  explicit RenewLeases(std::string_view encoded) : ids(encoded) {}
+  std::string_view ids;
+
+  static constexpr std::array kKinds = {KindName{CommandKind::renew_leases, "renew_leases"}};
+  static RenewLeases from(const Layout& layout) { return RenewLeases(layout.value); }
+  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::renew_leases, .value = ids}; }
+  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
+struct RevokeLease : LeaseOperation {
+  explicit RevokeLease(LeaseId lease) : id(lease) {}
+  LeaseId id;
+
+  static constexpr std::array kKinds = {KindName{CommandKind::revoke_lease, "revoke_lease"}};
+  static RevokeLease from(const Layout& layout) { return RevokeLease(LeaseId(layout.argument)); }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::revoke_lease, .argument = id.value()};
+  }
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const { return {{"lease", id.value()}}; }
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
+// Ends those that are past their deadline (engine/replica_leases.cpp).
+struct ExpireLeases {
+  std::string_view ids;
+
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {KindName{CommandKind::expire_leases, "expire_leases"}};
+  static ExpireLeases from(const Layout& layout) { return {layout.value}; }
+  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::expire_leases, .value = ids}; }
+  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string text(const TextContext& context) const;
+  [[nodiscard]] Fields fields() const;
+  CommandResult run(WriteTransaction& transaction) const;
+};
+
 // --- the cluster --------------------------------------------------------------------------------
 
 // Names the voters of the next epoch (engine/membership_change.hpp).
@@ -286,9 +357,9 @@ struct RaiseVersion {
   [[nodiscard]] Fields fields() const { return {{"version", std::uint64_t{version.value()}}}; }
 };
 
-using Operation =
-    std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
-                 BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction>;
+using Operation = std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision,
+                               ChangeMembers, BeginCheckpoint, LogCheckpoint, RaiseVersion,
+                               Transaction, GrantLease, RenewLeases, RevokeLease, ExpireLeases>;
 
 template <class Kind>
 concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;

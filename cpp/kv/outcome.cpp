@@ -5,6 +5,7 @@
 namespace paxledger::kv {
 namespace {
 
+constexpr unsigned kOkWithLease = 15;
 constexpr unsigned kHasUser = 16;
 constexpr unsigned kHasStep = 32;
 constexpr unsigned kHasChanges = 64;
@@ -17,9 +18,11 @@ std::string Outcome::text() const {
   if (code == ErrorCode::not_found) return "not found";
   if (code != ErrorCode::ok) return "refused: " + std::string(to_string(code));
   std::string text = succeeded() ? "" : "conditions failed";
+  if (revision == Revision(0) && lease != kNoLease) return "lease " + std::to_string(lease.value());
   if (revision == Revision(0)) return succeeded() ? "ok" : text;
   text += (text.empty() ? "revision " : "; revision ") + std::to_string(revision.value());
-  return changes > 1 ? text + ", " + std::to_string(changes) + " keys" : text;
+  if (changes > 1) text += ", " + std::to_string(changes) + " keys";
+  return lease == kNoLease ? text : text + ", lease " + std::to_string(lease.value());
 }
 
 std::uint64_t OutcomeWriter::add_user(std::string_view name) {
@@ -28,13 +31,15 @@ std::uint64_t OutcomeWriter::add_user(std::string_view name) {
 }
 
 void OutcomeWriter::add(ErrorCode code, Revision revision, std::uint64_t changes,
-                        std::uint64_t user, bool repeated, std::string_view choices) {
+                        std::uint64_t user, bool repeated, std::string_view choices,
+                        LeaseId lease) {
   const std::uint64_t step = revision.value() - revision_.value();
   revision_ = revision;
   const bool has_changes = !choices.empty() || changes != (step == 0 ? 0 : 1);
-  outcomes_ += static_cast<char>(static_cast<unsigned>(code) | (user == kNoUser ? 0 : kHasUser) |
-                                 (step == 0 ? 0 : kHasStep) | (has_changes ? kHasChanges : 0) |
-                                 (repeated ? kIsRepeated : 0));
+  outcomes_ += static_cast<char>((lease == kNoLease ? static_cast<unsigned>(code) : kOkWithLease) |
+                                 (user == kNoUser ? 0 : kHasUser) | (step == 0 ? 0 : kHasStep) |
+                                 (has_changes ? kHasChanges : 0) | (repeated ? kIsRepeated : 0));
+  if (lease != kNoLease) append_varint(outcomes_, lease.value());
   if (user != kNoUser) append_varint(outcomes_, user);
   if (step != 0) append_varint(outcomes_, step);
   if (!has_changes) return;
@@ -62,7 +67,11 @@ Result<std::vector<Outcome>> decode_outcomes(std::string_view bytes) {
   while (!in.empty()) {
     const unsigned head = in.number<std::uint8_t>();
     Outcome& outcome = outcomes.emplace_back();
-    outcome.code = static_cast<ErrorCode>(head % kHasUser);
+    if (head % kHasUser == kOkWithLease) {
+      outcome.lease = LeaseId(in.varint());
+    } else {
+      outcome.code = static_cast<ErrorCode>(head % kHasUser);
+    }
     outcome.repeated = (head & kIsRepeated) != 0;
     if (outcome.code > ErrorCode::pruned) in.fail();
     if ((head & kHasUser) != 0) {

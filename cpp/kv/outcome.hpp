@@ -1,9 +1,10 @@
 // What became of the commands of a block. Outcomes follow from the blocks, so they are not hashed.
 //
 //   outcomes := revision:var user_count:var { name:varstr }* outcome*    one for each command
-//   outcome  := head:u8 [ user:var ] [ step:var ] [ changes:var choices:varstr ]
-//   head     := an ErrorCode, plus 16 with `user`, 32 with `step`, 64 with `changes`, 128 if
-//   repeated var      := unsigned LEB128                   varstr := length:var bytes
+//   outcome  := head:u8 [ lease:var ] [ user:var ] [ step:var ] [ changes:var choices:varstr ]
+//   head     := an ErrorCode, or 15 for ok with `lease`; plus 16 with `user`, 32 with `step`,
+//               64 with `changes`, and 128 if it is repeated
+//   var      := unsigned LEB128                   varstr := length:var bytes
 //
 // `revision` is that before the block. `step` is how much the command raised it. Without `changes`,
 // a command with `step` changed one key.
@@ -28,6 +29,7 @@ struct Outcome {
   // node. Empty without keys.
   std::string user;
   std::string choices;  // of a transaction (kv/transaction.hpp)
+  LeaseId lease;        // the first that it granted
 
   bool operator==(const Outcome&) const = default;
 
@@ -46,7 +48,8 @@ class OutcomeWriter {
   static constexpr std::uint64_t kNoUser = UINT64_MAX;
   // `revision`: of the keys after the command.
   void add(ErrorCode code, Revision revision, std::uint64_t changes = 0,
-           std::uint64_t user = kNoUser, bool repeated = false, std::string_view choices = {});
+           std::uint64_t user = kNoUser, bool repeated = false, std::string_view choices = {},
+           LeaseId lease = kNoLease);
   [[nodiscard]] std::string finish() const;
 
  private:

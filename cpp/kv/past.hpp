@@ -23,12 +23,14 @@ struct PastChange {
   Height height;   // of its block; 0 if that is pruned
   Timestamp time;  // the same
   std::string user;
+  LeaseId lease;
+  bool expired = false;  // deleted because the time of its lease was up
 
   bool operator==(const PastChange&) const = default;
 };
 
-// Changes are listed by falling revisions, and within a revision by rising keys. This is a place in
-// that order. It means the same at every node.
+// The history lists changes by falling revisions, a watch by rising ones; both list those of a
+// revision by rising keys. This is a place in such an order. It means the same at every node.
 struct PastPlace {
   Revision revision;
   std::string key;  // the first that is wanted of this revision

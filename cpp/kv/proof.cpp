@@ -3,8 +3,6 @@
 #include <array>
 #include <compare>
 
-#include "ledger/sha256.hpp"
-
 namespace paxledger::kv {
 namespace {
 
@@ -65,7 +63,7 @@ void append_leaf(std::string& out, const Entry& entry, const KeyRange& range) {
   } else {
     out += static_cast<char>(Tag::neighbour);
     append_entry_head(out, entry);
-    out += ledger::sha256({entry.value}).view();
+    out += value_digest(entry).view();
   }
 }
 
@@ -99,9 +97,9 @@ std::optional<Subtree> read_subtree(Tag tag, ByteReader& in, const KeyRange& ran
   if (tag != (range.contains(entry.key) ? Tag::entry : Tag::neighbour)) return std::nullopt;
   if (tag == Tag::neighbour)
     return Subtree{leaf_digest(entry, in.digest()), Sample(entry.key, range)};
-  entry.value = in.sized();
+  read_entry_tail(in, entry);
   entries.push_back(entry);
-  return Subtree{leaf_digest(entry, ledger::sha256({entry.value})), Sample(entry.key, range)};
+  return Subtree{leaf_digest(entry, value_digest(entry)), Sample(entry.key, range)};
 }
 
 // Nothing if a hidden child could have keys of the range.

@@ -3,7 +3,7 @@
 //
 //   proof := note:str from:str to:str tree:str consistency:str       str := length:u32 bytes
 //   tree  := 0x00 entry                        within the range (kv/entry.hpp)
-//          | 0x01 head SHA-256(value)          a neighbour of the range
+//          | 0x01 head value_digest()          a neighbour of the range
 //          | 0x02 position:u16 tree tree       an inner node
 //          | 0x03 digest                       a subtree that cannot have keys of the range
 #pragma once

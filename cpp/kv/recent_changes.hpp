@@ -1,10 +1,12 @@
-// The last changes of a tree, to go back to earlier revisions. No command depends on them.
+// The last changes of a tree, for watches and to go back to earlier revisions. No command depends
+// on them.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <vector>
 
+#include "kv/change_page.hpp"
 #include "kv/tree.hpp"
 #include "kv/write_transaction.hpp"
 
@@ -25,6 +27,11 @@ class RecentChanges {
   void trim(std::uint64_t bytes_max, ClusterTime now, std::vector<Tree>& released);
 
   [[nodiscard]] Revision oldest() const { return oldest_; }
+
+  // The next changes for a watch; perhaps none, if many others come first. Adds what it costs to
+  // `work`. `newest`: the revision of the tree. Precondition: the query begins above oldest().
+  [[nodiscard]] ChangePage page(const ChangeQuery& query, Revision newest, std::size_t bytes_goal,
+                                std::uint64_t& work) const;
 
   // A tree on its way back.
   struct Rewinding {

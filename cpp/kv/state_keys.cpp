@@ -1,12 +1,15 @@
 #include "kv/state_keys.hpp"
 
+#include <algorithm>
+
 #include "base/byte_reader.hpp"
 
 namespace paxledger::kv {
 
 std::string numbered_key(std::string_view prefix, std::uint64_t number) {
-  std::string key(prefix);
-  for (int shift = 56; shift >= 0; shift -= 8) key += static_cast<char>(number >> shift);
+  std::string key(prefix.size() + sizeof number, '\0');
+  auto digit = std::ranges::copy(prefix, key.begin()).out;
+  for (int shift = 56; shift >= 0; shift -= 8) *digit++ = static_cast<char>(number >> shift);
   return key;
 }
 

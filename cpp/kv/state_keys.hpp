@@ -18,8 +18,10 @@ inline constexpr std::string_view kCountersKey = "\xffpaxledger/state/counters";
 inline constexpr std::string_view kEngineKey = "\xffpaxledger/state/engine";
 // The cluster version as a u32. Absent in the first one.
 inline constexpr std::string_view kVersionKey = "\xffpaxledger/state/version";
-// A number follows these: a height, a revision, a session and a node.
+inline constexpr std::string_view kLastLeaseKey = "\xffpaxledger/state/last_lease";
+// A number follows these: a height, a lease, a revision, a session and a node.
 inline constexpr std::string_view kChainPrefix = "\xffpaxledger/state/chain/";
+inline constexpr std::string_view kLeasePrefix = "\xffpaxledger/state/lease/";
 inline constexpr std::string_view kReceiptPrefix = "\xffpaxledger/state/receipt/";
 inline constexpr std::string_view kSessionPrefix = "\xffpaxledger/state/session/";
 inline constexpr std::string_view kSignerPrefix = "\xffpaxledger/state/signer/";

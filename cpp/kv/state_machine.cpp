@@ -33,7 +33,7 @@ ScanPage scan(const Tree& tree, std::string_view prefix, std::string_view after,
     page.more = !page.items.empty() && (page.items.size() >= count_max || bytes > bytes_max);
     if (page.more) break;
     page.items.push_back({SharedBytes::copy_of(entry->key), tree.share_value(*entry),
-                          entry->revision, entry->created, entry->version});
+                          entry->revision, entry->created, entry->version, entry->lease});
   }
   page.steps += cursor.steps();
   return page;
@@ -46,6 +46,7 @@ void StateMachine::save() {
   append_le(counters, space_.keys);
   append_le(counters, space_.receipts);
   sessions_.save(space_.tree, counters);
+  space_.leases.save(space_.tree);
   put_state(kCountersKey, counters);
 }
 
@@ -59,6 +60,7 @@ std::optional<StateMachine> StateMachine::load(Tree tree) {
   machine.space_.keys = counters.number<std::uint64_t>();
   machine.space_.receipts = counters.number<std::uint64_t>();
   if (!machine.sessions_.load(machine.space_.tree, counters)) return std::nullopt;
+  if (!machine.space_.leases.load(machine.space_.tree)) return std::nullopt;
   return machine;
 }
 
@@ -66,15 +68,19 @@ void StateMachine::advance_time(ClusterTime now, Height height, Timestamp timest
   sessions_.advance_time(now);
   space_.height = height;
   space_.timestamp = timestamp;
+  space_.now = now;
   space_.work = {};
+  space_.leases.sweep(space_.tree);
 }
 
 template <class Kind>
 CommandResult StateMachine::run_in_session(const Command& command, const Kind& operation) {
   if (const Need need = operation.need(); need.version > version_) return failure(need.code);
   const auto execute = [&] {
-    WriteTransaction transaction(space_, changes_);
-    return operation.run(transaction);
+    WriteTransaction transaction(space_, changes_, owner_);
+    CommandResult result = operation.run(transaction);
+    transaction.finish();
+    return result;
   };
   Session* const found = sessions_.on_command(command);
   if (found == nullptr) return failure(ErrorCode::session_expired);
@@ -104,6 +110,9 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
     if (const std::string* const owner = owner_of(command.session)) owner_ = *owner;
     sessions_.close(command.session);
     return {};
+  } else if constexpr (std::is_same_v<Kind, ExpireLeases>) {
+    WriteTransaction transaction(space_, changes_);
+    return operation.run(transaction);
   } else if constexpr (std::is_same_v<Kind, RaiseVersion>) {
     raise_version(operation.version);
     return {};
@@ -116,8 +125,9 @@ Effect StateMachine::apply(const Command& command) {
   changes_.clear();
   owner_.clear();
   repeated_ = false;
+  const LeaseId lease = space_.leases.next_id(space_.revision);
   return {std::visit([&](const auto& each) { return run(command, each); }, command.operation),
-          changes_, owner_, repeated_};
+          changes_, owner_, repeated_, space_.leases.last() < lease ? kNoLease : lease};
 }
 
 void StateMachine::raise_version(Version version) {
@@ -157,10 +167,11 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 void StateMachine::hash_into(StateHasher& hasher) const {
   // The version is in the tree.
   const auto& [space, sessions, version, changes, owner, repeated] = *this;
-  const auto& [tree, revision, keys, receipts, height, timestamp, work] = space;
-  hasher.add(tree.size(), sessions, revision, receipts);
+  const auto& [tree, revision, keys, receipts, leases, height, timestamp, now, work] = space;
+  hasher.add(tree.size(), sessions, revision, receipts, leases.last());
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
-    hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version);
+    hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version,
+               entry->lease);
   }
 }
 

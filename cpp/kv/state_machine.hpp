@@ -1,4 +1,4 @@
-// The replicated state: a tree of keys, and the sessions of clients.
+// The replicated state: a tree of keys, their leases, and the sessions of clients.
 //
 // Deterministic: equal calls in equal order give equal states and results on every node. Time is
 // cluster time, which the log accumulates (ledger/cluster_clock.hpp).
@@ -36,6 +36,7 @@ struct Effect {
   std::span<Change> changes;  // the caller may move them
   std::string_view owner;     // of its session
   bool repeated = false;      // an earlier copy has run, so this one did not
+  LeaseId lease;              // the first that it granted
 };
 
 // Invariants:
@@ -74,6 +75,11 @@ class StateMachine {
   [[nodiscard]] ClusterTime time() const { return sessions_.time(); }
 
   [[nodiscard]] const Tree& tree() const { return space_.tree; }
+  [[nodiscard]] const Leases& leases() const { return space_.leases; }
+  // An estimate, of the tree and the indexes of leases.
+  [[nodiscard]] std::uint64_t memory_bytes() const {
+    return space_.tree.memory_bytes() + space_.leases.index_bytes();
+  }
   // Valid until the next change.
   [[nodiscard]] std::optional<Entry> find(std::string_view key) const {
     return space_.tree.find(key);

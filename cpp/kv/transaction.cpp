@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "kv/layout.hpp"
+#include "kv/leases.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -12,6 +13,9 @@ constexpr unsigned kPrevious = 1;
 constexpr unsigned kReverse = 2;
 constexpr unsigned kKeysOnly = 4;
 constexpr unsigned kCount = 8;
+constexpr unsigned kWithLease = 16;
+constexpr unsigned kWithTtl = 32;
+constexpr unsigned kNumbered = 64;
 
 void append_keys(std::string& out, const Keys& keys) {
   append_le<std::uint8_t>(out, keys.to ? 1 : 0);
@@ -43,7 +47,8 @@ class Check {
         const Step step = read_step(in);
         if (in.failed()) return malformed();
         if (step.kind != Step::Kind::transaction) {
-          part(step.keys);
+          part(step.keys, step.numbered ? kNumberDigits : 0);
+          if (step.ttl_ms != 0 && !check_ttl(step.ttl_ms)) error = check_ttl(step.ttl_ms).error();
           continue;
         }
         count_part();
@@ -58,14 +63,14 @@ class Check {
   void count_part() {
     if (++parts_ > kTransactionPartsMax) exceeds("conditions and operations", kTransactionPartsMax);
   }
-  void part(const Keys& keys) {
+  void part(const Keys& keys, std::size_t added_bytes = 0) {
     count_part();
     if (keys.to && ++ranges_ > kTransactionRangesMax) exceeds("ranges", kTransactionRangesMax);
     if (!keys.to && keys.from.empty()) {
       error = {ErrorCode::bad_request, "invalid key: must not be empty"};
     }
     // The range after a key begins with that key and a zero byte.
-    const std::size_t bytes = std::max(keys.from.size(), keys.to.value_or("").size());
+    const std::size_t bytes = std::max(keys.from.size() + added_bytes, keys.to.value_or("").size());
     if (bytes > kKeyBytesMax + (keys.to ? 1 : 0)) {
       error = {ErrorCode::too_large,
                "invalid key: " + std::to_string(bytes) + " bytes; at most 4096 are allowed"};
@@ -104,7 +109,7 @@ Condition read_condition(ByteReader& in) {
   } else {
     condition.number = in.number<std::uint64_t>();
   }
-  if (condition.target < Target::value || condition.target > Target::count ||
+  if (condition.target < Target::value || condition.target > Target::lease ||
       condition.relation < Relation::equal || condition.relation > Relation::at_least) {
     in.fail();
   }
@@ -118,6 +123,11 @@ Step read_step(ByteReader& in) {
   if (step.kind == Step::Kind::put) {
     step.keys.from = in.sized();
     step.value = in.sized();
+    allowed |= kNumbered | ((flags & kWithLease) != 0 ? kWithLease : kWithTtl);
+    if ((flags & kWithLease) != 0) step.lease = in.id<LeaseId>();
+    if ((flags & kWithTtl) != 0) step.ttl_ms = in.number<std::uint64_t>();
+    if ((flags & (kWithLease | kWithTtl)) != 0 && step.lease == kNoLease && step.ttl_ms == 0)
+      in.fail();
   } else if (step.kind == Step::Kind::remove) {
     step.keys = read_keys(in);
   } else if (step.kind == Step::Kind::get) {
@@ -134,19 +144,31 @@ Step read_step(ByteReader& in) {
   step.reverse = (flags & kReverse) != 0;
   step.keys_only = (flags & kKeysOnly) != 0;
   step.count = (flags & kCount) != 0;
+  step.numbered = (flags & kNumbered) != 0;
   return step;
 }
 
 void append_step(std::string& out, const Step& step) {
   out += static_cast<char>(step.kind);
   out += static_cast<char>((step.previous ? kPrevious : 0) | (step.reverse ? kReverse : 0) |
-                           (step.keys_only ? kKeysOnly : 0) | (step.count ? kCount : 0));
-  if (step.kind == Step::Kind::put) append_sized(out, step.keys.from);
-  if (step.kind == Step::Kind::put || step.kind == Step::Kind::transaction) {
-    return append_sized(out, step.value);
+                           (step.keys_only ? kKeysOnly : 0) | (step.count ? kCount : 0) |
+                           (step.lease != kNoLease ? kWithLease : 0) |
+                           (step.ttl_ms != 0 ? kWithTtl : 0) | (step.numbered ? kNumbered : 0));
+  if (step.kind == Step::Kind::transaction) return append_sized(out, step.value);
+  if (step.kind == Step::Kind::put) {
+    append_sized(out, step.keys.from);
+    append_sized(out, step.value);
+    if (step.lease != kNoLease) append_le(out, step.lease.value());
+    if (step.ttl_ms != 0) append_le(out, step.ttl_ms);
+    return;
   }
   append_keys(out, step.keys);
   if (step.kind == Step::Kind::get) append_le(out, step.limit);
+}
+
+std::string with_number(std::string_view prefix, Revision revision) {
+  const std::string digits = std::to_string(revision.value());
+  return std::string(prefix).append(kNumberDigits - digits.size(), '0').append(digits);
 }
 
 Result<void> check_transaction(std::string_view transaction) {
@@ -167,7 +189,7 @@ void for_each_step(std::string_view transaction, Choices choices,
 }
 
 std::string_view to_string(Condition::Target target) {
-  constexpr std::array kNames = {"value", "revision", "created", "version", "count"};
+  constexpr std::array kNames = {"value", "revision", "created", "version", "count", "lease"};
   return kNames.at(static_cast<std::size_t>(target) - 1);
 }
 

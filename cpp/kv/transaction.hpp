@@ -3,12 +3,14 @@
 //   transaction := when:str then:str otherwise:str                  str := length:u32 bytes
 //   when        := { target:u8 relation:u8 keys ( value:str | number:u64 ) }*
 //   then        := otherwise := step*
-//   step        := 1:u8 flags:u8 key:str value:str                  put
+//   step        := 1:u8 flags:u8 key:str value:str [ number:u64 ]    put
 //                | 2:u8 flags:u8 keys                               delete
 //                | 3:u8 flags:u8 keys limit:u32                     get
 //                | 4:u8 0:u8 transaction:str
 //   keys        := 0:u8 key:str | 1:u8 from:str to:str
-//   flags       := the sum of 1 (previous), 2 (reverse), 4 (keys only) and 8 (count)
+//   flags       := the sum of 1 (previous), 2 (reverse), 4 (keys only), 8 (count), 16 (the number
+//   is
+//                  a lease), 32 (it is a time to live in milliseconds) and 64 (numbered)
 //
 // Nothing here owns its bytes but TransactionWriter.
 #pragma once
@@ -20,6 +22,7 @@
 #include <string_view>
 
 #include "base/byte_reader.hpp"
+#include "base/ids.hpp"
 #include "base/result.hpp"
 #include "kv/key_range.hpp"
 
@@ -34,7 +37,7 @@ inline constexpr std::uint32_t kNoLimit = UINT32_MAX;
 // Of a range, it must hold for each key. Without a key, numbers are 0 and no value compares.
 struct Condition {
   // `count` is the number of keys; of one key, 0 or 1.
-  enum class Target : std::uint8_t { value = 1, revision, created, version, count };
+  enum class Target : std::uint8_t { value = 1, revision, created, version, count, lease };
   enum class Relation : std::uint8_t { equal = 1, unequal, less, at_most, greater, at_least };
 
   Target target = Target::revision;
@@ -56,12 +59,20 @@ struct Step {
   bool keys_only = false;
   bool count = false;  // all keys of the range, not only those within the limit
   std::uint32_t limit = kNoLimit;
+  // Of a put.
+  LeaseId lease;
+  std::uint64_t ttl_ms = 0;  // instead: the key gets a lease of its own
+  bool numbered = false;     // the key is with_number() of the revision
 
   [[nodiscard]] bool writes() const { return kind == Kind::put || kind == Kind::remove; }
   [[nodiscard]] bool has_result() const {
     return kind == Kind::remove || kind == Kind::get || previous;
   }
 };
+
+// The prefix and 20 decimal digits, so that such keys sort in the order of their puts.
+inline constexpr std::size_t kNumberDigits = 20;
+[[nodiscard]] std::string with_number(std::string_view prefix, Revision revision);
 
 // The three lists of a transaction, still encoded.
 struct Branches {

@@ -44,7 +44,10 @@ std::string steps_text(std::string_view steps, const TextContext& context) {
       continue;
     }
     text += std::string(verb_of(step)) + " " + keys_text(step.keys, context);
+    if (step.numbered) text += "<revision>";
     if (step.kind == Step::Kind::put) text += " \"" + context.show(step.value) + "\"";
+    if (step.lease != kNoLease) text += " with lease " + std::to_string(step.lease.value());
+    if (step.ttl_ms != 0) text += " for " + std::to_string(step.ttl_ms) + " ms";
   }
   if (count > context.items_max)
     text += ", … " + std::to_string(count - context.items_max) + " more";
@@ -91,6 +94,9 @@ std::vector<Fields> steps_fields(std::string_view steps) {
     }
     add_keys(fields, step.keys);
     if (step.kind == Step::Kind::put) fields.emplace_back("value", step.value);
+    if (step.lease != kNoLease) fields.emplace_back("lease", step.lease.value());
+    if (step.ttl_ms != 0) fields.emplace_back("ttl_ms", step.ttl_ms);
+    if (step.numbered) fields.emplace_back("numbered", true);
     if (step.limit != kNoLimit) fields.emplace_back("limit", std::uint64_t{step.limit});
     if (step.previous) fields.emplace_back("previous", true);
     if (step.reverse) fields.emplace_back("reverse", true);
@@ -165,7 +171,13 @@ void Transaction::accesses(const std::function<void(const KeyAccess&)>& visit) c
         Transaction{step.value}.accesses(visit);
         continue;
       }
-      KeyAccess access{.key = step.keys.from, .value = step.value, .to = step.keys.to};
+      KeyAccess access{.key = step.keys.from,
+                       .value = step.value,
+                       .to = step.keys.to,
+                       .lease = step.lease,
+                       .has_ttl = step.ttl_ms != 0};
+      const std::string end = step.numbered ? KeyRange::of_prefix(access.key).to : std::string();
+      if (step.numbered) access.to = end;
       if (step.writes()) access.kind = step.kind == Step::Kind::put ? Kind::put : Kind::remove;
       if (!step.writes() || step.previous) access.reads_max = step.limit;
       visit(access);

@@ -62,7 +62,9 @@ Result<StepResult> decode_results(std::string_view transaction, std::string_view
 std::string writes_of(std::string_view transaction, Choices choices) {
   std::string writes;
   for_each_step(transaction, choices, [&writes](const Step& step) {
-    if (step.writes()) append_step(writes, {step.kind, step.keys, step.value});
+    Step written = step;
+    written.previous = false;
+    if (step.writes()) append_step(writes, written);
   });
   return writes;
 }

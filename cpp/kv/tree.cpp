@@ -210,9 +210,9 @@ void Tree::put_all(std::span<const Entry> entries) {
 }
 
 std::pair<NodePointer, NodePointer> Tree::write(std::string_view key, std::string_view value,
-                                                Revision revision) {
+                                                Revision revision, LeaseId lease) {
   const Place place = place_of(key);
-  Entry entry{key, value, revision, revision, 1};
+  Entry entry{key, value, revision, revision, 1, lease};
   const bool is_new = place.closest == nullptr || place.closest->entry().key != key;
   if (!is_new) {
     entry.created = place.closest->entry().created;

@@ -64,7 +64,7 @@ class Tree {
   void put_all(std::span<const Entry> entries);
   // Puts the next version of a key. Returns its leaves; the first is null if the key is new.
   std::pair<NodePointer, NodePointer> write(std::string_view key, std::string_view value,
-                                            Revision revision);
+                                            Revision revision, LeaseId lease = kNoLease);
   // Returns the leaf; null if there was none.
   NodePointer remove(std::string_view key);
 

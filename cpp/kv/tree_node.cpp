@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 #include <new>
 #include <vector>
 
@@ -17,13 +18,15 @@ constexpr std::size_t kLongKeyBytes = 128;
 
 }  // namespace
 
-// The key, the value and, if it is stored, the digest follow it in memory.
+// The key, the value, any lease and, if it is stored, the digest follow it in memory.
 struct TreeNode::Leaf : TreeNode {
   std::uint32_t key_size;
   std::uint32_t value_size;
   Revision created;
   Revision revision;
-  std::uint64_t version;
+  std::uint64_t version;  // as in the head of an entry
+
+  [[nodiscard]] std::size_t lease_size() const { return version / kHasLease * sizeof(LeaseId); }
 
   [[nodiscard]] char* bytes() const { return reinterpret_cast<char*>(const_cast<Leaf*>(this) + 1); }
 };
@@ -37,6 +40,13 @@ std::size_t first_difference(std::string_view a, std::string_view b) {
   while (at < common && a[at] == b[at]) ++at;
   const int bit = at == common ? 0 : 1 + std::countl_zero(static_cast<std::uint8_t>(a[at] ^ b[at]));
   return at * kBitsPerKeyByte + static_cast<std::size_t>(bit);
+}
+
+Digest value_digest(const Entry& entry) {
+  if (entry.lease == kNoLease) return ledger::sha256({entry.value});
+  std::string lease;
+  append_le(lease, entry.lease.value());
+  return ledger::sha256({lease, entry.value});
 }
 
 Digest leaf_digest(const Entry& entry, const Digest& value) {
@@ -53,18 +63,22 @@ Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& ri
 }
 
 NodePointer TreeNode::make_leaf(const Entry& entry) {
-  const auto& [key, value, created, revision, version] = entry;
+  const auto& [key, value, created, revision, version, lease] = entry;
+  const bool has_lease = lease != kNoLease;
   const bool is_large =
       key.size() >= kLongKeyBytes || key.size() + value.size() >= kLargeEntryBytes;
   void* const memory =
-      ::operator new(sizeof(Leaf) + key.size() + value.size() + (is_large ? sizeof(Digest) : 0));
+      ::operator new(sizeof(Leaf) + key.size() + value.size() + (has_lease ? sizeof lease : 0) +
+                     (is_large ? sizeof(Digest) : 0));
   auto* const leaf = new (memory) Leaf{{kLeaf, is_large},
                                        static_cast<std::uint32_t>(key.size()),
                                        static_cast<std::uint32_t>(value.size()),
                                        created,
                                        revision,
-                                       version};
-  std::copy(value.begin(), value.end(), std::copy(key.begin(), key.end(), leaf->bytes()));
+                                       has_lease ? version | kHasLease : version};
+  char* const end =
+      std::copy(value.begin(), value.end(), std::copy(key.begin(), key.end(), leaf->bytes()));
+  if (has_lease) std::memcpy(end, &lease, sizeof lease);
   return NodePointer(leaf);
 }
 
@@ -94,11 +108,15 @@ void TreeNode::release(TreeNode* node) {
 
 Entry TreeNode::entry() const {
   const auto& leaf = *static_cast<const Leaf*>(this);
+  std::uint64_t lease = 0;
+  if (leaf.version >= kHasLease)
+    std::memcpy(&lease, leaf.bytes() + leaf.key_size + leaf.value_size, sizeof lease);
   return {{leaf.bytes(), leaf.key_size},
           {leaf.bytes() + leaf.key_size, leaf.value_size},
           leaf.created,
           leaf.revision,
-          leaf.version};
+          leaf.version % kHasLease,
+          LeaseId(lease)};
 }
 
 TreeNode::Totals TreeNode::stored_totals() const {
@@ -138,7 +156,8 @@ TreeNode::Totals TreeNode::totals() const {
 Digest& TreeNode::stored_digest() const {
   if (!is_leaf()) return static_cast<const Inner*>(this)->stored;
   const auto& leaf = *static_cast<const Leaf*>(this);
-  return *reinterpret_cast<Digest*>(leaf.bytes() + leaf.key_size + leaf.value_size);
+  return *reinterpret_cast<Digest*>(leaf.bytes() + leaf.key_size + leaf.value_size +
+                                    leaf.lease_size());
 }
 
 void TreeNode::prefetch_digest() const {
@@ -147,7 +166,7 @@ void TreeNode::prefetch_digest() const {
 }
 
 Digest TreeNode::compute_digest() const {
-  if (is_leaf()) return leaf_digest(entry(), ledger::sha256({entry().value}));
+  if (is_leaf()) return leaf_digest(entry(), value_digest(entry()));
   return inner_digest(position_, child(0)->digest(), child(1)->digest());
 }
 

@@ -1,6 +1,6 @@
 // The nodes of a tree (kv/tree.hpp), and their digests:
 //
-//   leaf  = SHA-256(0x02 head SHA-256(value))              head: kv/entry.hpp
+//   leaf  = SHA-256(0x02 head SHA-256([ lease:u64 ] value))             head: kv/entry.hpp
 //   inner = SHA-256(0x03 position:u16 left right)
 //
 // The bits of a key are, for each byte, a 1 and its eight bits; then zeros. So no key is a prefix
@@ -30,6 +30,8 @@ inline constexpr std::size_t kNoDifference = SIZE_MAX;
 // The first position at which two keys differ, or kNoDifference.
 [[nodiscard]] std::size_t first_difference(std::string_view a, std::string_view b);
 
+// With the lease, which is not in the head, so that clients without leases can check neighbours.
+[[nodiscard]] Digest value_digest(const Entry& entry);
 [[nodiscard]] Digest leaf_digest(const Entry& entry, const Digest& value);
 [[nodiscard]] Digest inner_digest(std::uint16_t position, const Digest& left, const Digest& right);
 

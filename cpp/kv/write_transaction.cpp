@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/state_keys.hpp"
+#include "kv/user.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::kv {
@@ -33,9 +34,9 @@ Revision WriteTransaction::take_revision() {
   return space_->revision;
 }
 
-Revision WriteTransaction::put(std::string_view key, std::string_view value) {
+Revision WriteTransaction::put(std::string_view key, std::string_view value, LeaseId lease) {
   const Revision revision = take_revision();
-  auto [before, after] = space_->tree.write(key, value, revision);
+  auto [before, after] = space_->tree.write(key, value, revision, lease);
   if (before.get() == nullptr) ++space_->keys;
   changes_->push_back({std::move(before), std::move(after), revision});
   return revision;
@@ -75,6 +76,65 @@ void WriteTransaction::keep_receipt(std::string_view key, std::string_view value
 
 Revision WriteTransaction::skip_to(Revision revision) {
   return space_->revision = std::max(space_->revision, revision);
+}
+
+// --- leases -------------------------------------------------------------------------------------
+
+void WriteTransaction::follow_changes() {
+  for (const Change& change : *changes_)
+    space_->leases.follow(space_->tree, change.before, change.after);
+}
+
+Result<Lease> WriteTransaction::use_lease(LeaseId id) const {
+  auto lease = Leases::find(space_->tree, id);
+  if (!lease) return unknown_lease(id);
+  if (lease->owner == owner_) return std::move(*lease);
+  // Nodes are administrators. They are the only senders that are no users.
+  const auto entry = find(std::string(kUserPrefix).append(owner_));
+  if (!entry || parse_user(entry->value).value_or(User()).role == Role::admin)
+    return std::move(*lease);
+  return Error{ErrorCode::unauthorized,
+               "lease " + std::to_string(id.value()) + " belongs to another user"};
+}
+
+Result<void> WriteTransaction::check_attach(LeaseId id, std::size_t further_keys) {
+  const auto lease = use_lease(id);
+  if (!lease) return lease.error();
+  const auto name = [id] { return "lease " + std::to_string(id.value()); };
+  if (lease->is_of_one_key) {
+    return Error{ErrorCode::bad_request,
+                 name() + " is the time to live of one key, and takes no puts"};
+  }
+  if (space_->leases.has_room(space_->tree, id, further_keys)) return {};
+  return Error{ErrorCode::too_large,
+               name() + " would have more than " + std::to_string(kLeaseKeysMax) + " keys"};
+}
+
+Result<void> WriteTransaction::check_new_leases(std::size_t count) const {
+  if (space_->leases.size() + count <= kLeasesMax) return {};
+  return Error{ErrorCode::too_large, "the cluster would have more than " +
+                                         std::to_string(kLeasesMax) +
+                                         " leases; each key with a time to live has one"};
+}
+
+void WriteTransaction::grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key) {
+  space_->leases.grant(
+      space_->tree, id,
+      {ttl_ms, space_->now.plus(ttl_ms * 1000), is_of_one_key, std::string(owner_)});
+}
+
+void WriteTransaction::end_lease(LeaseId id, const Lease& lease) {
+  for (const std::string_view key : space_->leases.keys_of(space_->tree, id)) remove({key});
+  space_->leases.end(space_->tree, id, lease);
+}
+
+// A renewal may have come between the leader's decision and this command.
+void WriteTransaction::expire_if_due(LeaseId id) {
+  const auto lease = Leases::find(space_->tree, id);
+  if (!lease || lease->deadline >= space_->now) return;
+  const std::size_t first = changes_->size();
+  end_lease(id, *lease);
+  for (Change& change : std::span(*changes_).subspan(first)) change.expired = true;
 }
 
 }  // namespace paxledger::kv

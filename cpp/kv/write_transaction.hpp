@@ -11,6 +11,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "kv/entry.hpp"
+#include "kv/leases.hpp"
 #include "kv/tree.hpp"
 
 namespace paxledger::kv {
@@ -21,6 +22,11 @@ struct CommandResult {
   SharedBytes value;  // of a Read: the value; OpenSession: the id; Transaction: kv/evaluation.hpp
 
   bool operator==(const CommandResult&) const = default;
+
+  // The value of a failure is the reason, for people.
+  static CommandResult of(const Error& error) {
+    return {error.code, {}, SharedBytes(error.message)};
+  }
 };
 
 // What a command did to one key, or to all keys of a range that it deleted.
@@ -28,6 +34,7 @@ struct Change {
   NodePointer before;  // a leaf, or the keys of the range; null: the key is new
   NodePointer after;   // a leaf; null: deleted
   Revision revision;
+  bool expired = false;  // deleted because the time of its lease was up
 
   [[nodiscard]] bool is_of_range() const { return before.get() != nullptr && !before->is_leaf(); }
   // Precondition: `tree` is as this change left it.
@@ -51,9 +58,11 @@ struct Keyspace {
   Revision revision;           // of the last change
   std::uint64_t keys = 0;      // that commands wrote
   std::uint64_t receipts = 0;  // ever written
+  Leases leases;
   // Of the current block.
   Height height;
   Timestamp timestamp;
+  ClusterTime now;
   ReadWork work;
 
   // The value and its revision, or not_found.
@@ -69,8 +78,13 @@ struct Keyspace {
 //  2. `changes` has each change, in order.
 class WriteTransaction {
  public:
-  WriteTransaction(Keyspace& space, std::vector<Change>& changes)
-      : space_(&space), changes_(&changes), began_at_(space.revision), keys_(space.keys) {
+  // `owner`: of the session.
+  WriteTransaction(Keyspace& space, std::vector<Change>& changes, std::string_view owner = {})
+      : space_(&space),
+        changes_(&changes),
+        owner_(owner),
+        began_at_(space.revision),
+        keys_(space.keys) {
     changes.clear();
   }
 
@@ -86,21 +100,44 @@ class WriteTransaction {
   [[nodiscard]] ReadWork& block_work() { return space_->work; }
 
   // Returns the revision.
-  Revision put(std::string_view key, std::string_view value);
+  Revision put(std::string_view key, std::string_view value, LeaseId lease = kNoLease);
   // Returns how many there were.
   std::uint64_t remove(const Keys& keys);
   void roll_back();
+  // The last call, once the changes stay.
+  void finish() {
+    if (!space_->leases.empty()) follow_changes();
+  }
   // Records this revision for a proof (kv/state_keys.hpp). Precondition: has_changes().
   void keep_receipt(std::string_view key, std::string_view value);
   // Later transactions get revisions above this one. Returns the revision of the keyspace.
   Revision skip_to(Revision revision);
 
+  // --- leases. roll_back() does not undo what these do to them. ---
+  // The lease, if the owner may use it. Errors: not_found, unauthorized.
+  [[nodiscard]] Result<Lease> use_lease(LeaseId id) const;
+  // Errors: those of use_lease(), bad_request, too_large.
+  [[nodiscard]] Result<void> check_attach(LeaseId id, std::size_t further_keys);
+  // Errors: too_large.
+  [[nodiscard]] Result<void> check_new_leases(std::size_t count) const;
+  // Further leases of this transaction get the ids that follow.
+  [[nodiscard]] LeaseId next_lease() const { return space_->leases.next_id(began_at_); }
+  void grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key);
+  void renew(LeaseId id, Lease lease) {
+    space_->leases.renew(space_->tree, id, std::move(lease), space_->now);
+  }
+  // Both delete its keys.
+  void end_lease(LeaseId id, const Lease& lease);
+  void expire_if_due(LeaseId id);
+
  private:
   Revision take_revision();
+  void follow_changes();
   std::uint64_t record_removal(NodePointer removed);
 
   Keyspace* space_;
   std::vector<Change>* changes_;
+  std::string_view owner_;
   Revision began_at_;
   std::uint64_t keys_;  // at that time
 };

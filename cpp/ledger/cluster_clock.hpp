@@ -1,4 +1,4 @@
-// Cluster time: a duration that the applied blocks accumulate. Sessions expire by it alone.
+// Cluster time: a duration that the applied blocks accumulate. Sessions and leases expire by it.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,18 @@ namespace paxledger::ledger {
 // is no leader.
 class ClusterClock {
  public:
-  // Returns the time of the next block, which has this proposal.
-  ClusterTime advance(const Proposal& proposal) {
+  // Returns the time of the next block, which has this proposal and these many commands.
+  //
+  // A batch of a lower ballot may have been proposed after the batches that follow it. With
+  // `is_strict` (from cluster version 2 on), time therefore stands still up to a no-op that a
+  // leader must apply before it begins its count. So all time after a block has really passed after
+  // its commands were sent.
+  ClusterTime advance(const Proposal& proposal, bool is_strict = false, std::size_t commands = 0) {
     const auto ballot = std::tie(proposal.round, proposal.leader);
     const auto newest = std::tie(round_, leader_);
+    if (is_strict && ballot < newest) leader_time_us_ = kStopped;
+    const bool precedes_count = ballot == newest && proposal.leader_time_us == 0 && commands == 0;
+    if (precedes_count && leader_time_us_ == kStopped) leader_time_us_ = 0;
     if (ballot < newest || (ballot == newest && proposal.leader_time_us <= leader_time_us_)) {
       return now_;
     }
@@ -58,6 +66,8 @@ class ClusterClock {
   }
 
  private:
+  static constexpr std::uint64_t kStopped = UINT64_MAX;
+
   ClusterTime now_;
   // The newest batch of the highest ballot.
   Round round_;

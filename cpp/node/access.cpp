@@ -38,6 +38,14 @@ class Access {
       return Error{ErrorCode::no_quorum, "this node does not know the session yet"};
     }
     if (owner != nullptr && *owner != key_) return refused("use the session of another user");
+    // The state machine checks that too, for this node may not know the lease yet.
+    for (const LeaseId id : kv::leases_of(command->operation)) {
+      const auto lease =
+          user_.role == kv::Role::admin ? std::nullopt : kv::Leases::find(state_.tree(), id);
+      if (lease && lease->owner != key_)
+        return refused("use lease " + std::to_string(id.value()) +
+                       ", which belongs to another user");
+    }
     return to_all_keys(kv::Role::write, command->operation);
   }
   Result<void> operator()(const wire::ViewRequest& request) const {
@@ -46,6 +54,13 @@ class Access {
   Result<void> operator()(const wire::HistoryRequest& request) const {
     return to_range(kv::Role::read, request.query.range);
   }
+  Result<void> operator()(const wire::WatchRequest& request) const {
+    return to_range(kv::Role::read, request.query.range);
+  }
+
+  // The answer is filtered.
+  Result<void> operator()(const wire::LeasesRequest& /*request*/) const { return {}; }
+
   Result<void> operator()(const wire::GetRequest& request) const {
     return to_keys(kv::Role::read, request.key.view());
   }

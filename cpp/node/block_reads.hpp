@@ -4,15 +4,17 @@
 #include <cstddef>
 #include <deque>
 #include <optional>
+#include <variant>
 
 #include "base/ids.hpp"
+#include "kv/change_page.hpp"
 #include "kv/past.hpp"
 
 namespace paxledger::node {
 
 // A client's request for the history, with the state that a linearizable read found.
 struct HistoryRead {
-  kv::PastQuery query;
+  std::variant<kv::PastQuery, kv::ChangeQuery> query;
   Height height;
   Revision revision;
   SharedBytes entry;  // of a lookup: its key, if that exists (kv/entry.hpp)

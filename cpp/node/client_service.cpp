@@ -102,6 +102,10 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
     take(connection, *view, moment.now);
   } else if (auto* history = std::get_if<wire::HistoryRequest>(&request)) {
     take(connection, *history, moment.now);
+  } else if (auto* watch = std::get_if<wire::WatchRequest>(&request)) {
+    take(connection, *watch, key, moment.now);
+  } else if (auto* leases = std::get_if<wire::LeasesRequest>(&request)) {
+    take(connection, *leases, key, moment.now);
   } else {
     const bool is_admin = std::holds_alternative<wire::AdminRequest>(request);
     ++(is_admin ? counters_->admin_requests : counters_->chain_requests);
@@ -212,7 +216,7 @@ std::optional<RequestKey> ClientService::add_read(net::ConnectionId connection, 
 }
 
 std::vector<engine::ClientRead> ClientService::take_reads(Instant now) {
-  std::vector<engine::ClientRead> reads;
+  std::vector<engine::ClientRead> reads = std::exchange(new_polls_, {});
   begin_reads(local_reads_, now, reads);
   begin_reads(linearizable_reads_, now, reads);
   return reads;
@@ -222,6 +226,7 @@ void ClientService::begin_reads(ReadQueue& queue, Instant now,
                                 std::vector<engine::ClientRead>& reads) {
   for (const RequestKey late : queue.take_expired(now)) {
     past_queries_.erase(late);
+    lease_reads_.erase(late);
     if (const auto request = pending_.take(late)) {
       refuse(request->connection, request->id,
              {ErrorCode::overloaded, "the node was busy with other reads"});
@@ -235,6 +240,7 @@ void ClientService::begin_reads(ReadQueue& queue, Instant now,
     }
     queue.end(next->read.request);
     past_queries_.erase(next->read.request);
+    lease_reads_.erase(next->read.request);
     if (const auto request = pending_.take(next->read.request)) {
       refuse(request->connection, request->id, {ErrorCode::overloaded, kUnread});
     }
@@ -255,7 +261,15 @@ std::optional<RequestKey> ClientService::add_pending(const PendingRequests::Requ
   return std::nullopt;
 }
 
-void ClientService::answer(engine::Reply reply) {
+void ClientService::answer(engine::Reply reply, ClusterTime now) {
+  if (auto poll = polls_.extract(reply.request))
+    return answer_poll(std::move(poll.mapped()), std::move(reply), now);
+  if (!lease_reads_.empty()) {
+    const auto read = lease_reads_.extract(reply.request);
+    auto* const result = read ? &std::get<kv::CommandResult>(reply.what) : nullptr;
+    if (result != nullptr && result->code == ErrorCode::ok)
+      result->value = lease_page_for(read.mapped(), result->value, now);
+  }
   local_reads_.end(reply.request);
   linearizable_reads_.end(reply.request);
   if (auto query = past_queries_.empty() ? decltype(past_queries_)::node_type()
@@ -276,6 +290,8 @@ void ClientService::answer(engine::Reply reply) {
 void ClientService::fail_all(ErrorCode writes, ErrorCode reads, const std::string& message) {
   commands_.clear();
   past_queries_.clear();
+  lease_reads_.clear();
+  end_polls({reads, message});
   history_reads_.clear();
   local_reads_ = ReadQueue(kLocalReadBytes);
   linearizable_reads_ = ReadQueue(kLinearizableReadBytes);
@@ -308,6 +324,8 @@ wire::ClientReply to_client_reply(std::uint64_t id, engine::Reply reply) {
   if (auto* page = std::get_if<kv::ScanPage>(&reply.what)) {
     return wire::ScanReply{id, reply.height, page->more, std::move(page->items)};
   }
+  if (auto* page = std::get_if<kv::ChangePage>(&reply.what))
+    return wire::ChangesReply{id, reply.height, std::move(*page)};
   auto& result = std::get<kv::CommandResult>(reply.what);
   wire::ValueReply value;
   value.id = id;

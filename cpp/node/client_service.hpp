@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -57,13 +58,15 @@ class ClientService {
   [[nodiscard]] std::vector<engine::ClientRead> take_reads(Instant now);
   // When take_reads() has something to do.
   [[nodiscard]] Instant next_deadline(Instant now) const;
-  void answer(engine::Reply reply);
+  void answer(engine::Reply reply, ClusterTime now = {});
   // Requests for the history whose state is known now. The caller serves them.
   [[nodiscard]] std::vector<ClientBlockRead> take_history_reads() {
     return std::exchange(history_reads_, {});
   }
   // Ends all requests that wait.
   void fail_all(ErrorCode writes, ErrorCode reads, const std::string& message);
+  // Only those of watches, which are not among pending().
+  void end_polls(const Error& error);
 
   // --- for the requests that the caller serves ---
 
@@ -85,6 +88,19 @@ class ClientService {
   static constexpr std::size_t kLocalReadBytes = std::size_t{4} << 20;
   static constexpr std::size_t kLinearizableReadBytes = std::size_t{16} << 20;
 
+  // Of all polls that wait: some 140,000 watches of short keys.
+  static constexpr std::size_t kPollBytesMax = std::size_t{96} << 20;
+
+  struct PendingPoll {
+    net::ConnectionId connection;
+    std::string key;  // of the client
+    wire::WatchRequest request;
+  };
+  struct LeaseRead {
+    std::string key;  // of the client
+    kv::LeaseQuery query;
+  };
+
   // Errors: unauthorized; others, if another node may serve it.
   [[nodiscard]] Result<void> admit(std::string_view key, const wire::ClientRequest& request,
                                    const Moment& moment) const;
@@ -95,6 +111,15 @@ class ClientService {
             Instant now);
   void take(net::ConnectionId connection, wire::ViewRequest& request, Instant now);
   void take(net::ConnectionId connection, wire::HistoryRequest& request, Instant now);
+  // client_watches.cpp
+  void take(net::ConnectionId connection, wire::WatchRequest& request, std::string_view key,
+            Instant now);
+  void take(net::ConnectionId connection, wire::LeasesRequest& request, std::string_view key,
+            Instant now);
+  void answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now);
+  [[nodiscard]] SharedBytes lease_page_for(const LeaseRead& read, const SharedBytes& all,
+                                           ClusterTime now) const;
+
   void count_read(kv::Consistency consistency);
   // `read` gets its key here. `cost`: the estimated bytes of the reply. Nothing if it was refused.
   std::optional<RequestKey> add_read(net::ConnectionId connection, std::uint64_t id,
@@ -109,6 +134,10 @@ class ClientService {
   std::vector<engine::ClientCommand> commands_;
   std::unordered_map<RequestKey, kv::PastQuery> past_queries_;  // whose read is under way
   std::vector<ClientBlockRead> history_reads_;
+  std::unordered_map<RequestKey, LeaseRead> lease_reads_;  // that are under way
+  std::map<RequestKey, PendingPoll> polls_;
+  std::size_t poll_bytes_ = 0;
+  std::vector<engine::ClientRead> new_polls_;
   ReadQueue local_reads_{kLocalReadBytes};
   ReadQueue linearizable_reads_{kLinearizableReadBytes};
 };

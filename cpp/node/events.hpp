@@ -28,11 +28,13 @@ struct BlocksRead {
   std::optional<std::vector<SharedBytes>> outcomes;  // as in wire::ChainReply
 };
 
+using HistoryPage = std::variant<kv::PastPage, kv::ChangePage>;
+
 // The history was read, for the client request `request`.
 struct HistoryAnswered {
   RequestKey request;
   Height height;
-  Result<kv::PastPage> page;
+  Result<HistoryPage> page;
 };
 
 // The blocks up to this height are on disk.

@@ -14,6 +14,18 @@ namespace {
 
 constexpr std::size_t kLoadBytes = std::size_t{1} << 20;
 
+Result<HistoryPage> ask(history::Reader reader, const HistoryRead& asked) {
+  const auto as_page = [](auto page) -> Result<HistoryPage> {
+    if (!page) return page.error();
+    return HistoryPage(std::move(*page));
+  };
+  if (const auto* const watch = std::get_if<kv::ChangeQuery>(&asked.query))
+    return as_page(reader.follow(*watch, asked.revision));
+  history::Present present{asked.revision, {}};
+  if (ByteReader in(asked.entry.view()); !in.empty()) present.entry = kv::read_entry(in);
+  return as_page(reader.answer(std::get<kv::PastQuery>(asked.query), present));
+}
+
 }  // namespace
 
 void HistoryKeeper::start(storage::BlockThread& blocks) {
@@ -57,9 +69,8 @@ std::vector<SharedBytes> HistoryKeeper::outcomes(storage::BlockStore& blocks, He
   return outcomes;
 }
 
-Result<kv::PastPage> HistoryKeeper::answer(storage::BlockStore& blocks, const kv::PastQuery& query,
-                                           const history::Present& present) {
-  if (store_.table().span().revision < present.revision) {
+Result<HistoryPage> HistoryKeeper::answer(storage::BlockStore& blocks, const HistoryRead& asked) {
+  if (store_.table().span().revision < asked.revision) {
     return Error{ErrorCode::repairing, "the newest blocks of this node wait for room on its disk"};
   }
   bool has_block_failed = false;
@@ -70,7 +81,7 @@ Result<kv::PastPage> HistoryKeeper::answer(storage::BlockStore& blocks, const kv
     if (found->empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
     return found->front();
   };
-  auto page = history::Reader(store_, {blocks.first(), read}).answer(query, present);
+  auto page = ask(history::Reader(store_, {blocks.first(), read}), asked);
   if (page || has_block_failed) return page;
   const ErrorCode code = page.error().code;
   if (code == ErrorCode::io || code == ErrorCode::damaged) {

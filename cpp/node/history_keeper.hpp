@@ -11,6 +11,8 @@
 #include "engine/block_record.hpp"
 #include "history/reader.hpp"
 #include "history/store.hpp"
+#include "node/block_reads.hpp"
+#include "node/events.hpp"
 #include "storage/background_thread.hpp"
 #include "storage/block_thread.hpp"
 
@@ -44,8 +46,7 @@ class HistoryKeeper {
   std::vector<SharedBytes> outcomes(storage::BlockStore& blocks, Height first, std::size_t count);
   // Errors: those of history::Reader; repairing, while what is needed is being derived; damaged
   // only for a block.
-  Result<kv::PastPage> answer(storage::BlockStore& blocks, const kv::PastQuery& query,
-                              const history::Present& present);
+  Result<HistoryPage> answer(storage::BlockStore& blocks, const HistoryRead& asked);
 
  private:
   void derive_if_missing(const storage::BlockStore& blocks);

@@ -121,6 +121,8 @@ void write_state(MetricsText& text, const Report& report) {
   text.gauge("revision", "Changes of the key-value map so far.", status.revision.value());
   text.gauge("keys", "Keys in the map.", status.keys);
   text.gauge("sessions", "Open client sessions.", status.sessions);
+  text.gauge("leases", "Leases of the cluster.", status.leases);
+  text.gauge("watches", "Watches that wait at this node.", status.watches);
   text.gauge("cluster_version", "Version of the cluster, as far as this node has applied the log.",
              std::uint64_t{status.versions.cluster.value()});
   text.gauge("program_version", "Highest cluster version that this program knows.",
@@ -150,6 +152,7 @@ void write_traffic(MetricsText& text, const Report& report) {
   text.counter("commands_total", "Commands of this node's clients.", counters.commands);
   text.counters("reads_total", "Reads of this node's clients.", "consistency",
                 {{"linearizable", counters.reads_linearizable}, {"local", counters.reads_local}});
+  text.counter("watch_requests_total", "Requests for the next changes of a watch.", counters.polls);
   text.counter("chain_requests_total", "Requests for blocks.", counters.chain_requests);
   text.counter("admin_requests_total", "Admin requests.", counters.admin_requests);
   text.counters("replies_total", "Replies to clients, by outcome.", "outcome", counters.replies);

@@ -274,7 +274,9 @@ void Node::carry_out(engine::Output& out) {
   peers_->set_standing(replica_->applied().store().version(), log_position_);
   counters_.peer_messages_out += out.send_now.size();
   peers_->post(std::move(out.send_now));
-  for (engine::Reply& reply : out.replies) service_->answer(std::move(reply));
+  if (!out.new_blocks.empty()) applied_at_ = now_;
+  const ClusterTime time = cluster_time();
+  for (engine::Reply& reply : out.replies) service_->answer(std::move(reply), time);
   // Flush network output before waking the disk threads, which may take this thread's processor.
   // So the peers' disks work at the same time as this node's.
   flush_replies();
@@ -291,7 +293,6 @@ void Node::carry_out(engine::Output& out) {
       counters_.commands_applied += block.header.op_count;
     }
     storage_->append(std::move(out.new_blocks), std::move(out.records));
-    applied_at_ = now_;
     update_nodes();
   }
   // After the blocks that they must see.
@@ -331,6 +332,7 @@ void Node::carry_out(engine::Output& out) {
 void Node::begin_to_stop(engine::Output& out) {
   spdlog::info("stopping; {} requests are unanswered", service_->pending().size());
   stop_by_ = now_ + kStopTimeout;
+  service_->end_polls({ErrorCode::shutting_down, "the node is stopping; try another one"});
   if (is_reopening()) return;
   hands_over_ = replica_->role() == engine::Role::leader && configuration_.nodes.size() > 1;
   replica_->step(engine::HandOver{}, now_, out);

@@ -104,11 +104,16 @@ void Node::take(HistoryAnswered& event) {
     if (error.code > ErrorCode::pruned) error.code = ErrorCode::repairing;
     return service_->refuse(request->connection, request->id, error);
   }
-  for (kv::PastChange& change : event.page->changes) {
+  if (auto* const changes = std::get_if<kv::ChangePage>(&*event.page)) {
+    return clients_->reply(request->connection,
+                           wire::ChangesReply{request->id, event.height, std::move(*changes)});
+  }
+  auto& page = std::get<kv::PastPage>(*event.page);
+  for (kv::PastChange& change : page.changes) {
     change.user = configuration_.user_name(change.user);
   }
   clients_->reply(request->connection,
-                  wire::HistoryReply{request->id, event.height, std::move(*event.page)});
+                  wire::HistoryReply{request->id, event.height, std::move(page)});
 }
 
 void Node::take(ChainVerified& event) {

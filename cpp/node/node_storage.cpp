@@ -294,11 +294,8 @@ void NodeStorage::read_for_peer(const engine::LoadBlocks& wanted) {
 void NodeStorage::read_for_client(ClientBlockRead read) {
   const auto answer = [this, read = std::move(read)](storage::BlockStore& blocks) -> Event {
     if (read.history) {
-      history::Present present{read.history->revision, {}};
-      if (ByteReader in(read.history->entry.view()); !in.empty())
-        present.entry = kv::read_entry(in);
       return HistoryAnswered{read.request, read.history->height,
-                             history_->answer(blocks, read.history->query, present)};
+                             history_->answer(blocks, *read.history)};
     }
     const Height from = read.first == Height(0) ? blocks.first() : read.first;
     BlocksRead event{kNobody, read.request, from, blocks.read(from, read.bytes_max)};

@@ -33,6 +33,8 @@ class PendingRequests {
 
   // Errors: overloaded.
   [[nodiscard]] Result<RequestKey> add(const Request& request);
+  // For a request that is kept elsewhere.
+  [[nodiscard]] RequestKey draw_key() { return last_key_ = last_key_.next(); }
   // Removes the request; nothing if the key is not in the table.
   [[nodiscard]] std::optional<Request> take(RequestKey key);
   [[nodiscard]] std::vector<Request> take_all();

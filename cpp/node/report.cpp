@@ -171,6 +171,8 @@ std::string status_json(const Report& report) {
   json["revision"] = status.revision.value();
   json["keys"] = status.keys;
   json["sessions"] = status.sessions;
+  json["leases"] = status.leases;
+  json["watches"] = status.watches;
   json["data_bytes"] = status.data_bytes;
   json["data_bytes_max"] = status.data_bytes_max;
   json["data_limit_node"] = status.data_limit_node.value();

@@ -4,12 +4,13 @@ if(PAXLEDGER_PREBUILT)
 endif()
 
 # One file of `control`: the whole module would bring the libraries of the server along.
-add_library(client_library SHARED client.cpp connection.cpp many_keys.cpp transact.cpp
+add_library(client_library SHARED client.cpp connection.cpp coordination.cpp many_keys.cpp transact.cpp
                                   ../control/client_options.cpp)
 target_link_libraries(client_library PRIVATE paxledger_options paxledger::client paxledger::config)
 target_compile_features(client_library INTERFACE cxx_std_17)
 # Only the installed headers are visible. In particular, a program must not get the recv() of net/listener.cpp.
-target_link_options(client_library PRIVATE LINKER:--exclude-libs,ALL LINKER:--as-needed)
+target_link_options(client_library PRIVATE LINKER:--exclude-libs,ALL LINKER:--as-needed
+                    LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/symbols.map)
 set_target_properties(client_library PROPERTIES
   OUTPUT_NAME paxledger EXPORT_NAME client
   VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
@@ -20,7 +21,7 @@ set(package ${CMAKE_INSTALL_LIBDIR}/cmake/paxledger)
 write_basic_package_version_file(paxledger-config-version.cmake COMPATIBILITY SameMinorVersion)
 install(TARGETS client_library EXPORT paxledger-targets LIBRARY COMPONENT client
         INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(FILES client.hpp errors.hpp transaction.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/paxledger
+install(FILES client.hpp coordination.hpp errors.hpp transaction.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/paxledger
         COMPONENT client)
 install(EXPORT paxledger-targets NAMESPACE paxledger:: DESTINATION ${package}
         COMPONENT client)

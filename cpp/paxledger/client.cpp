@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/client.hpp"
+#include "client/guarded_write.hpp"
 #include "client/reads.hpp"
 #include "client/scan.hpp"
 #include "client/trust.hpp"
@@ -101,9 +102,13 @@ std::optional<Revision> revision_of(std::optional<std::uint64_t> revision) {
 }
 
 Entry entry_of(const kv::ScanItem& item, Height height) {
-  return {std::string(item.key.view()), std::string(item.value.view()),
-          item.revision.value(),        height.value(),
-          item.created.value(),         item.version};
+  return {std::string(item.key.view()),
+          std::string(item.value.view()),
+          item.revision.value(),
+          height.value(),
+          item.created.value(),
+          item.version,
+          item.lease.value()};
 }
 
 struct Scan::Iterator::Pages {
@@ -234,7 +239,20 @@ std::uint64_t Client::put(std::string_view key, std::string_view value,
                           const WriteOptions& options) {
   kv::Put command{key, value};
   if (options.if_revision) command.if_revision = Revision(*options.if_revision);
-  const auto outcome = usable().client->execute(command, call_of(options.timeout)).get();
+  client::Client& client = *usable().client;
+  client::Outcome outcome;
+  if (options.lease == 0 && !options.ttl) {
+    outcome = client.execute(command, call_of(options.timeout)).get();
+  } else {
+    const kv::Step step{.kind = kv::Step::Kind::put,
+                        .keys = {key},
+                        .value = value,
+                        .lease = LeaseId(options.lease),
+                        .ttl_ms = options.ttl ? milliseconds_of(*options.ttl) : 0};
+    const std::string bytes = value_or_throw(client::KeyWrite{step, command.if_revision}.encode(),
+                                             context_of("put", key));
+    outcome = client::key_outcome(bytes, client.commit(bytes, call_of(options.timeout)).get());
+  }
   if (!outcome.ok()) throw_outcome(outcome, "put", key);
   return outcome.revision.value();
 }
@@ -261,7 +279,8 @@ Entry Client::entry(std::string_view key, const ReadOptions& options) {
   const client::Outcome outcome = usable().read(key, options, true);
   if (!outcome.ok()) throw_outcome(outcome, "get", key);
   return {std::string(key),       std::string(outcome.value.view()), outcome.revision.value(),
-          outcome.height.value(), outcome.created.value(),           outcome.version};
+          outcome.height.value(), outcome.created.value(),           outcome.version,
+          outcome.lease.value()};
 }
 
 Scan Client::scan(std::string_view prefix, const ScanOptions& options) {

@@ -22,24 +22,12 @@
 #include <utility>
 #include <vector>
 
+#include "paxledger/coordination.hpp"
 #include "paxledger/errors.hpp"
 #include "paxledger/transaction.hpp"
 
 #pragma GCC visibility push(default)
 namespace paxledger {
-
-// A put or a remove that took effect.
-struct Change {
-  std::string key;
-  std::string value;
-  std::uint64_t revision = 0;
-  bool deleted = false;
-  std::chrono::system_clock::time_point time;  // when the leader proposed it, by its clock
-  std::string user;                            // empty in a cluster without keys
-  std::uint64_t created = 0;                   // as in Entry
-  std::uint64_t version = 0;
-  std::uint64_t height = 0;  // of its block
-};
 
 enum class Consistency : std::uint8_t {
   linearizable,  // sees every write that was acknowledged before the call
@@ -67,6 +55,9 @@ struct WriteOptions {
   // Only if the key has this revision. For put, 0 means: only if it does not exist.
   std::optional<std::uint64_t> if_revision{};
   std::optional<std::chrono::duration<double>> timeout{};
+  // Of a put: delete the key when this lease ends; or after this time, unless it is written again.
+  std::uint64_t lease = 0;
+  std::optional<std::chrono::duration<double>> ttl{};
 };
 
 struct ReadOptions {
@@ -222,7 +213,22 @@ class Client {
   void visit_history(const op::Keys& keys, const std::function<void(const Change&)>& visit,
                      const HistoryOptions& options = {});
 
-  // Ends the calls of other threads, and waits at most 250 ms for the cluster to close the session.
+  // Follows the changes of a key or of op::prefix(…). No change after its return is missed.
+  Watch watch(const op::Keys& keys, const WatchOptions& options = {});
+
+  // A lease that this client renews. `ttl` is 0.1 seconds to 365 days.
+  Lease lease(std::chrono::duration<double> ttl, const CallOptions& options = {});
+  // The id of a lease that nobody renews unless asked to.
+  std::uint64_t grant(std::chrono::duration<double> ttl, const CallOptions& options = {});
+  // Throws NotFound.
+  void renew(std::uint64_t lease, const CallOptions& options = {});
+  // Deletes its keys, and returns whether it existed.
+  bool revoke(std::uint64_t lease, const CallOptions& options = {});
+  // Those of this user; for an administrator, all.
+  std::vector<LeaseStatus> leases(const CallOptions& options = {});
+
+  // Ends the calls of other threads, and waits at most 250 ms for the cluster to revoke the
+  // leases of lease() and close the session.
   // Scans that still exist fetch their remaining pages first. Closing twice does nothing.
   // The destructor closes, too.
   void close();

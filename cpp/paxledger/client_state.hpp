@@ -43,6 +43,8 @@ T value_or_throw(Result<T> result, const std::string& context = {}) {
     const std::optional<std::chrono::duration<double>>& timeout);
 [[nodiscard]] kv::Consistency mode_of(Consistency consistency, bool verify);
 [[nodiscard]] std::optional<Revision> revision_of(std::optional<std::uint64_t> revision);
+// Of a time to live. Throws BadRequest.
+[[nodiscard]] std::uint64_t milliseconds_of(std::chrono::duration<double> ttl);
 [[nodiscard]] Entry entry_of(const kv::ScanItem& item, Height height);
 
 }  // namespace paxledger

@@ -29,7 +29,11 @@ std::string encode(const op::Branches& branches) {
                           options.reverse,
                           options.keys_only,
                           options.count,
-                          options.limit.value_or(kv::kNoLimit)};
+                          options.limit.value_or(kv::kNoLimit),
+                          LeaseId(options.lease),
+                          options.ttl ? milliseconds_of(*options.ttl) : 0};
+      if (options.lease != 0 && options.ttl)
+        throw BadRequest("a put takes a lease or a ttl, not both");
       steps == &branches.then ? writer.then(step) : writer.otherwise(step);
     }
   }
@@ -56,7 +60,9 @@ Change change_of(const kv::PastChange& change) {
           change.user,
           change.created.value(),
           change.version,
-          change.height.value()};
+          change.height.value(),
+          change.lease.value(),
+          change.expired};
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 //                              .otherwise = {op::get("owner")}});
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -25,6 +26,7 @@ struct Entry {
   // 0 after a `ledger` read, and from nodes of version 0.1.
   std::uint64_t created = 0;
   std::uint64_t version = 0;
+  std::uint64_t lease = 0;  // 0: none
 };
 
 namespace op {
@@ -45,7 +47,7 @@ inline Keys range(std::string start, std::string stop) {
 
 // Of a range, it must hold for each key. Without a key, numbers are 0 and no value compares.
 struct Condition {
-  enum class Target : std::uint8_t { value = 1, revision, created, version, count };
+  enum class Target : std::uint8_t { value = 1, revision, created, version, count, lease };
   enum class Relation : std::uint8_t { equal = 1, unequal, less, at_most, greater, at_least };
   Target target;
   Relation relation;
@@ -103,6 +105,9 @@ inline Subject<std::uint64_t> version(Keys keys) {
 inline Subject<std::uint64_t> count(Keys keys) {
   return {Condition::Target::count, std::move(keys)};
 }
+inline Subject<std::uint64_t> lease(Keys keys) {
+  return {Condition::Target::lease, std::move(keys)};
+}
 inline Condition exists(Keys keys) {
   return count(std::move(keys)) > 0;
 }
@@ -128,6 +133,9 @@ struct Options {
   bool keys_only = false;
   bool count = false;  // count all keys of the range, also beyond the limit
   std::optional<std::uint32_t> limit{};
+  // Of a put, as in WriteOptions.
+  std::uint64_t lease = 0;
+  std::optional<std::chrono::duration<double>> ttl{};
 };
 
 struct Operation {

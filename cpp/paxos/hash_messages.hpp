@@ -18,10 +18,11 @@ inline void hash_into(StateHasher& hasher, const Head& head) {
 }
 inline void hash_into(StateHasher& hasher, const Heartbeat& heartbeat) {
   const auto& [promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-               disputed, disk_full, snapshot, versions, data_bytes_max, seen] = heartbeat;
-  // The engine keeps the last three, and hashes them there.
+               disputed, disk_full, snapshot, versions, data_bytes_max, seen, is_watched] =
+      heartbeat;
+  // The engine keeps the versions, the limit and the sighting, and hashes them there.
   hasher.add(promised, leading, hears_leader, leader, non_voting, head, confirmed, repairing,
-             disputed, disk_full, snapshot);
+             disputed, disk_full, snapshot, is_watched);
 }
 inline void hash_into(StateHasher& hasher, const AcceptedValue& accepted) {
   const auto& [slot, ballot, value] = accepted;

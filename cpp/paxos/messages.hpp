@@ -65,6 +65,7 @@ struct Heartbeat {
   Versions versions;
   std::uint64_t data_bytes_max = 0;  // the sender's limit; 0: none, or not said
   Sighting seen;                     // of the receiver
+  bool is_watched = false;           // clients of the sender wait for changes
 };
 
 // Asks whether the sender may run for leader, before it spends a ballot (Raft thesis §9.6). The

@@ -54,7 +54,7 @@ void put(Packer& out, const kv::PastPage& page) {
   put_place(out, page.next);
   out.array(page.changes.size());
   for (const kv::PastChange& change : page.changes) {
-    out.array(8);
+    out.array(10);
     out.bytes(change.key.view());
     out.bytes(change.value.value_or(SharedBytes()).view());
     out.id(change.revision);
@@ -63,18 +63,44 @@ void put(Packer& out, const kv::PastPage& page) {
     out.id(change.height);
     out.number(change.time.microseconds());
     out.bytes(change.user);
+    out.id(change.lease);
+    out.boolean(change.expired);
   }
 }
 
 kv::PastPage get_past_page(Unpacker& in) {
   kv::PastPage page{.next = get_place(in)};
   for (std::size_t left = in.array(); left > 0 && !in.failed(); --left) {
-    in.array_of(8);
-    kv::PastChange& change = page.changes.emplace_back(kv::PastChange{
-        in.bytes(), in.bytes(), in.position<Revision>(), in.position<Revision>(), in.number(),
-        in.position<Height>(), Timestamp(in.number()), std::string(in.bytes_view())});
+    in.array_of(10);
+    kv::PastChange& change = page.changes.emplace_back(
+        kv::PastChange{in.bytes(), in.bytes(), in.position<Revision>(), in.position<Revision>(),
+                       in.number(), in.position<Height>(), Timestamp(in.number()),
+                       std::string(in.bytes_view()), in.id<LeaseId>(), in.boolean()});
     if (change.version == 0) change.value.reset();
   }
+  return page;
+}
+
+void put(Packer& out, const kv::ChangeQuery& query) {
+  out.bytes(query.range.from);
+  out.bytes(query.range.to);
+  put_place(out, query.from);
+  out.boolean(query.previous);
+}
+
+kv::ChangeQuery get_change_query(Unpacker& in) {
+  return {
+      {std::string(in.bytes_view()), std::string(in.bytes_view())}, get_place(in), in.boolean()};
+}
+
+void put(Packer& out, const kv::ChangePage& page) {
+  out.bytes(page.changes.view());
+  put_place(out, page.next);
+}
+
+kv::ChangePage get_change_page(Unpacker& in) {
+  kv::ChangePage page{in.bytes(), get_place(in).value_or(kv::PastPlace())};
+  if (page.next.revision == Revision(0)) in.fail("the next place");
   return page;
 }
 

@@ -1,8 +1,10 @@
-// The fields of the requests and replies for the past (docs/reference/client-protocol.md).
+// The fields of the requests and replies for the past and for watches
+// (docs/reference/client-protocol.md).
 #pragma once
 
 #include <optional>
 
+#include "kv/change_page.hpp"
 #include "kv/past.hpp"
 #include "wire/pack.hpp"
 #include "wire/unpack.hpp"
@@ -20,5 +22,13 @@ void put(Packer& out, const kv::PastQuery& query);
 inline constexpr std::size_t kPastPageFields = 2;
 void put(Packer& out, const kv::PastPage& page);
 [[nodiscard]] kv::PastPage get_past_page(Unpacker& in);
+
+inline constexpr std::size_t kChangeQueryFields = 4;
+void put(Packer& out, const kv::ChangeQuery& query);
+[[nodiscard]] kv::ChangeQuery get_change_query(Unpacker& in);
+
+inline constexpr std::size_t kChangePageFields = 2;
+void put(Packer& out, const kv::ChangePage& page);
+[[nodiscard]] kv::ChangePage get_change_page(Unpacker& in);
 
 }  // namespace paxledger::wire

@@ -15,13 +15,16 @@ enum class RequestKind : std::uint8_t {
   view = 7,
   history = 8,
   chain_with_outcomes = 9,
+  watch = 10,
+  leases = 11,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,
   scan = 2,
   chain = 3,
   history = 4,
-  chain_with_outcomes = 5
+  chain_with_outcomes = 5,
+  changes = 6,
 };
 
 }  // namespace paxledger::wire

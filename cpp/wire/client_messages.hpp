@@ -10,8 +10,10 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "kv/change_page.hpp"
 #include "kv/consistency.hpp"
 #include "kv/entry.hpp"
+#include "kv/lease_list.hpp"
 #include "kv/past.hpp"
 
 namespace paxledger::wire {
@@ -71,6 +73,21 @@ struct HistoryRequest {
   std::uint32_t budget_ms = 0;
   kv::PastQuery query;
 };
+// Waits up to `wait_ms` for changes. An answer without any is linearizable.
+struct WatchRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::ChangeQuery query;
+  std::uint32_t wait_ms = 0;
+};
+
+// Linearizable. The value of the reply is a kv::LeasePage.
+struct LeasesRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::LeaseQuery query;
+};
+
 // Queries or controls the node itself. `argument` and the reply are JSON. Actions: "status",
 // "queue", "verify", "fault" and "faults".
 struct AdminRequest {
@@ -80,10 +97,12 @@ struct AdminRequest {
   std::string argument;
 };
 
-using ClientRequest = std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest,
-                                   AdminRequest, ProveRequest, ViewRequest, HistoryRequest>;
+using ClientRequest =
+    std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest, ProveRequest,
+                 ViewRequest, HistoryRequest, WatchRequest, LeasesRequest>;
 
-// Answers Execute, Get, View, Prove and Admin (`value` is its JSON), and any request that failed.
+// Answers Execute, Get, View, Prove, Leases and Admin (`value` is its JSON), and any request that
+// failed.
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;
@@ -114,6 +133,12 @@ struct HistoryReply {
   kv::PastPage page;
 };
 
-using ClientReply = std::variant<ValueReply, ScanReply, ChainReply, HistoryReply>;
+struct ChangesReply {
+  std::uint64_t id = 0;
+  Height height;
+  kv::ChangePage page;
+};
+
+using ClientReply = std::variant<ValueReply, ScanReply, ChainReply, HistoryReply, ChangesReply>;
 
 }  // namespace paxledger::wire

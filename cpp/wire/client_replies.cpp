@@ -94,6 +94,15 @@ void put(Packer& out, const HistoryReply& m) {
   wire::put(out, m.page);
 }
 
+void put(Packer& out, const ChangesReply& m) {
+  begin(out, ReplyKind::changes, 1 + kChangePageFields, m.id);
+  out.id(m.height);
+  wire::put(out, m.page);
+}
+
+std::size_t size_bound(const ChangesReply& m) {
+  return kReplyFixedBytes + m.page.changes.size() + m.page.next.key.size();
+}
 std::size_t size_bound(const ValueReply& m) {
   return kReplyFixedBytes + m.value.size() + shortened(m.message).size();
 }
@@ -106,7 +115,7 @@ std::size_t size_bound(const ChainReply& m) {
 std::size_t size_bound(const HistoryReply& m) {
   std::size_t bytes = kReplyFixedBytes + (m.page.next ? m.page.next->key.size() : 0);
   for (const kv::PastChange& change : m.page.changes) {
-    bytes += 2 * kReplyItemBytes + change.key.size() + change.user.size() +
+    bytes += 3 * kReplyItemBytes + change.key.size() + change.user.size() +
              (change.value ? change.value->size() : 0);
   }
   return bytes;
@@ -179,6 +188,9 @@ ClientReply get_reply(Unpacker& in) {
     case ReplyKind::history:
       arity(1 + kPastPageFields);
       return HistoryReply{id, in.position<Height>(), get_past_page(in)};
+    case ReplyKind::changes:
+      arity(1 + kChangePageFields);
+      return ChangesReply{id, in.position<Height>(), get_change_page(in)};
   }
   in.fail("a known kind of reply");
   return ValueReply{};

@@ -69,6 +69,17 @@ void put(Packer& out, const HistoryRequest& m) {
   begin(out, RequestKind::history, kPastQueryFields, m.id, m.budget_ms);
   wire::put(out, m.query);
 }
+void put(Packer& out, const WatchRequest& m) {
+  begin(out, RequestKind::watch, kChangeQueryFields + 1, m.id, m.budget_ms);
+  wire::put(out, m.query);
+  out.number(m.wait_ms);
+}
+void put(Packer& out, const LeasesRequest& m) {
+  begin(out, RequestKind::leases, 3, m.id, m.budget_ms);
+  out.id(m.query.first);
+  out.number(m.query.count_max);
+  out.number(m.query.keys_max);
+}
 void put(Packer& out, const AdminRequest& m) {
   begin(out, RequestKind::admin, 2, m.id, m.budget_ms);
   out.text(m.action);
@@ -96,6 +107,13 @@ std::size_t size_bound(const ViewRequest& m) {
 std::size_t size_bound(const HistoryRequest& m) {
   return 2 * kRequestFixedBytes + m.query.range.from.size() + m.query.range.to.size() +
          (m.query.from ? m.query.from->key.size() : 0);
+}
+std::size_t size_bound(const WatchRequest& m) {
+  return kRequestFixedBytes + m.query.range.from.size() + m.query.range.to.size() +
+         (m.query.from ? m.query.from->key.size() : 0);
+}
+std::size_t size_bound(const LeasesRequest& /*m*/) {
+  return kRequestFixedBytes;
 }
 std::size_t size_bound(const AdminRequest& m) {
   return kRequestFixedBytes + m.action.size() + m.argument.size();
@@ -125,12 +143,22 @@ std::optional<Error> check(const ExecuteRequest& m) {
 std::optional<Error> check(const GetRequest& m) {
   return check_key(m.key, false);
 }
+std::optional<Error> check_count(std::uint32_t count_max) {
+  if (count_max >= 1 && count_max <= kScanCountMax) return std::nullopt;
+  return Error{ErrorCode::bad_request, "count_max is " + std::to_string(count_max) +
+                                           "; expected 1 to " + std::to_string(kScanCountMax)};
+}
+std::optional<Error> check_bounds(const kv::KeyRange& range,
+                                  const std::optional<kv::PastPlace>& from) {
+  const std::size_t longest =
+      std::max({range.from.size(), range.to.size(), from ? from->key.size() : 0});
+  if (longest <= kv::kKeyBytesMax + 1) return std::nullopt;
+  return Error{ErrorCode::too_large, "a bound of the range is longer than any key"};
+}
 std::optional<Error> check(const ScanRequest& m) {
   if (auto wrong = check_key(m.prefix, true)) return wrong;
   if (auto wrong = check_key(m.after, true)) return wrong;
-  if (m.count_max >= 1 && m.count_max <= kScanCountMax) return std::nullopt;
-  return Error{ErrorCode::bad_request, "count_max is " + std::to_string(m.count_max) +
-                                           "; expected 1 to " + std::to_string(kScanCountMax)};
+  return check_count(m.count_max);
 }
 std::optional<Error> check(const ProveRequest& m) {
   // The range of one key ends with that key and a zero byte.
@@ -147,16 +175,19 @@ std::optional<Error> check(const ViewRequest& m) {
 }
 std::optional<Error> check(const HistoryRequest& m) {
   const auto& [range, from, time, after, count_max, is_lookup] = m.query;
-  if (std::max({range.from.size(), range.to.size(), from ? from->key.size() : 0}) >
-      kv::kKeyBytesMax + 1) {
-    return Error{ErrorCode::too_large, "a bound of the range is longer than any key"};
-  }
+  if (auto wrong = check_bounds(range, from)) return wrong;
   if (is_lookup && (range.from.empty() || !range.is_one_key())) {
     return Error{ErrorCode::bad_request, "a lookup is for one key"};
   }
-  if (count_max >= 1 && count_max <= kScanCountMax) return std::nullopt;
-  return Error{ErrorCode::bad_request, "count_max is " + std::to_string(count_max) +
-                                           "; expected 1 to " + std::to_string(kScanCountMax)};
+  return check_count(count_max);
+}
+std::optional<Error> check(const WatchRequest& m) {
+  if (m.query.from && m.query.from->revision == Revision(0))
+    return Error{ErrorCode::bad_request, "the first revision is 1"};
+  return check_bounds(m.query.range, m.query.from);
+}
+std::optional<Error> check(const LeasesRequest& m) {
+  return check_count(m.query.count_max);
 }
 std::optional<Error> check(const ChainRequest& /*m*/) {
   return std::nullopt;
@@ -209,6 +240,15 @@ ClientRequest get_request(Unpacker& in) {
     case RequestKind::history:
       arity(kPastQueryFields);
       return HistoryRequest{id, budget_ms, get_past_query(in)};
+    case RequestKind::watch:
+      arity(kChangeQueryFields + 1);
+      return WatchRequest{id, budget_ms, get_change_query(in), in.integer<std::uint32_t>()};
+    case RequestKind::leases:
+      arity(3);
+      return LeasesRequest{
+          id,
+          budget_ms,
+          {in.id<LeaseId>(), in.integer<std::uint32_t>(), in.integer<std::uint32_t>()}};
     case RequestKind::chain:
     case RequestKind::chain_with_outcomes: {
       arity(2);

@@ -46,6 +46,7 @@ bool add_tail(Heartbeat& m, std::string_view bytes) {
   m.versions = {in.id<Version>(), in.id<Version>(), in.id<Version>(), in.id<Version>()};
   m.data_bytes_max = in.number<std::uint64_t>();
   m.seen = {in.id<Incarnation>(), in.id<Epoch>(), in.number<std::uint64_t>()};
+  m.is_watched = !in.empty() && in.number<std::uint8_t>() != 0;
   return !in.failed();
 }
 

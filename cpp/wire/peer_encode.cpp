@@ -84,7 +84,7 @@ void put(Packer& out, const Heartbeat& m) {
   out.id(m.snapshot);
 }
 bool has_tail(const Heartbeat& m) {
-  return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != Sighting();
+  return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != Sighting() || m.is_watched;
 }
 
 ForwardReply tail_of(const Heartbeat& m) {
@@ -95,6 +95,7 @@ ForwardReply tail_of(const Heartbeat& m) {
   append_le(bytes, m.seen.incarnation.value());
   append_le(bytes, m.seen.epoch.value());
   append_le(bytes, m.seen.log_position);
+  if (m.is_watched) bytes += '\1';
   return {.id = kHeartbeatTailId, .value = SharedBytes(std::move(bytes))};
 }
 

@@ -19,6 +19,7 @@ from paxledger.errors import (
     CorruptionError,
     Error,
     ForkedError,
+    LockLost,
     NoQuorum,
     NotFound,
     Overloaded,
@@ -35,15 +36,27 @@ from paxledger.errors import (
     VerificationError,
 )
 from paxledger.faults import Fault, LinkEffect
+from paxledger.leases import AsyncLease, Lease, LeaseStatus
+from paxledger.locks import AsyncElection, AsyncLock, Election, Lock
 from paxledger.operations import Checkpoint, Entry, Key
 from paxledger.status import ClusterStatus, NodeStatus
+from paxledger.subscriptions import AsyncMessage, AsyncSubscription, Message, Subscription
+from paxledger.topics import AsyncTopic, Topic
 from paxledger.transactions import AsyncTransaction, Transaction
+from paxledger.watches import AsyncWatch, Watch
 
 __version__ = _core.__version__
 
 __all__ = [
     "AsyncClient",
+    "AsyncElection",
+    "AsyncLease",
+    "AsyncLock",
+    "AsyncMessage",
+    "AsyncSubscription",
+    "AsyncTopic",
     "AsyncTransaction",
+    "AsyncWatch",
     "BadRequest",
     "BaseCluster",
     "Block",
@@ -61,12 +74,18 @@ __all__ = [
     "ConfigurationError",
     "Conflict",
     "CorruptionError",
+    "Election",
     "Entry",
     "Error",
     "Fault",
     "ForkedError",
     "Key",
+    "Lease",
+    "LeaseStatus",
     "LinkEffect",
+    "Lock",
+    "LockLost",
+    "Message",
     "NoQuorum",
     "NodeStatus",
     "NotFound",
@@ -80,11 +99,14 @@ __all__ = [
     "Repairing",
     "SessionExpired",
     "ShuttingDown",
+    "Subscription",
     "Timeout",
     "TooLarge",
+    "Topic",
     "Transaction",
     "Unauthorized",
     "UnsupportedType",
     "VerificationError",
+    "Watch",
     "op",
 ]

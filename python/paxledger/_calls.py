@@ -46,7 +46,8 @@ class Outcome(NamedTuple):
         message: Why it failed; of a put that succeeded, why there is no receipt.
         leader: Whom the node that failed it takes for the leader, or 0.
         unknown: Whether a write that failed may have happened nevertheless.
-        details: Of an entry, `created` and `version`; of a range, the number of its keys.
+        details: Of an entry, `created` and `version`; of a range, the number of its keys; then a
+            lease.
     """
 
     code: int
@@ -56,11 +57,11 @@ class Outcome(NamedTuple):
     message: str
     leader: int
     unknown: bool
-    details: tuple[int, int, int] = (0, 0, 0)
+    details: tuple[int, int, int, int] = (0, 0, 0, 0)
 
 
 # A put that succeeded is only its revision, which is also its result.
-RawOutcome = int | tuple[int, Any, int, int, str, int, bool, tuple[int, int, int]]
+RawOutcome = int | tuple[int, Any, int, int, str, int, bool, tuple[int, int, int, int]]
 
 
 class Call(Generic[T]):

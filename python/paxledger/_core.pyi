@@ -14,18 +14,24 @@ __all__: list[str] = [
     "Client",
     "CompletionQueue",
     "ErrorCode",
+    "Hold",
+    "KnownRetention",
     "LocalCluster",
+    "Member",
     "Operation",
     "PutSource",
     "ReadMode",
     "Simulation",
     "Spool",
+    "Watch",
     "assess",
     "await_waiters",
+    "check_name",
     "decode_outcomes",
     "decode_results",
     "draw_plan",
     "encode_transaction",
+    "own_name",
     "plan_of_case",
     "random_fault_kinds",
     "read_configuration",
@@ -75,13 +81,13 @@ class Operation:
         """
     def outcome(
         self,
-    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int]]:
+    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int, int]]:
         """
         What the call came to. ValueError before its end.
         """
     def result(
         self,
-    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int]]:
+    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int, int]]:
         """
         Waits, and returns what the call came to.
         """
@@ -98,7 +104,9 @@ class CompletionQueue:
     def drain(
         self,
     ) -> list[
-        tuple[int, int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int]]]
+        tuple[
+            int, int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int, int]]
+        ]
     ]:
         """
         All (token, outcome) that have come in.
@@ -116,9 +124,9 @@ class Spool:
         """
         Whether pop() may be called; or whether all pages have arrived.
         """
-    def pop(self) -> list[tuple[bytes, bytes, int, int, int]] | None:
+    def pop(self) -> list[tuple[bytes, bytes, int, int, int, int]] | None:
         """
-        [(key, value, revision, created, version)]; None after the last page.
+        [(key, value, revision, created, version, lease)]; None after the last page.
         """
 
 class PutSource:
@@ -232,6 +240,9 @@ class Client:
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
+    def grant(
+        self, ttl_ms: int, timeout: float = -1.0, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
     def history(
         self,
         start: bytes,
@@ -242,6 +253,9 @@ class Client:
         timeout: float = -1.0,
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def leases(
+        self, first: int, timeout: float = -1.0, queue: CompletionQueue | None = None
     ) -> Operation | int: ...
     def member_keys(
         self, timeout: float = -1.0, queue: CompletionQueue | None = None
@@ -275,6 +289,12 @@ class Client:
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
+    def renew(
+        self, lease: int, timeout: float = -1.0, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
+    def revoke(
+        self, lease: int, timeout: float = -1.0, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
     def scan(
         self,
         prefix: bytes,
@@ -298,8 +318,96 @@ class Client:
         """
         The trusted keys and the newest checkpoint, as texts.
         """
+    def write_key(
+        self,
+        key: bytes,
+        value: bytes | None,
+        revision: int | None,
+        lease: int,
+        ttl_ms: int,
+        guard: tuple[bytes, int] | None,
+        receipt: os.PathLike[str] | str | bytes | None,
+        timeout: float = -1.0,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
     @property
     def closed(self) -> bool: ...
+    @property
+    def forked(self) -> bool: ...
+
+class Watch:
+    """
+    cpp/client/watch.hpp.
+    """
+    def __init__(
+        self,
+        client: Client,
+        start: bytes,
+        stop: bytes,
+        after: int | None,
+        initial: bool,
+        previous: bool,
+        timeout: float,
+        endpoint: int,
+    ) -> None: ...
+    def close(self) -> None: ...
+    def pop(self) -> typing.Any:
+        """
+        ([(entry, deleted, expired, previous)], is_initial, is_cut), or None.
+        """
+    def start(self, queue: CompletionQueue | None = None) -> Operation | int: ...
+    def through(self) -> int | None: ...
+    def when_ready(self, queue: CompletionQueue | None = None) -> Operation | int: ...
+
+class KnownRetention:
+    def __init__(self) -> None: ...
+
+class Member:
+    def __init__(self, topic: bytes, group: bytes, ttl_ms: int, skips_old: bool) -> None: ...
+
+class Hold:
+    """
+    cpp/client/hold.hpp.
+    """
+    def __init__(self, client: Client) -> None: ...
+    def claim(self) -> tuple[bytes, int, int, bytes, int, bytes, int]:
+        """
+        The fields of recipes::Claim.
+        """
+    def consume(
+        self,
+        member: Member,
+        only_joins: bool,
+        patience: float | None,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def ending(self) -> str | None: ...
+    def forget(self) -> None: ...
+    def grant(
+        self, ttl_ms: int, timeout: float, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
+    def left(self) -> float: ...
+    def lock(
+        self,
+        name: bytes,
+        value: bytes,
+        ttl_ms: int,
+        patience: float | None,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def publish(
+        self,
+        topic: bytes,
+        value: bytes,
+        known: KnownRetention,
+        timeout: float,
+        queue: CompletionQueue | None = None,
+    ) -> Operation | int: ...
+    def release(self, queue: CompletionQueue | None = None) -> Operation | int: ...
+    def retain(
+        self, topic: bytes, keep: int, keep_for_ms: int, queue: CompletionQueue | None = None
+    ) -> Operation | int: ...
+    def when_ended(self, queue: CompletionQueue | None = None) -> Operation | int: ...
     @property
     def forked(self) -> bool: ...
 
@@ -383,6 +491,7 @@ def await_waiters(seconds: float) -> bool:
     Forbids waits to other threads, and waits for theirs; whether none is left.
     """
 
+def check_name(what: str, name: bytes) -> None: ...
 def decode_outcomes(outcomes: bytes) -> list[tuple[str, int, int, bool, str, bool, str]]:
     """
     [(result, revision, changes, repeated, user, succeeded, text)].
@@ -400,11 +509,18 @@ def draw_plan(seed: int) -> str:
 
 def encode_transaction(
     when: collections.abc.Sequence[tuple[int, int, str, str | None, int, str]],
-    then: collections.abc.Sequence[tuple[int, str, str | None, str, bool, bool, bool, bool, int]],
+    then: collections.abc.Sequence[
+        tuple[int, str, str | None, str, bool, bool, bool, bool, int, int, int, bool]
+    ],
     otherwise: collections.abc.Sequence[
-        tuple[int, str, str | None, str, bool, bool, bool, bool, int]
+        tuple[int, str, str | None, str, bool, bool, bool, bool, int, int, int, bool]
     ],
 ) -> bytes: ...
+def own_name() -> bytes:
+    """
+    Host and process, as JSON.
+    """
+
 def plan_of_case(text: str) -> str:
     """
     The plan in a saved case of any version, as JSON.

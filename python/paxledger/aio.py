@@ -10,12 +10,15 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from types import TracebackType
 
 from paxledger import _core, transactions
-from paxledger._calls import Call, Key, RawOutcome, T
+from paxledger._calls import Call, Key, Outcome, RawOutcome, T
 from paxledger._connection import Connection
+from paxledger._waits import Wait
 from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
 from paxledger.codecs import Codec
+from paxledger.coordination import CoordinatesAsync
 from paxledger.entries import Change, Entry
+from paxledger.holds import Held
 from paxledger.many_keys import HistoryCursor
 from paxledger.operations import Asynchronous
 from paxledger.transactions import AsyncTransaction
@@ -32,23 +35,47 @@ class LoopBridge:
         self._connection = connection
         self._queue = _core.CompletionQueue()
         # Like an asyncio.Semaphore, which would take a tenth of the time of a put.
-        self.free = connection.pending_max
+        self._free = connection.pending_max
         self._waiting: deque[asyncio.Future[None]] = deque()  # empty while any is free
         self._pending: dict[int, asyncio.Future[RawOutcome]] = {}
         self._ended: deque[tuple[int, RawOutcome]] = deque()  # taken from the queue
+        self._waits: set[int] = set()  # pending, but not counted
+        self._is_reading = True
         loop.add_reader(self._queue.fileno(), self.complete)
 
-    def start(self, call: Call[T]) -> asyncio.Future[RawOutcome]:
-        """Start a call that has taken one of `free`, or has had its `turn`."""
-        try:
-            token = call.start(self._queue)
-        except BaseException:
-            self._release(1)
-            raise
-        future = self._pending[token] = self._loop.create_future()
-        return future
+    async def run(self, call: Call[T]) -> T:
+        """Start a call when it is its turn, and wait for the result."""
+        while True:
+            if self._free:
+                self._free -= 1
+            else:
+                await self._turn()
+            try:
+                token = call.start(self._queue)
+            except BaseException:
+                self._release(1)
+                raise
+            future = self._pending[token] = self._loop.create_future()
+            result = call.result(await future)
+            if not isinstance(result, Call):
+                return result
+            call = result
 
-    async def turn(self) -> None:
+    async def wait(self, wait: Wait) -> Outcome | None:
+        """Run what may last for long. It takes no turn, so that it keeps no request waiting."""
+        token = wait.start(self._queue)
+        self._waits.add(token)
+        future = self._pending[token] = self._loop.create_future()
+        if not self._is_reading:  # the client has closed
+            self._is_reading = True
+            self._loop.add_reader(self._queue.fileno(), self.complete)
+        try:
+            await asyncio.wait([future], timeout=wait.seconds)
+            return Outcome(*future.result()) if future.done() else None
+        finally:
+            self._pending.pop(token, None)
+
+    async def _turn(self) -> None:
         """Wait until another call may be pending."""
         turn = self._loop.create_future()
         self._waiting.append(turn)
@@ -60,10 +87,10 @@ class LoopBridge:
             raise
 
     def _release(self, count: int) -> None:
-        self.free += count
-        while self.free and self._waiting:
+        self._free += count
+        while self._free and self._waiting:
             if not (turn := self._waiting.popleft()).done():
-                self.free -= 1
+                self._free -= 1
                 turn.set_result(None)
 
     def complete(self) -> None:
@@ -71,7 +98,10 @@ class LoopBridge:
         ended = self._queue.drain()
         self._ended.extend(ended)
         try:
-            self._release(len(ended))
+            waits = len(self._waits)
+            if waits:
+                self._waits.difference_update(token for token, _ in ended)
+            self._release(len(ended) - waits + len(self._waits))
             while self._ended:
                 token, outcome = self._ended.popleft()
                 future = self._pending.pop(token, None)
@@ -82,10 +112,11 @@ class LoopBridge:
             if self._ended:  # Ctrl-C interrupted it
                 self._loop.call_soon(self.complete)
         if not self._pending and self._connection.closed:
+            self._is_reading = False
             self._loop.remove_reader(self._queue.fileno())
 
 
-class AsyncClient(Asynchronous):
+class AsyncClient(Asynchronous, CoordinatesAsync):
     """A client for asyncio, with the operations of `Client` as coroutines.
 
     Cancelling a coroutine, as `asyncio.wait_for` does, ends the waiting but not the request: the
@@ -127,24 +158,21 @@ class AsyncClient(Asynchronous):
         )
         self._bridges: dict[asyncio.AbstractEventLoop, LoopBridge] = {}
 
+    def _new_bridge(self, loop: asyncio.AbstractEventLoop) -> LoopBridge:
+        for other in list(self._bridges):
+            if other.is_closed():
+                self._bridges.pop(other, None)
+        bridge = self._bridges[loop] = LoopBridge(loop, self._connection)
+        return bridge
+
+    async def _wait(self, wait: Wait) -> Outcome | None:
+        loop = asyncio.get_running_loop()
+        return await (self._bridges.get(loop) or self._new_bridge(loop)).wait(wait)
+
     async def _run(self, call: Call[T]) -> T:
         self._connection.core.check()
         loop = asyncio.get_running_loop()
-        bridge = self._bridges.get(loop)
-        if bridge is None:
-            for other in list(self._bridges):
-                if other.is_closed():
-                    self._bridges.pop(other, None)
-            bridge = self._bridges[loop] = LoopBridge(loop, self._connection)
-        while True:
-            if bridge.free:
-                bridge.free -= 1
-            else:
-                await bridge.turn()
-            result = call.result(await bridge.start(call))
-            if not isinstance(result, Call):
-                return result
-            call = result
+        return await (self._bridges.get(loop) or self._new_bridge(loop)).run(call)
 
     async def scan(
         self,
@@ -209,12 +237,13 @@ class AsyncClient(Asynchronous):
         function: Callable[[AsyncTransaction], Awaitable[T]],
         *,
         retry_for: float = 30.0,
+        guard: Held | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> T:
         """Run a coroutine function as a serializable transaction; see `Client.transact`."""
         result: T = await transactions.run_async(
-            self, function, self._choose(codec), timeout, retry_for
+            self, function, self._choose(codec), timeout, retry_for, guard
         )
         return result
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
@@ -50,14 +51,17 @@ class Operation:
 
     Attributes:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
-            "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version" or
-            "transaction"; "refused" for an invalid command, which changed nothing.
+            "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
+            "transaction", "grant_lease", "renew_leases", "revoke_lease" or "expire_leases";
+            "refused" for an invalid command, which changed nothing.
         key: The key, if there is one.
-        value: The new value, if there is one; or the encoded voters, checkpoint or transaction.
+        value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
+            ids of leases.
         session: The session of the client.
         sequence: The number of the request within the session.
         argument: The expected revision (compare_and_put, remove), the life of a session in ms,
-            the epoch that a change of the members ends, or the revision or version to raise to.
+            the epoch that a change of the members ends, the revision or version to raise to, the
+            time to live of a new lease in ms, or the lease to revoke.
         receipt: Whether the client asked for a receipt.
         outcome: What became of it; None if the node does not know.
 
@@ -111,7 +115,10 @@ class Operation:
             return f"{self.kind}({', '.join(str(node) for node, _ in voters)})"
         if self.kind == "checkpoint":
             return f"{self.kind}({int.from_bytes(self.value[8:16], 'little')})"  # its height
-        if self.kind.startswith("raise_"):
+        if self.kind.endswith("_leases"):
+            ids = [str(each) for (each,) in struct.iter_unpack("<Q", self.value)]
+            return f"{self.kind}({', '.join(ids[:8])}{', …' if len(ids) > 8 else ''})"
+        if self.kind.startswith("raise_") or self.kind.endswith("_lease"):
             return f"{self.kind}({self.argument})"
         parts = [_short(each) for each in (self.key, self.value) if each]
         return f"{self.kind}({', '.join(parts)}{', receipt=True' if self.receipt else ''})"

@@ -14,8 +14,10 @@ from paxledger._connection import Connection
 from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
 from paxledger.codecs import Codec
+from paxledger.coordination import Coordinates
 from paxledger.entries import Change, Entry
 from paxledger.futures import PendingFutures
+from paxledger.holds import Held
 from paxledger.many_keys import HistoryCursor
 from paxledger.operations import Blocking
 from paxledger.transactions import Transaction
@@ -23,7 +25,7 @@ from paxledger.transactions import Transaction
 __all__ = ["Client", "PendingFutures"]
 
 
-class Client(Blocking):
+class Client(Blocking, Coordinates):
     """A client of a cluster.
 
     Any number of threads may use it at once. Ctrl-C ends every wait; the request continues, so the
@@ -198,6 +200,7 @@ class Client(Blocking):
         function: Callable[[Transaction], T],
         *,
         retry_for: float = 30.0,
+        guard: Held | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> T:
@@ -210,6 +213,7 @@ class Client(Blocking):
         Args:
             function: Gets a `Transaction`.
             retry_for: Seconds after which it starts no further attempt.
+            guard: Commit only while this lock is held; else raise LockLost.
             codec: Instead of the client's.
             timeout: Seconds for each request.
 
@@ -224,7 +228,7 @@ class Client(Blocking):
             >>> db.transact(increment, codec="json")
             1
         """
-        return transactions.run(self, function, self._choose(codec), timeout, retry_for)
+        return transactions.run(self, function, self._choose(codec), timeout, retry_for, guard)
 
     def chain(
         self,
@@ -297,7 +301,7 @@ class Client(Blocking):
         """Close the connection. Closing twice does nothing.
 
         Pending requests end with ShuttingDown, or with Timeout if a write was already sent. Waits
-        at most 250 ms for the cluster to close the session.
+        at most 250 ms for the cluster to revoke its leases and locks, and to close the session.
 
         Example:
             >>> other = paxledger.Client(db.endpoints)

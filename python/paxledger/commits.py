@@ -12,7 +12,7 @@ from paxledger.entries import make_entry
 from paxledger.errors import TooLarge
 
 # The numbers and the limit of cpp/kv/transaction.hpp.
-_TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5}
+_TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
 _RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
 _KINDS = {"put": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}
 _NO_LIMIT = (1 << 32) - 1
@@ -69,7 +69,17 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
             value = encode(each, codec, depth + 1)
         flags = each.previous, each.reverse, each.keys_only, counts
         limit = 0 if counts else each.limit or _NO_LIMIT
-        return _KINDS[each.kind], keys.start, keys.stop, value, *flags, limit
+        return (
+            _KINDS[each.kind],
+            keys.start,
+            keys.stop,
+            value,
+            *flags,
+            limit,
+            each.lease,
+            each.ttl_ms,
+            each.numbered,
+        )
 
     return _core.encode_transaction(
         [condition(each) for each in transaction.when],
@@ -89,10 +99,10 @@ def decode(step: op.Operation, result: Any, codec: Codec, revision: int, height:
     if step.kind != "get" and not step.previous:
         return None if step.kind == "put" else count
     reader, entries = _codec_of(step, codec), []
-    for data, value, changed, created, version in found:
+    for data, value, changed, *rest in found:
         key = key_like(step.keys.named, data)
         value = None if step.keys_only else decode_value(reader, key, value)
-        entries.append(make_entry(key, value, changed, height, created, version))
+        entries.append(make_entry(key, value, changed, height, *rest))
     return entries if step.keys.stop is not None else next(iter(entries), None)
 
 

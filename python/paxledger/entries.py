@@ -27,6 +27,7 @@ class Entry(_EntryFields):
         created: The revision of its first put since it was absent.
         version: The number of puts since then. Both are None after a `"ledger"` read, and from
             nodes of version 0.1.
+        lease: The id of its lease, or None.
 
     Example:
         >>> first = db.put("carol", "1")
@@ -38,19 +39,23 @@ class Entry(_EntryFields):
 
     created: int | None = None
     version: int | None = None
+    lease: int | None = None
 
     def __repr__(self) -> str:
-        return f"{super().__repr__()[:-1]}, created={self.created}, version={self.version})"
+        lease = f", lease={self.lease}" if self.lease else ""
+        return f"{super().__repr__()[:-1]}, created={self.created}, version={self.version}{lease})"
 
 
 def make_entry(
-    key: Any, value: Any, revision: int, height: int, created: int, version: int
+    key: Any, value: Any, revision: int, height: int, created: int, version: int, lease: int
 ) -> Entry:
     """Return an entry. A version of 0 is unknown."""
     entry = tuple.__new__(Entry, (key, value, revision, height))
     if version:
         entry.created = created
         entry.version = version
+    if lease:
+        entry.lease = lease
     return entry
 
 
@@ -67,7 +72,10 @@ class Change:
         user: Who sent it; empty in a cluster without keys.
         created: See `Entry`; 0 for a delete.
         version: The same.
-        height: Of its block.
+        height: Of its block. This, `time` and `user` are None from a watch.
+        lease: Of a put, the id of its lease, or None.
+        expired: Whether it is a delete because the time of a lease was up.
+        previous: From a watch with `previous`, the entry that it replaces, if any.
 
     Example:
         >>> _ = db.put("k", "v"), db.delete("k")
@@ -79,8 +87,11 @@ class Change:
     value: Any
     revision: int
     deleted: bool
-    time: datetime
-    user: str
+    time: datetime | None
+    user: str | None
     created: int
     version: int
-    height: int
+    height: int | None
+    lease: int | None = None
+    expired: bool = False
+    previous: Entry | None = None

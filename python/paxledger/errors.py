@@ -45,7 +45,7 @@ class Error(Exception):
 
 
 class NotFound(Error, KeyError):
-    """The key does not exist."""
+    """The key or the lease does not exist."""
 
     code = "not_found"
 
@@ -62,6 +62,12 @@ class CompareFailed(Error):
 
 class Conflict(CompareFailed):
     """`transact` gave up: others kept changing what it read. Nothing was written."""
+
+
+class LockLost(Error):
+    """The lock or message of `guard=` is no longer this client's. Nothing was written."""
+
+    code = "lock_lost"
 
 
 class NoQuorum(Error, ConnectionError):

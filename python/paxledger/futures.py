@@ -15,6 +15,7 @@ from paxledger import _core, transactions
 from paxledger._calls import Call, RawOutcome, T
 from paxledger._connection import Connection
 from paxledger.codecs import Codec
+from paxledger.holds import Held
 from paxledger.operations import Blocking, Futures
 from paxledger.transactions import Transaction
 
@@ -104,6 +105,7 @@ class PendingFutures(Futures):
         function: Callable[[Transaction], T],
         *,
         retry_for: float = 30.0,
+        guard: Held | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
     ) -> Future[T]:
@@ -119,7 +121,9 @@ class PendingFutures(Futures):
 
         def run() -> None:
             try:
-                result = transactions.run(client, function, client._codec, timeout, retry_for)
+                result = transactions.run(
+                    client, function, client._codec, timeout, retry_for, guard
+                )
             except BaseException as failure:
                 future.set_exception(failure)
             else:

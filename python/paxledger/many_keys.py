@@ -33,10 +33,11 @@ from paxledger.codecs import Codec, find_codec
 from paxledger.commits import Commit
 from paxledger.entries import Change, Entry, make_entry
 from paxledger.errors import BadRequest, CodecError, Error, ReceiptError
+from paxledger.holds import Held, guards_of, lock_lost
 
 _HISTORY_PAGE = 1000
-# key, value, revision, created, version
-RawEntry = tuple[bytes, bytes, int, int, int]
+# key, value, revision, created, version, lease
+RawEntry = tuple[bytes, bytes, int, int, int, int]
 
 
 class Pages(NamedTuple):
@@ -52,10 +53,10 @@ class Pages(NamedTuple):
         """Decode a page."""
         entries = []
         height, codec, is_text = self.height, self.codec, isinstance(self.named, str)
-        for data, value, revision, created, version in page:
+        for data, value, revision, created, version, lease in page:
             key = data.decode("utf-8", "surrogateescape") if is_text else data
             decoded = None if codec is None else decode_value(codec, key, value)
-            entries.append(make_entry(key, decoded, revision, height, created, version))
+            entries.append(make_entry(key, decoded, revision, height, created, version, lease))
         return entries
 
 
@@ -94,6 +95,7 @@ class ManyKeys(Caller):
         when: Iterable[op.Condition] = (),
         then: Iterable[op.Operation | op.Count] = (),
         otherwise: Iterable[op.Operation | op.Count] = (),
+        guard: Held | Iterable[Held] | None = None,
         receipt: str | os.PathLike[str] | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
@@ -104,11 +106,14 @@ class ManyKeys(Caller):
             when: Conditions of `paxledger.op`.
             then: Its operations, for when all conditions hold. No key is written twice.
             otherwise: The same, for when one does not.
+            guard: Run it only while this lock is held, or all of these.
             receipt: Save a proof of its writes in this file, if it changes a key.
             codec: Instead of the client's.
             timeout: Seconds; by default the client's.
 
         Raises:
+            LockLost: A guard has failed.
+            NotFound: The lease of a put has ended.
             TooLarge: It exceeds a limit, which the message names.
             Timeout: The outcome is unknown.
             ReceiptError: It ran, but there is no receipt.
@@ -123,6 +128,9 @@ class ManyKeys(Caller):
         """
         chosen = self._choose(codec)
         transaction = op.commit(when=when, then=then, otherwise=otherwise)
+        guards = guards_of(guard)
+        for key, token in guards:
+            transaction = op.commit(when=[op.created(key) == token], then=[transaction])
         data = commits.encode(transaction, chosen)
 
         def finish(outcome: Outcome) -> Commit:
@@ -138,6 +146,10 @@ class ManyKeys(Caller):
             except CodecError as failure:
                 ran = f"the transaction ran at revision {outcome.revision}, but the {failure}"
                 raise CodecError(ran) from failure
+            for key, _ in reversed(guards):
+                if not commit.succeeded:
+                    raise lock_lost(key)
+                commit = commit.results[0]
             return commit
 
         file = None if receipt is None else typed_path(receipt, "receipt").absolute()
@@ -391,10 +403,11 @@ class ManyKeys(Caller):
             page, cursor.place = outcome.value
             cursor.left = 0 if cursor.place is None else cursor.left - len(page)
             changes = []
-            for data, value, revision, time, *rest in page:
+            for data, value, revision, time, user, created, version, height, lease, expired in page:
                 key, deleted = key_like(cursor.named, data), value is None
                 decoded = None if deleted else decode_value(reader, key, value)
                 when = EPOCH + timedelta(microseconds=time)
+                rest = user, created, version, height, lease or None, expired
                 changes.append(Change(key, decoded, revision, deleted, when, *rest))
             return changes
 

@@ -24,6 +24,7 @@ from typing import Any, NoReturn
 from paxledger._calls import U64_MAX, Key, key_bytes, key_range
 from paxledger._connection import whole
 from paxledger.codecs import Codec
+from paxledger.holds import Held, Ttl, lease_and_ttl
 
 __all__ = [
     "Condition",
@@ -34,6 +35,7 @@ __all__ = [
     "delete",
     "exists",
     "get",
+    "lease",
     "missing",
     "put",
     "revision",
@@ -137,6 +139,9 @@ class Operation:
     when: tuple[Condition, ...] = ()
     then: tuple[Operation, ...] = ()
     otherwise: tuple[Operation, ...] = ()
+    lease: int = 0
+    ttl_ms: int = 0
+    numbered: bool = False
 
 
 class Count(Subject):
@@ -222,6 +227,24 @@ def version(
     return Subject("version", _keys(key, prefix, start, stop))
 
 
+def lease(
+    key: Key | None = None,
+    *,
+    prefix: Key | None = None,
+    start: Key | None = None,
+    stop: Key | None = None,
+) -> Subject:
+    """The id of the lease; 0 without one.
+
+    Example:
+        >>> from paxledger import op
+        >>> _ = db.put("k", "v", ttl=60)
+        >>> db.commit(when=[op.lease("k") == 0]).succeeded
+        False
+    """
+    return Subject("lease", _keys(key, prefix, start, stop))
+
+
 def exists(
     key: Key | None = None,
     *,
@@ -273,16 +296,36 @@ def count(prefix: Key = "", *, start: Key | None = None, stop: Key | None = None
 
 
 def put(
-    key: Key, value: Any, *, previous: bool = False, codec: str | Codec | None = None
+    key: Key,
+    value: Any,
+    *,
+    previous: bool = False,
+    lease: Held | int | None = None,
+    ttl: Ttl | None = None,
+    numbered: bool = False,
+    codec: str | Codec | None = None,
 ) -> Operation:
     """Store a value. The result is None; with `previous`, the entry that it replaces, if any.
+
+    `lease` and `ttl` are those of `Client.put`. With `numbered`, the revision of the transaction is
+    appended to the key as 20 digits, so that such keys sort in the order of their puts.
 
     Example:
         >>> from paxledger import op
         >>> db.commit(then=[op.put("a", "1"), op.put("b", "2")]).results
         [None, None]
     """
-    return Operation("put", Keys(key_bytes(key), None, key), value, codec, bool(previous))
+    number, milliseconds = lease_and_ttl(lease, ttl)
+    return Operation(
+        "put",
+        Keys(key_bytes(key), None, key),
+        value,
+        codec,
+        bool(previous),
+        lease=number,
+        ttl_ms=milliseconds,
+        numbered=bool(numbered),
+    )
 
 
 def delete(

@@ -44,6 +44,8 @@ from paxledger.block_reader import BlockReader, ChainPage
 from paxledger.codecs import Codec, find_codec
 from paxledger.entries import Entry, make_entry
 from paxledger.errors import BadRequest, CompareFailed, ReceiptError
+from paxledger.holds import Held, Ttl, guard_of, lease_and_ttl, lock_lost
+from paxledger.leases import LeaseCalls
 from paxledger.many_keys import ManyKeys
 
 __all__ = [
@@ -64,6 +66,7 @@ __all__ = [
 _log = logging.getLogger("paxledger")
 _NOT_FOUND = _core.ErrorCode.not_found.value
 _COMPARE_FAILED = _core.ErrorCode.compare_failed.value
+_GUARD_FAILED = _core.ErrorCode.session_expired.value  # cpp/client/guarded_write.hpp
 
 
 class Checkpoint(NamedTuple):
@@ -110,7 +113,23 @@ class _Put(Call[int]):
         return outcome.revision
 
 
-class Operations(ManyKeys):
+class _LeasedPut(_Put):
+    """One with a lease, a time to live or a guard."""
+
+    lease = (0, 0)
+    guard: tuple[bytes, int] | None = None
+
+    def start(self, queue: _core.CompletionQueue | None = None) -> Any:
+        write = self.stored, self.data, self.expected, *self.lease, self.guard
+        return self.core.write_key(*write, self.receipt, self.timeout, queue)
+
+    def _finish(self, outcome: Outcome) -> int:
+        if outcome.code == _GUARD_FAILED and self.guard is not None:
+            raise lock_lost(self.guard[0])
+        return super()._finish(outcome)
+
+
+class Operations(ManyKeys, LeaseCalls):
     """Reads and writes of one connection with one codec."""
 
     @operation
@@ -120,6 +139,9 @@ class Operations(ManyKeys):
         value: Any,
         *,
         if_revision: int | None = None,
+        ttl: Ttl | None = None,
+        lease: Held | int | None = None,
+        guard: Held | None = None,
         receipt: str | os.PathLike[str] | None = None,
         codec: str | Codec | None = None,
         timeout: float | None = None,
@@ -130,6 +152,9 @@ class Operations(ManyKeys):
             key: 1 to 4,096 bytes.
             value: What the codec takes; at most 2 MiB when encoded.
             if_revision: Only if the key has this revision; 0: only if it does not exist.
+            ttl: Delete the key after so many seconds, unless it is written again before.
+            lease: Instead: delete it when this lease ends.
+            guard: Only while this lock is held.
             receipt: Save a proof of the write in this file, which can be checked without a node.
             codec: Instead of the client's.
             timeout: Seconds; by default the client's.
@@ -139,6 +164,8 @@ class Operations(ManyKeys):
 
         Raises:
             CompareFailed: The key has another revision, which is in `.revision`.
+            LockLost: The guard has failed.
+            NotFound: The lease has ended.
             Timeout: The outcome is unknown.
             ReceiptError: The value was written, but there is no receipt.
             Error: Any other one: nothing was changed.
@@ -150,7 +177,12 @@ class Operations(ManyKeys):
         """
         stored = key_bytes(key)
         data = encode_value(self._codec if codec is None else find_codec(codec), key, value)
-        call = _Put(self._connection.core, key, stored, data)
+        if ttl is None and lease is None and guard is None:
+            call = _Put(self._connection.core, key, stored, data)
+        else:
+            call = _LeasedPut(self._connection.core, key, stored, data)
+            call.lease = lease_and_ttl(lease, ttl)
+            call.guard = None if guard is None else guard_of(guard)
         if if_revision is not None:
             call.expected = whole(if_revision, "if_revision", 0, U64_MAX)
         if timeout is not None:
@@ -161,13 +193,19 @@ class Operations(ManyKeys):
 
     @operation
     def delete(
-        self, key: Key, *, if_revision: int | None = None, timeout: float | None = None
+        self,
+        key: Key,
+        *,
+        if_revision: int | None = None,
+        guard: Held | None = None,
+        timeout: float | None = None,
     ) -> Call[bool]:
         """Delete a key.
 
         Args:
             key: See `put`.
             if_revision: Only if the key has this revision.
+            guard: See `put`.
             timeout: Seconds; by default the client's.
 
         Returns:
@@ -185,13 +223,20 @@ class Operations(ManyKeys):
         """
         expected = 0 if if_revision is None else whole(if_revision, "if_revision", 1, U64_MAX)
 
+        lock = None if guard is None else guard_of(guard)
+
         def finish(outcome: Outcome) -> bool:
+            if outcome.code == _GUARD_FAILED and lock is not None:
+                raise lock_lost(lock[0])
             if outcome.code == _COMPARE_FAILED:
                 raise _compare_failed(outcome, key, expected)
             if outcome.code not in (0, _NOT_FOUND):
                 raise error_from(outcome, "delete", key)
             return outcome.code == 0
 
+        if lock is not None:
+            write = key_bytes(key), None, expected or None, 0, 0, lock, None, timeout_of(timeout)
+            return Call(partial(self._connection.core.write_key, *write), finish)
         remove = self._connection.core.remove
         return Call(partial(remove, key_bytes(key), expected, timeout_of(timeout), -1), finish)
 
@@ -281,7 +326,8 @@ class Operations(ManyKeys):
             if outcome.code:
                 raise error_from(outcome, "get", key)
             value = decode_value(reader, key, outcome.value)
-            return make_entry(key, value, outcome.revision, outcome.height, *outcome.details[:2])
+            created, version, _, lease = outcome.details
+            return make_entry(key, value, outcome.revision, outcome.height, created, version, lease)
 
         return Call(self._read_entry(key, revision, at, verify, consistency, node, timeout), finish)
 

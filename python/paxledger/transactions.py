@@ -21,7 +21,9 @@ from paxledger._connection import seconds
 from paxledger.codecs import Codec, find_codec
 from paxledger.entries import Entry, make_entry
 from paxledger.errors import BadRequest, Conflict, Pruned
+from paxledger.holds import Held, Ttl, lease_and_ttl
 from paxledger.many_keys import Pages, RawEntry
+from paxledger.subscriptions import BaseMessage
 
 _PAUSE_MIN_S = 0.001
 _PAUSE_MAX_S = 0.25
@@ -54,8 +56,13 @@ def _contains(bounds: tuple[bytes, bytes], key: bytes) -> bool:
 class Workspace:
     """What one attempt of a transaction has read and written."""
 
-    def __init__(self, client: Any, codec: Codec, timeout: float | None) -> None:
+    def __init__(
+        self, client: Any, codec: Codec, timeout: float | None, guard: Held | None
+    ) -> None:
         self._client = client
+        self._guards = [] if guard is None else [guard]
+        self._acknowledged: list[BaseMessage] = []
+        self._leases: dict[bytes, dict[str, Any]] = {}  # arguments of op.put
         self._codec = codec
         self._timeout = timeout
         self._revision: int | None = None
@@ -65,9 +72,32 @@ class Workspace:
         self._deleted: list[tuple[bytes, bytes]] = []
         self._has_ended = False
 
-    def put(self, key: Key, value: Any, *, codec: str | Codec | None = None) -> None:
+    def put(
+        self,
+        key: Key,
+        value: Any,
+        *,
+        ttl: Ttl | None = None,
+        lease: Held | int | None = None,
+        codec: str | Codec | None = None,
+    ) -> None:
         """Store a value when the transaction commits. Later reads of it see the value."""
+        lease_and_ttl(lease, ttl)
         self._written[self._key(key)] = encode_value(self._choose(codec), key, value)
+        self._leases[key_bytes(key)] = {"lease": lease, "ttl": ttl}
+
+    def ack(self, message: BaseMessage) -> None:
+        """Acknowledge a message of a group with the writes, so that they happen exactly once.
+
+        If the message is no longer this member's, the transaction raises LockLost.
+        """
+        if not isinstance(message, BaseMessage):
+            raise TypeError(f"ack takes a message, not {type(message).__qualname__}")
+        if not message._claim.key:
+            raise BadRequest("ack takes a message of a group; subscribe with group=")
+        self._key(message._claim.key)
+        if message not in self._acknowledged:
+            self._acknowledged.append(message)
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""
@@ -127,7 +157,7 @@ class Workspace:
         stored = [entry for page in iter(pages.spool.pop, None) for entry in page]
         found = [entry for entry in stored if not self._is_own(entry[0])]
         found += [
-            (key, value, 0, 0, 0)
+            (key, value, 0, 0, 0, 0)
             for key, value in self._written.items()
             if value is not None and _contains((start, stop), key)
         ]
@@ -140,10 +170,10 @@ class Workspace:
         self._scanned.append(op.Condition("count", keys, "==", count))
         self._scanned.append(op.Condition("revision", keys, "<=", pages.revision))
         reader, entries = self._choose(scan.codec), []
-        for data, encoded, revision, created, version in found:
+        for data, encoded, revision, *rest in found:
             key = key_like(scan.keys.named, data)
             value = None if scan.keys_only else decode_value(reader, key, encoded)
-            entries.append(make_entry(key, value, revision, pages.height, created, version))
+            entries.append(make_entry(key, value, revision, pages.height, *rest))
         return entries
 
     def _range_deletes(self) -> Iterator[op.Operation]:
@@ -161,19 +191,25 @@ class Workspace:
     def _commit(self) -> Any:
         """Start the commit. Returns None if there is nothing to write."""
         self._has_ended = True
-        if not self._written and not self._deleted:
+        if not (self._written or self._deleted or self._guards or self._acknowledged):
             return None
         when = [op.revision(key) == (entry[2] if entry else 0) for key, entry in self._read.items()]
         then = [
-            op.delete(key) if value is None else op.put(key, value)
+            op.delete(key) if value is None else op.put(key, value, **self._leases[key])
             for key, value in self._written.items()
         ]
+        then += [step for message in self._acknowledged for step in message._deletes()]
         return self._client.commit(
             when=when + self._scanned,
             then=[*self._range_deletes(), *then],
+            guard=[*self._guards, *self._acknowledged],
             codec="bytes",
             timeout=self._timeout,
         )
+
+    def _committed(self) -> None:
+        for message in self._acknowledged:
+            message._forget()
 
 
 def _outdated(error: Pruned) -> Outdated:
@@ -235,8 +271,10 @@ class AsyncTransaction(Workspace):
         3
     """
 
-    def __init__(self, client: Any, codec: Codec, timeout: float | None) -> None:
-        super().__init__(client, codec, timeout)
+    def __init__(
+        self, client: Any, codec: Codec, timeout: float | None, guard: Held | None
+    ) -> None:
+        super().__init__(client, codec, timeout, guard)
         self._turn = asyncio.Lock()  # reads that are awaited together need one revision
 
     async def get(self, key: Key, default: Any = None, *, codec: str | Codec | None = None) -> Any:
@@ -273,13 +311,14 @@ def run(
     codec: Codec,
     timeout: float | None,
     retry_for: float,
+    guard: Held | None,
 ) -> T:
     """Do what `Client.transact` says, with a client that blocks."""
     attempts = pauses(retry_for)
     while True:
         if pause := next(attempts):
             time.sleep(pause)
-        transaction = Transaction(client, codec, timeout)
+        transaction = Transaction(client, codec, timeout, guard)
         try:
             result = function(transaction)
         except Outdated:
@@ -289,6 +328,7 @@ def run(
             raise TypeError("transact() of this client takes a plain function; use AsyncClient")
         commit = transaction._commit()
         if commit is None or commit.succeeded:
+            transaction._committed()
             return result
 
 
@@ -298,13 +338,14 @@ async def run_async(
     codec: Codec,
     timeout: float | None,
     retry_for: float,
+    guard: Held | None,
 ) -> Any:
     """The same with an `AsyncClient`."""
     attempts = pauses(retry_for)
     while True:
         if pause := next(attempts):
             await asyncio.sleep(pause)
-        transaction = AsyncTransaction(client, codec, timeout)
+        transaction = AsyncTransaction(client, codec, timeout, guard)
         try:
             result = function(transaction)
             if inspect.isawaitable(result):
@@ -313,4 +354,5 @@ async def run_async(
             continue
         commit = transaction._commit()
         if commit is None or (await commit).succeeded:
+            transaction._committed()
             return result

@@ -8,7 +8,15 @@ import pytest
 from typed_input import all_options, run, shell
 
 USAGE, REFUSED, CORRUPT, OTHER = 2, 6, 7, 8
-MAY_BE_EMPTY = {"put value", "scan prefix", "user add --prefix", "history --prefix"}
+MAY_BE_EMPTY = {
+    "put value",
+    "scan prefix",
+    "watch prefix",
+    "publish value",
+    "user add --prefix",
+    "history --prefix",
+}
+MAY_BE_EMPTY |= {"elect value", "elect command", "lock command"}  # arguments of a program too
 # The command refuses an empty one.
 KEYS = {"put key", "get key", "delete key", "delete --prefix", "history key"}
 

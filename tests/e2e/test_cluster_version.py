@@ -7,12 +7,13 @@ import subprocess
 
 import pytest
 
+import paxledger
 from cluster import COMMAND, wait_log
 from cluster_fixtures import SMALL_FILES
 from load import Load, check_kept
 from paxledger import audit
 from plain_client import LOCAL, NOT_FOUND, TOO_LARGE
-from waiting import wait_until
+from waiting import scaled, wait_until
 
 LARGE = random.Random(1).randbytes(2 << 20)
 
@@ -53,6 +54,28 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
     assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == 2
     assert "raise the cluster version to 2" in cluster.command("log").stdout
     assert three.client().put(b"large", LARGE).ok
+
+
+def test_leases_wait_for_the_version_and_watches_do_not(make_cluster):
+    cluster = make_cluster(1, settings=SMALL_FILES + "cluster_version: 1\n").start()
+    with paxledger.Client(cluster.config, timeout=scaled(20)) as db, db.watch("k") as watch:
+        calls = (
+            db.lease,
+            db.lock("l").acquire,
+            lambda: db.put("ttl", "", ttl=60),
+            lambda: db.topic("t").publish(""),
+            lambda: db.topic("t").subscribe("group"),
+        )
+        for call in calls:
+            with pytest.raises(paxledger.Error, match="needs cluster version 2.*node 1 holds it"):
+                call()
+        assert "needs cluster version 2" in cluster.command("lock", "l").stderr
+        assert db.put("k", "") == watch.next(scaled(20)).revision == 1
+        cluster.stop()
+        cluster.config.write_text(cluster.yaml(True, SMALL_FILES), encoding="utf-8")
+        cluster.start()
+        assert all(call() for call in calls)
+        assert db.put("k", "") == watch.next(scaled(20)).revision
 
 
 def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):

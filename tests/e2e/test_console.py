@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
+import paxledger
 from cluster import Cluster
 from console import OpenConsole
+from waiting import scaled, wait_until
 
 
 def test_it_shows_what_others_do_to_the_cluster(
@@ -101,6 +104,9 @@ def test_other_websites_and_strangers_are_refused(
     answer = console.request(f"{base}/command?{token}", kill)[1]
     assert "can only watch" in json.loads(answer)["error"]
     assert console.request(f"{base}/command?{token}", {"action": "scan"})[0] == 200
+    for action, is_allowed in (("changes", True), ("coordination", True), ("revoke", False)):
+        answer = console.request(f"{base}/command?{token}", {"action": action, "lease": 1})[1]
+        assert ("can only watch" not in answer) == is_allowed
     assert cluster.node(1).running
 
 
@@ -128,6 +134,58 @@ def test_keys_are_counted_and_read_in_pages(
     assert scan(b"b", b"", 7) == ([b"b%d" % number for number in range(7)], False, 7, True)
     keys, more, count, counted_all = scan(b"b", b"", 1)
     assert (keys, more, count, counted_all) == ([b"b0"], True, 7, True)
+
+
+def test_changes_tell_when_to_read_the_keys_again(
+    make_cluster: Callable[..., Cluster], open_console: OpenConsole
+) -> None:
+    cluster = make_cluster(1)
+    assert cluster.command("up").returncode == 0
+    order = open_console(cluster).order
+    assert order("changes", prefix="61") == {"changed": True, "revision": 0}
+    order("put", key="62", value="")
+    assert order("changes", prefix="61", after=0) == {"changed": False, "revision": 1}
+    order("put", key="6161", value="")
+    assert order("changes", prefix="61", after=1) == {"changed": True, "revision": 2}
+    assert order("changes", after=99) == {"changed": True, "revision": 2}, "of an earlier cluster"
+
+
+def test_leases_locks_and_topics_are_listed(
+    make_cluster: Callable[..., Cluster], open_console: OpenConsole
+) -> None:
+    cluster = make_cluster(1)
+    assert cluster.command("up").returncode == 0
+    order, nothing = open_console(cluster).order, {"leases": [], "locks": [], "topics": []}
+    assert order("coordination") == {**nothing, "more": False}
+    with ThreadPoolExecutor() as pool, paxledger.Client(cluster.config, codec="str") as db:
+        db.topic("t").publish("v")
+        db.topic("t").subscribe("g").close()
+        first, second = (db.election("l", ttl=600).lead(name) for name in "12")
+        assert first.acquire()
+        acquired = pool.submit(second.acquire, scaled(60))
+        wait_until("the second one waits", lambda: db.count("l#") == 2)
+
+        answer, key = order("coordination"), str(first.key).encode().hex()
+        lock = {"name": "6c", "holder": "31", "token": first.token, "lease": first.lease}
+        assert answer["locks"] == [{**lock, "waiting": 1, "waiters": ["32"]}]
+        group = {"name": "67", "backlog": 1, "open": 0}
+        assert answer["topics"] == [{"name": "74", "messages": 1, "groups": [group]}]
+        lease = answer["leases"][0]
+        assert 0 < lease.pop("left_ms") <= lease.pop("ttl_ms") == 600_000
+        assert lease == {"lease": first.lease, "owner": "", "key_count": 1, "keys": [key]}
+        assert order("get", key=key)["lease"] == order("scan")["entries"][0]["lease"] == first.lease
+        assert order("coordination", prefix="78") == {**nothing, "more": False}
+
+        assert [order("revoke", lease=first.lease)["found"] for _ in range(2)] == [True, False]
+        assert acquired.result()
+        for _ in range(20):
+            db.grant(600)
+        answer = order("coordination")
+        assert (len(answer["leases"]), answer["more"]) == (20, True)
+
+        db.put("x", "v", ttl=0.1)
+        wait_until("the key expires", lambda: "x" not in db)
+        assert [each["kind"] for each in order("history", key="78")["changes"]] == ["expire", "put"]
 
 
 def test_a_port_in_use_is_named(cluster: Cluster, open_console: OpenConsole) -> None:

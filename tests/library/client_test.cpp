@@ -64,6 +64,47 @@ TEST(InstalledClient, CommitsAndTellsTheHistory) {
   EXPECT_EQ(db.history(op::prefix("t/"), {.after = won.revision}).size(), 2U);
 }
 
+TEST(InstalledClient, WatchesAndResumes) {
+  namespace op = paxledger::op;
+  Client db("cluster.yaml");
+  const std::uint64_t first = db.put("w/a", "1");
+  paxledger::Watch watch = db.watch(op::prefix("w/"), {.initial = true, .previous = true});
+  const paxledger::Commit both = db.commit({.then = {op::put("w/b", "2"), op::remove("w/a")}});
+  EXPECT_EQ(watch.next(30s).value().value, "1");
+  const std::vector<paxledger::Change> batch = watch.next_batch(30s);
+  ASSERT_EQ(batch.size(), 2U);
+  EXPECT_TRUE(batch[0].deleted);
+  EXPECT_EQ(batch[0].previous.value().value, "1");
+  EXPECT_EQ(watch.revision(), both.revision);
+  EXPECT_FALSE(watch.next(0s));
+  EXPECT_EQ(db.watch("w/b", {.after = first}).next(30s).value().revision, both.revision);
+  EXPECT_THROW(db.watch("w/b", {.after = both.revision + 1000}), BadRequest);
+  const std::jthread closer([&watch] { watch.close(); });
+  EXPECT_THROW(watch.next(), paxledger::ClosedError);
+}
+
+TEST(InstalledClient, KeepsKeysForAsLongAsTheirLeases) {
+  Client db("cluster.yaml");
+  paxledger::Watch watch = db.watch("l/brief");
+  {
+    const paxledger::Lease lease = db.lease(60s);
+    db.put("l/held", "v", {.lease = lease.id()});
+    EXPECT_EQ(db.entry("l/held").lease, lease.id());
+    EXPECT_THAT(db.leases().at(0).keys, testing::ElementsAre("l/held"));
+    EXPECT_GT(lease.remaining(), 0s);
+  }
+  EXPECT_EQ(db.get("l/held"), std::nullopt);
+  db.put("l/brief", "v", {.ttl = 100ms});
+  EXPECT_FALSE(watch.next(30s).value().deleted);
+  EXPECT_TRUE(watch.next(30s).value().expired);
+
+  const paxledger::Lease revoked = db.lease(1s);
+  db.revoke(revoked.id());
+  EXPECT_TRUE(revoked.wait_lost(30s));
+  EXPECT_THROW(db.renew(revoked.id()), paxledger::NotFound);
+  EXPECT_THROW(db.grant(0s), BadRequest);
+}
+
 TEST(InstalledClient, RunsATransactionAgainIfAKeyAppearsInItsRange) {
   Client db("cluster.yaml");
   int runs = 0;

@@ -296,7 +296,7 @@ def text() -> str:
     sections: dict[str, Any] = {
         "keys": keys_text(),
         "state": tree_digest(TREE),
-        "entries": [vars(entry) for entry in TREE],
+        "entries": [{k: v for k, v in vars(entry).items() if k != "lease"} for entry in TREE],
         "ranges": list(range_cases()),
         "consistency": list(consistency_cases()),
         "notes": list(note_cases()),

@@ -8,15 +8,18 @@ import re
 import shutil
 import signal
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Locator, Page, expect, sync_playwright
+from playwright.sync_api import Browser, Locator, Page, Route, expect, sync_playwright
 
+import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
 from console import Console, OpenConsole
+from paxledger import op
 from waiting import scaled, wait_until
 
 pytestmark = pytest.mark.long
@@ -72,6 +75,12 @@ def page(console: Console, open_page: OpenPage) -> Page:
     return open_page(console.url)
 
 
+@pytest.fixture
+def db(cluster: Cluster) -> Iterator[paxledger.Client]:
+    with paxledger.Client(cluster.config, codec="str", timeout=scaled(20)) as client:
+        yield client
+
+
 def wait_faults(cluster: Cluster, **expected: object) -> None:
     """Waits until `paxledger fault list` says so. Links are given as {(from, to): fault}."""
 
@@ -108,6 +117,11 @@ def open_block(page: Page, key: str) -> Locator:
     places = [field.bounding_box() or {} for field in detail.locator("dd").all()]
     assert all(above["y"] + above["height"] <= below["y"] for above, below in pairwise(places))
     return detail
+
+
+def open_coordination(page: Page) -> Locator:
+    button(page, "Locks, topics, leases").click()
+    return page.locator(".coordination")
 
 
 def test_the_menu_of_a_node(cluster: Cluster, page: Page) -> None:
@@ -354,6 +368,125 @@ def test_a_key_shows_its_versions_and_their_difference(cluster: Cluster, page: P
     expect(open_block(page, "other")).to_contain_text("revision 3, 2 keys")
 
 
+@pytest.mark.parametrize("cluster", [1], indirect=True)  # a new leader would cause a scan
+def test_the_keys_follow_by_watch(db: paxledger.Client, page: Page) -> None:
+    sent: list[Any] = []
+    page.on("request", lambda request: sent.append(request.post_data_json or {}))
+    rows = page.locator(".data td button")
+
+    def await_polls(number: int) -> None:
+        for _ in range(number):
+            page.wait_for_event("request", lambda request: '"after":' in (request.post_data or ""))
+
+    page.get_by_label("Key").fill("a/")
+    db.put("a/1", "v")
+    expect(rows).to_have_text(["a/1"])
+    await_polls(2)
+    rows.click()  # a clicked row does not stop the list
+    sent.clear()
+    db.put("other", "v")
+    await_polls(2)
+    assert "scan" not in [command.get("action") for command in sent]
+    db.commit(then=[op.delete("a/1"), op.put("a/2", "v")])
+    expect(rows).to_have_text(["a/2"])
+
+
+def test_nodes_without_watches_and_leases(
+    db: paxledger.Client, console: Console, open_page: OpenPage
+) -> None:
+    def refuse(route: Route) -> None:
+        if (route.request.post_data_json or {})["action"] in ("changes", "coordination"):
+            route.fulfill(json={"error": "unknown request"})
+        else:
+            route.fallback()
+
+    page = open_page("about:blank")
+    page.route("**/command", refuse)
+    page.goto(console.url)
+    for keys in ("a", "ab"):
+        db.put(keys[-1], "v")
+        expect(page.locator(".data td button")).to_have_text(list(keys))
+    expect(open_coordination(page).get_by_role("alert")).to_have_text("unknown request")
+
+
+def test_a_lease_runs_down_and_is_revoked(db: paxledger.Client, page: Page) -> None:
+    sheet = open_coordination(page)
+    expect(sheet.get_by_text("There are no leases.")).to_be_visible()
+    lease, other = db.grant(100), db.grant(3 * 86400)
+    db.commit(then=[op.put(f"<i>{number}", "v", lease=lease) for number in range(5)])
+    first, second = (sheet.locator(".leases tbody tr").nth(index) for index in range(2))
+    expect(first).to_contain_text(f"{lease}<i>0, <i>1, <i>2, 2 more")
+    expect(first).to_contain_text(re.compile(r"\D\d\d\.\d s of 100 s"))
+    expect(first).not_to_have_text(first.text_content() or "")
+    expect(second).to_contain_text("3.0 d of 3 d")
+    button(first, "Revoke").click()
+    assert db.count() == 5
+    button(first, "Confirm").click()
+    expect(sheet.locator(".leases td:first-child")).to_have_text([str(other)])
+    assert db.count() == 0
+
+
+def test_locks_show_who_holds_and_who_waits(db: paxledger.Client, page: Page) -> None:
+    election, cells = db.election("<b>job", ttl=600), open_coordination(page).locator(".locks td")
+    first, second = election.lead("<img src=x>"), election.lead("web-2")
+    with ThreadPoolExecutor() as pool, first:
+        acquired = pool.submit(second.acquire, scaled(60))
+        expect(cells).to_have_text(["<b>job", "<img src=x>", str(first.token), "web-2"])
+    assert acquired.result()
+    expect(cells).to_have_text(["<b>job", "web-2", str(second.token), "nobody"])
+    second.release()
+    expect(page.get_by_text("Nobody holds a lock.")).to_be_visible()
+
+
+def test_topics_show_their_groups(db: paxledger.Client, page: Page) -> None:
+    orders, sheet = db.topic("orders"), open_coordination(page)
+    for topic in (orders, orders, orders, db.topic("<b>news")):
+        topic.publish("v")
+    with orders.subscribe("billing", ttl=600) as billing, orders.subscribe("<i>mail"):
+        message, cells = next(billing), sheet.locator(".topics td")
+        groups = ["orders", "3", "<i>mail", "3", "0", "", "", "billing", "2"]
+        expect(cells).to_have_text(["<b>news", "1", "", "", "", *groups, "1"])
+        message.ack()
+        sheet.get_by_label("Prefix").fill("ord")
+        expect(cells).to_have_text([*groups, "0"])
+
+
+def test_a_key_with_a_lease_is_shown_and_verified(db: paxledger.Client, page: Page) -> None:
+    lease, proof = db.grant(600), page.locator(".proof")
+    db.put("held", "v", lease=lease)
+    page.get_by_role("cell", name=f"lease {lease} · 1").click()
+    expect(page.locator(".data output")).to_have_text(f"held, revision 1, lease {lease}")
+    button(page, "Verify").click()
+    expect(proof).to_contain_text(f"held is “v”, revision 1It has lease {lease}.")
+    page.keyboard.press("Escape")
+    page.get_by_label("Key").fill("hel")  # its proof has only the hash of the lease and the value
+    button(page, "Verify").click()
+    expect(proof.locator("h3")).to_have_text("hel does not exist")
+
+
+def test_blocks_and_the_history_tell_of_leases(db: paxledger.Client, page: Page) -> None:
+    lease = db.grant(600)
+    db.renew(lease)
+    puts = [op.put("a", "v", lease=lease, numbered=True), op.put("code", "4711", ttl=0.1)]
+    db.commit(when=[op.lease("a") == 0], then=puts)
+    db.revoke(lease)
+    wait_until("the key expires", lambda: "code" not in db)
+    detail = open_block(page, "code")
+    expect(detail).to_contain_text("expire lease")
+    expect(page.locator(".version td:nth-child(2)")).to_have_text(["expired", "4711"])
+    texts: dict[str, str | re.Pattern[str]] = {
+        "grant_lease": "grant a lease for 600000 ms",
+        "renew_leases": f"renew lease {lease}",
+        "transaction": re.compile(rf'lease.* a<revision> "v" with lease {lease}.* for 100 ms'),
+        "revoke_lease": f"revoke lease {lease}",
+    }
+    button(page, "Close block").click()
+    heights = {each.kind: block.height for block in db.chain() for each in block.operations}
+    for kind, text in texts.items():
+        page.locator(".chain > ol b").get_by_text(str(heights[kind]), exact=True).click()
+        expect(detail).to_contain_text(text)
+
+
 def test_the_console_starts_anew(
     cluster: Cluster, console: Console, open_console: OpenConsole, page: Page
 ) -> None:
@@ -449,7 +582,9 @@ def test_an_audience_only_watches(cluster: Cluster, console: Console, open_page:
     cluster.command("fault", "kill", 2)
     expect(node(page, 2)).to_contain_text("Killed")
     expect(page.locator("svg [role=button], [role=switch]")).to_have_count(0)
-    expect(page.get_by_text(re.compile("^(Put|Delete|Heal everything)$"))).to_have_count(0)
+    cluster.json("put", "b", "1", "--ttl", "600s")
+    expect(open_coordination(page).locator(".bar")).to_be_visible()
+    expect(page.get_by_text(re.compile("^(Put|Delete|Heal everything|Revoke)$"))).to_have_count(0)
 
 
 def test_two_pages_show_the_same(console: Console, page: Page, open_page: OpenPage) -> None:

@@ -41,7 +41,12 @@ def test_the_example_of_the_guide_needs_nothing_but_the_installation(
 
 def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefix: Path) -> None:
     headers = sorted((prefix / "include").rglob("*.*"))
-    assert [each.name for each in headers] == ["client.hpp", "errors.hpp", "transaction.hpp"]
+    assert [each.name for each in headers] == [
+        "client.hpp",
+        "coordination.hpp",
+        "errors.hpp",
+        "transaction.hpp",
+    ]
     text = "".join(each.read_text(encoding="utf-8") for each in headers)
     own = {f'"paxledger/{each.name}"' for each in headers}
     assert set(re.findall(r"#include (?!<\w+>)(.*)", text)) < own
@@ -54,7 +59,7 @@ def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefi
     assert needed - {"c", "m", "gcc_s", "stdc++"} == {"zmq", "sodium", "crypto", "yaml-cpp"}
     symbols = output("nm", "--dynamic", "--defined-only", "--demangle", library)
     assert "paxledger::Client::put(" in symbols
-    assert not re.findall(r" recv$|paxledger::[a-z]+::.*", symbols, re.M)
+    assert not re.findall(r" recv$|paxledger::(?!op::)[a-z]+::.*", symbols, re.M)
 
 
 @pytest.mark.slow  # it compiles GoogleMock's headers

@@ -43,6 +43,12 @@ def run(*command: object, cwd: Path) -> str:
     [
         ("phonebook", [r"\d+ puts and \d+ gets in .* every get saw the last put", r"\d{7}_netid"]),
         ("async_pipeline", [r"256 at a time: +[\d,]+ puts/s", r"10,000 items are stored"]),
+        ("feature_flags", [r"starts with \{'dark_mode': False\}", "saw all 20 changes, in order"]),
+        ("job_queue", [r"crashes", r"took attempt \d", r"20 jobs, 3 crashes: the total is 210"]),
+        (
+            "service_registry",
+            [r"web-3 joined", r"web-1 left", r"web-2 expired", r"still there: web-3\n"],
+        ),
         (
             "chain_audit",
             [
@@ -97,6 +103,12 @@ def test_a_notebook_is_stored_with_nothing_that_viewers_remove(notebook: Path) -
         assert not re.search(
             r"<(svg|img|script|iframe|style(?! scoped))", data.get("text/html", "")
         )
+
+
+def test_the_text_about_locks_names_what_its_outputs_show() -> None:
+    stored = (ROOT / "examples/08_a_lock_is_not_enough.ipynb").read_text(encoding="utf-8")
+    assert re.findall(r"The balance is (\d+)", stored) == ["110", "150"]
+    assert "Alice expires" in stored and "Alice gets LockLost: the lock" in stored
 
 
 def test_the_text_about_consensus_names_what_its_outputs_show() -> None:

@@ -116,6 +116,16 @@ def test_a_node_killed_by_hand_shows_in_the_result(lab_cluster: Cluster) -> None
     found.plot().draw_without_rendering()
 
 
+@pytest.mark.parametrize("writes", ["watch", "lease", "lock", "message"])
+def test_workloads_that_coordinate_leave_no_lease(lab_cluster: Cluster, writes: Any) -> None:
+    lab_cluster.start()
+    load = lab.Workload(writes=writes, reads=0, keys=2, concurrency=4, timeout=scaled(10))
+    done = lab.run(lab_cluster, load, duration=0.5).operations
+    assert set(zip(done["kind"], done["outcome"], strict=True)) == {(writes, "ok")}
+    with lab_cluster.client() as db:
+        wait_until("no lease is left", lambda: not db.leases())
+
+
 def test_clients_of_a_minority_get_errors_and_the_others_answers(lab_cluster: Cluster) -> None:
     workloads = [
         lab.Workload(name="minority", nodes=[1], reads=0, concurrency=2, timeout=0.5),

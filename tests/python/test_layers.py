@@ -12,7 +12,8 @@ PACKAGE = ROOT / "python/paxledger"
 # From low to high.
 LAYERS = (
     "_core errors _paths programs ports audit compat codecs display status chain _connection "
-    "_calls entries block_reader op commits many_keys transactions operations "
+    "_calls _waits entries holds leases locks watches block_reader op subscriptions topics "
+    "coordination commits many_keys transactions operations "
     "futures client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
 ).split()
 

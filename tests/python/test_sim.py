@@ -46,6 +46,16 @@ def test_neither_steps_nor_records_change_a_run() -> None:
     assert pieces.outcome == whole.outcome
 
 
+def test_watchers_and_workers_take_part_and_pass_under_faults() -> None:
+    outcomes = []
+    for more in ({}, {"watchers": 2}, {"workers": 6}):
+        world = sim.World(seed=5, clients=sim.Clients(**more), faults="all", events=False)
+        world.run(until=5.0)
+        assert world.finish() == "passed"
+        outcomes.append(world.outcome)
+    assert outcomes[0] != outcomes[1] != outcomes[2] != outcomes[0]
+
+
 def test_a_result_a_sweep_and_the_trace_count_the_same() -> None:
     settings: dict[str, Any] = {"nodes": 5, "duration": 5.0}
     settings["schedule"] = every(2, "kill leader", duration=0.5)

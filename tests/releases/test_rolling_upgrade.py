@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import paxledger
 from cluster import DAEMON, ROOT, wait_log
 from load import Load, check_kept
 from plain_client import TOO_LARGE
@@ -128,6 +129,46 @@ def test_a_new_client_works_with_an_old_cluster(make_cluster, old):
     cluster.node(3).start().wait_ready()
     assert [change["value"] for change in cluster.json("history", "k")["changes"]] == ["v"]
     assert "a transaction needs" in cluster.command("delete", "--prefix", "k").stderr
+
+
+def test_watches_leases_locks_and_topics_arrive_by_a_rolling_upgrade(make_cluster, old):
+    def upgrade(node):
+        assert node.stop() == 0
+        node.daemon = DAEMON
+        node.start().wait_ready()
+
+    cluster = old_cluster(make_cluster, old)
+    with paxledger.Client(cluster.config, timeout=scaled(20)) as db:
+        revisions = [db.put("k", "old")]
+        for call in (lambda: db.watch("k"), db.lease, db.leases, db.lock("l").acquire):
+            with pytest.raises(paxledger.Error, match=r"needs Paxledger 0\.2 or later"):
+                call()
+
+        upgrade(cluster.node(3))
+        watch = db.watch("k", after=0)
+        for call in (db.lease, db.lock("l").acquire, lambda: db.topic("t").publish("")):
+            with pytest.raises(paxledger.Error, match="needs cluster version 2.*older program"):
+                call()
+        for node in cluster.nodes[:2]:
+            revisions.append(db.put("k", "mixed"))
+            upgrade(node)
+        for node in cluster.nodes:
+            node.wait_status("has version 2", lambda status: status["versions"]["cluster"] == 2)
+
+        with db.lock("l") as lock, db.topic("t").subscribe("group") as subscription:
+            revisions.append(db.put("k", "new", ttl=0.1, guard=lock))
+            assert db.topic("t").publish("") == subscription.next(scaled(20)).revision
+        assert [watch.next(scaled(20)).revision for _ in revisions] == revisions
+        assert watch.next(scaled(20)).expired
+    cluster.verify()
+
+
+def test_an_old_client_reads_keys_that_have_leases(make_cluster, old):
+    cluster = make_cluster().start()
+    cluster.json("put", "k", "v", "--ttl", "1h")
+    for arguments in (["get", "k"], ["scan"], ["status"], ["log"], ["verify"]):
+        done = old_command(old, cluster, *arguments)
+        assert done.returncode == 0, done
 
 
 def test_an_old_client_works_with_a_new_cluster(make_cluster, old):

@@ -44,6 +44,7 @@ Json outcome_json(const kv::Outcome& outcome, bool is_transaction) {
   if (outcome.choices.size() > 1) {
     json["nested"] = std::vector<bool>(outcome.choices.begin() + 1, outcome.choices.end());
   }
+  if (outcome.lease != kNoLease) json["lease"] = outcome.lease.value();
   if (!outcome.user.empty()) json["user"] = printable(outcome.user, SIZE_MAX);
   return json;
 }
@@ -92,6 +93,8 @@ Rows block_rows(const ledger::Block& block, const client::Outcomes& outcomes,
 
 bool is_housekeeping(std::string_view bytes) {
   const auto command = kv::parse_command(bytes);
+  if (command && command->as<kv::ExpireLeases>() != nullptr) return false;
+  if (command && command->as<kv::RenewLeases>() != nullptr) return true;
   return command && kv::sender_of(command->operation) != kv::Sender::writer &&
          kv::sender_of(command->operation) != kv::Sender::administrator;
 }

@@ -29,6 +29,8 @@ Json change_json(const kv::PastChange& change) {
             {"user", change.user}};
   set_bytes(json, "key", change.key.view());
   json["deleted"] = !change.value;
+  if (change.expired) json["expired"] = true;
+  if (change.lease != kNoLease) json["lease"] = change.lease.value();
   if (change.value) {
     set_bytes(json, "value", change.value->view());
     json.update({{"created", change.created.value()}, {"version", change.version}});
@@ -40,6 +42,7 @@ Json change_json(const kv::PastChange& change) {
 std::vector<std::string> change_row(const kv::PastChange& change,
                                     const HistoryArguments& arguments) {
   constexpr std::string_view kDeleted = "(deleted)";
+  constexpr std::string_view kExpired = "(expired)";
   const auto cell = [&](std::string_view bytes) {
     return arguments.full ? escape(bytes) : shorten(bytes);
   };
@@ -49,9 +52,11 @@ std::vector<std::string> change_row(const kv::PastChange& change,
   std::vector row{std::to_string(change.revision.value()), time,
                   change.user.empty() ? "-" : cell(change.user)};
   if (arguments.prefix) row.push_back(cell(change.key.view()));
-  row.push_back(change.value ? cell(change.value->view()) : std::string(kDeleted));
+  row.push_back(change.value ? cell(change.value->view())
+                             : std::string(change.expired ? kExpired : kDeleted));
   // A value must not pass for a delete.
-  if (change.value && row.back() == kDeleted) row.back().replace(0, 1, "\\x28");
+  if (change.value && (row.back() == kDeleted || row.back() == kExpired))
+    row.back().replace(0, 1, "\\x28");
   return row;
 }
 

@@ -9,6 +9,7 @@
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/streams.hpp"
+#include "client/guarded_write.hpp"
 #include "client/reads.hpp"
 #include "kv/transaction_results.hpp"
 
@@ -25,13 +26,17 @@ struct KeyArguments {
   bool raw = false;
   std::optional<std::string> prefix;
   bool all = false;
+  std::uint64_t lease = 0;
+  std::uint64_t ttl_ms = 0;
+  std::string guard;
 };
 
 // The error of a call for one key.
 Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   Error error = outcome.error();
   const std::string key = shorten(arguments.key);
-  if (outcome.code == ErrorCode::not_found) error.message = key;
+  if (outcome.code == ErrorCode::session_expired) return guard_failed(arguments.guard);
+  if (outcome.code == ErrorCode::not_found && arguments.lease == 0) error.message = key;
   if (outcome.code == ErrorCode::compare_failed) {
     const std::uint64_t revision = outcome.revision.value();
     const std::uint64_t expected = arguments.if_revision.value_or(0);
@@ -42,28 +47,34 @@ Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   return error;
 }
 
-// Reads no more of an endless input than is needed to refuse it.
-Result<std::string> value_of(const KeyArguments& arguments) {
-  if (arguments.value != "-") return arguments.value;
-  auto input = net::InputFile::open(kStandardInput);
-  auto value = input ? input->read(kv::kValueBytesMax + 1) : input.error();
-  if (!value) return Error{ErrorCode::io, value.error().message + "; nothing was written"};
-  if (value->size() <= kv::kValueBytesMax) return value;
-  return Error{ErrorCode::too_large, "the value on standard input is too large: the limit is " +
-                                         format_size(kv::kValueBytesMax)};
+Result<client::ReceiptOutcome> run_key_write(const Connection& connection,
+                                             const KeyArguments& arguments, std::string_view value,
+                                             bool removes) {
+  kv::Put put{arguments.key, value};
+  if (arguments.if_revision) put.if_revision = Revision(*arguments.if_revision);
+  if (arguments.lease == 0 && arguments.ttl_ms == 0 && arguments.guard.empty()) {
+    const kv::Remove remove{arguments.key, put.if_revision.value_or(Revision(0))};
+    return run_write(connection, arguments.receipt, removes ? kv::Operation(remove) : put);
+  }
+  const kv::Step step{.kind = removes ? kv::Step::Kind::remove : kv::Step::Kind::put,
+                      .keys = {arguments.key},
+                      .value = value,
+                      .lease = LeaseId(arguments.lease),
+                      .ttl_ms = arguments.ttl_ms};
+  const auto bytes = client::KeyWrite{step, put.if_revision, guard_of(arguments.guard)}.encode();
+  auto executed =
+      bytes ? run_write(connection, arguments.receipt, kv::Transaction{*bytes}) : bytes.error();
+  if (executed) executed->put = client::key_outcome(*bytes, std::move(executed->put));
+  return executed;
 }
 
 Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arguments,
                            bool removes) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto value = value_of(arguments);
+  const auto value = value_or_input(arguments.value);
   if (!value) return value.error();
-  kv::Put put{arguments.key, *value};
-  if (arguments.if_revision) put.if_revision = Revision(*arguments.if_revision);
-  const kv::Remove remove{arguments.key, Revision(arguments.if_revision.value_or(0))};
-  const auto executed =
-      run_write(*connection, arguments.receipt, removes ? kv::Operation(remove) : put);
+  const auto executed = run_key_write(*connection, arguments, *value, removes);
   if (!executed) return executed.error();
   const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, error_of(arguments, outcome), outcome.outcome_unknown);
@@ -86,12 +97,15 @@ Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments&
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto range = kv::KeyRange::of_prefix(arguments.prefix.value_or(""));
+  kv::TransactionWriter writer;
+  if (const auto guard = guard_of(arguments.guard)) writer.when(*guard);
   const std::string transaction =
-      kv::TransactionWriter().then({kv::Step::Kind::remove, kv::Keys::of(range)}).encode();
+      writer.then({kv::Step::Kind::remove, kv::Keys::of(range)}).encode();
   const client::Outcome outcome = connection->client->commit(transaction).get();
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   const auto result = kv::decode_results(transaction, outcome.value.view());
   if (!result) return result.error();
+  if (!result->succeeded) return guard_failed(arguments.guard);
   const std::uint64_t count = result->results.front().count;
   return print(options,
                {{"deleted", count},
@@ -147,7 +161,7 @@ Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments
   }
   set_bytes(json, "key", arguments.key);
   set_bytes(json, "value", value);
-  add_revisions(json, outcome.revision, outcome.created, outcome.version);
+  add_revisions(json, outcome.revision, outcome.created, outcome.version, outcome.lease);
   json["height"] = outcome.height.value();
   json["consistency"] = arguments.read.consistency;
   if (arguments.read.consistency == "local" && !options.json()) {
@@ -170,6 +184,11 @@ void add_key_commands(CommandLine& line) {
       put_app->add_option("value", keys->value, "The value; - reads standard input")->required());
   put_app->add_option("--if-revision", keys->if_revision,
                       "Only if the key has this revision; 0: only if it does not exist");
+  auto* ttl = add_ttl(*put_app, "--ttl", keys->ttl_ms, "Delete it after this time");
+  put_app->add_option("--lease", keys->lease, "Delete it when this lease ends")
+      ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX).description(""))
+      ->excludes(ttl);
+  add_guard_option(*put_app, keys->guard);
   add_receipt_options(line, *put_app, keys->receipt);
 
   auto* get_app = line.add(line.app, "get", "Read a value",
@@ -201,6 +220,7 @@ void add_key_commands(CommandLine& line) {
       delete_app->add_option("--prefix", keys->prefix, "All keys that start with this, atomically")
           ->excludes(key, if_revision);
   delete_app->add_flag("--all", keys->all, "All keys")->excludes(key, if_revision, prefix);
+  add_guard_option(*delete_app, keys->guard);
 }
 
 }  // namespace paxledger::cli

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "cli/terminal/escape.hpp"
+#include "cli/terminal/format.hpp"
 #include "cli/terminal/streams.hpp"
+#include "recipes/lock.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -46,11 +48,44 @@ void say_verified(const CommonOptions& options, Json& json, Height height,
   std::cerr << fmt::format("verified against the signed checkpoint at height {}\n", height.value());
 }
 
-void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version) {
+void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version,
+                   LeaseId lease) {
   json["revision"] = revision.value();
   if (version == 0) return;
   json["created"] = created.value();
   json["version"] = version;
+  if (lease != kNoLease) json["lease"] = lease.value();
+}
+
+// Reads no more of an endless input than is needed to refuse it.
+Result<std::string> value_or_input(const std::string& argument) {
+  if (argument != "-") return argument;
+  auto input = net::InputFile::open(kStandardInput);
+  auto value = input ? input->read(kv::kValueBytesMax + 1) : input.error();
+  if (!value) return Error{ErrorCode::io, value.error().message + "; nothing was written"};
+  if (value->size() <= kv::kValueBytesMax) return value;
+  return Error{ErrorCode::too_large, "the value on standard input is too large: the limit is " +
+                                         format_size(kv::kValueBytesMax)};
+}
+
+void add_guard_option(CLI::App& app, std::string& key) {
+  app.add_option("--guard", key, "Only while this lock is held: \"$PAXLEDGER_LOCK\"")
+      ->check([](const std::string& text) {
+        const bool is_lock = recipes::lock_queue(text.substr(0, text.find('#'))).contains(text);
+        return is_lock
+                   ? ""
+                   : "expected the key of a lock, which `paxledger lock` puts into $PAXLEDGER_LOCK";
+      });
+}
+
+std::optional<kv::Condition> guard_of(const std::string& key) {
+  if (key.empty()) return std::nullopt;
+  return kv::Condition{kv::Condition::Target::count, kv::Condition::Relation::equal, {key}, 1};
+}
+
+Error guard_failed(const std::string& key) {
+  return {ErrorCode::compare_failed,
+          "the lock " + shorten(key.substr(0, key.find('#'))) + " is lost; nothing was written"};
 }
 
 void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments) {

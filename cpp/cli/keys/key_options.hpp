@@ -29,8 +29,17 @@ void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments
                       const char* revision_help);
 void say_verified(const CommonOptions& options, Json& json, Height height, const std::string& note);
 
-// Adds `revision`; and `created` and `version`, if they are known.
-void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version);
+// Adds `revision`; and `created`, `version` and `lease`, if it has them.
+void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version,
+                   LeaseId lease);
+
+// The argument, or for - standard input. Errors: io, too_large.
+[[nodiscard]] Result<std::string> value_or_input(const std::string& argument);
+
+// --guard: the key of a lock, as `paxledger lock` gives it. The condition is a view into it.
+void add_guard_option(CLI::App& app, std::string& key);
+[[nodiscard]] std::optional<kv::Condition> guard_of(const std::string& key);
+[[nodiscard]] Error guard_failed(const std::string& key);
 
 struct ReceiptArguments {
   std::string file;  // empty: no receipt

@@ -43,7 +43,7 @@ void list_item(const CommonOptions& options, const ScanArguments& arguments,
     Json json;
     set_bytes(json, "key", item.key.view());
     if (!arguments.keys_only) set_bytes(json, "value", item.value.view());
-    add_revisions(json, item.revision, item.created, item.version);
+    add_revisions(json, item.revision, item.created, item.version, item.lease);
     return listing.add_item(json);
   }
   if (arguments.keys_only) return listing.add_text(escape(item.key.view()) + "\n");

@@ -8,6 +8,7 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/keys/transaction_json.hpp"
 #include "cli/terminal/escape.hpp"
+#include "client/guarded_write.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -15,6 +16,7 @@ namespace {
 struct TransactionArguments {
   std::string file{net::kStandardInput};
   ReceiptArguments receipt;
+  std::string guard;
 };
 
 // One line for each step, and for each entry.
@@ -30,7 +32,7 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
       text += result.succeeded ? "transaction succeeded" : "transaction: conditions failed";
       add_result_lines(result, indent + "  ", text);
     } else if (step.kind == Kind::put) {
-      text += "put " + key;
+      text += "put " + key + (step.numbered ? "<revision>" : "");
     } else if (step.keys.to) {
       text += (step.kind == Kind::remove ? "deleted " : "found ") + keys;
     } else {
@@ -61,16 +63,20 @@ Result<std::string> read_transaction(const std::string& path) {
 
 Result<ExitCode> run_transaction(const CommonOptions& options,
                                  const TransactionArguments& arguments) {
-  const auto bytes = read_transaction(arguments.file);
+  auto bytes = read_transaction(arguments.file);
   if (!bytes) return Error{bytes.error().code, bytes.error().message + "; nothing was written"};
+  const auto guard = guard_of(arguments.guard);
+  if (guard) bytes = client::guarded(*guard, *bytes);
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto executed = run_write(*connection, arguments.receipt, kv::Transaction{*bytes});
   if (!executed) return executed.error();
   const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
-  const auto result = kv::decode_results(*bytes, outcome.value.view());
+  auto result = kv::decode_results(*bytes, outcome.value.view());
   if (!result) return result.error();
+  if (guard && !result->succeeded) return guard_failed(arguments.guard);
+  if (guard) result = kv::StepResult(result->results.front());
   Json json = results_json(*result);
   json.update({{"revision", outcome.revision.value()}, {"height", outcome.height.value()}});
   std::string text =
@@ -92,6 +98,7 @@ void add_transaction_command(CommandLine& line) {
   line.add_input(*app, "from", arguments->file,
                  "JSON with when, then and otherwise [standard input]")
       ->default_str("");
+  add_guard_option(*app, arguments->guard);
   add_receipt_options(line, *app, arguments->receipt);
 }
 

@@ -99,12 +99,12 @@ void add_condition(Members& json, kv::TransactionWriter& writer) {
   using Target = kv::Condition::Target;
   using Relation = kv::Condition::Relation;
   json.allow({"key", "prefix", "start", "stop", "is", "value", "revision", "created", "version",
-              "count", "exists"});
+              "count", "lease", "exists"});
   kv::Condition condition{.keys = json.keys()};
   std::string value;
   std::size_t targets = 0;
-  for (const Target target :
-       {Target::value, Target::revision, Target::created, Target::version, Target::count}) {
+  for (const Target target : {Target::value, Target::revision, Target::created, Target::version,
+                              Target::count, Target::lease}) {
     const std::string name(to_string(target));
     if (!json.has(name)) continue;
     ++targets;
@@ -126,7 +126,7 @@ void add_condition(Members& json, kv::TransactionWriter& writer) {
     condition.relation = json.flag("exists") ? Relation::greater : Relation::equal;
   }
   if (targets != 1)
-    json.fail("expected one of value, revision, created, version, count and exists");
+    json.fail("expected one of value, revision, created, version, count, lease and exists");
   condition.value = value;
   writer.when(condition);
 }
@@ -142,8 +142,16 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
     return {Kind::transaction, {}, value = encode_branches(json, depth + 1)};
   }
   if (op == "put") {
-    json.allow({"op", "key", "value", "previous"});
-    return {Kind::put, json.keys(), value = json.bytes("value"), json.flag("previous")};
+    json.allow({"op", "key", "value", "previous", "lease", "ttl_ms", "numbered"});
+    kv::Step put{Kind::put, json.keys(), value = json.bytes("value"), json.flag("previous")};
+    if (json.has("lease")) put.lease = LeaseId(json.number("lease"));
+    if (json.has("ttl_ms")) put.ttl_ms = json.number("ttl_ms");
+    if (json.has("ttl_ms") && !kv::check_ttl(put.ttl_ms))
+      json.fail(kv::check_ttl(put.ttl_ms).error().message);
+    if (json.has("lease") && (json.has("ttl_ms") || put.lease == kNoLease))
+      json.fail(R"(expected either a "lease" above 0 or "ttl_ms")");
+    put.numbered = json.flag("numbered");
+    return put;
   }
   if (op == "delete") {
     json.allow({"op", "key", "prefix", "start", "stop", "previous"});
@@ -202,7 +210,7 @@ Json results_json(const kv::StepResult& transaction) {
       Json& item = items.emplace_back();
       set_bytes(item, "key", entry.key);
       if (!step.keys_only) set_bytes(item, "value", entry.value);
-      add_revisions(item, entry.revision, entry.created, entry.version);
+      add_revisions(item, entry.revision, entry.created, entry.version, entry.lease);
     }
   }
   return {{"succeeded", transaction.succeeded}, {"results", std::move(results)}};

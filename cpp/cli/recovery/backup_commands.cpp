@@ -117,7 +117,7 @@ Result<void> check_unused(const control::LocalCluster& cluster) {
   return check_can_found(configuration, {});
 }
 
-// Sessions, nodes and invitations to join belong to the old cluster.
+// Sessions, leases, nodes and invitations to join belong to the old cluster.
 bool is_restored(const kv::Entry& entry) {
   if (entry.key.starts_with(kv::kUserPrefix)) {
     const auto user = kv::parse_user(entry.value);
@@ -143,10 +143,15 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   }
   const auto summary = check_backup(*file, arguments.keys);
   if (!summary) return summary.error();
+  std::uint64_t left_out = 0;
   const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
     if (auto rewound = file->rewind(); !rewound) return rewound;
     const auto again = read_backup(*file, std::nullopt, [&](const kv::Entry& entry) {
-      return is_restored(entry) ? put(entry.key, entry.value) : Result<void>();
+      const auto found = summary->leases.find(entry.lease);
+      const auto lease =
+          found == summary->leases.end() ? std::nullopt : std::optional(found->second);
+      if (is_left_out(entry, lease)) return ++left_out, Result<void>();
+      return is_restored(entry) ? put(entry, lease) : Result<void>();
     });
     if (!again) return again.error();
     if (again->checkpoint == summary->checkpoint) return {};
@@ -160,9 +165,10 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   if (!name) return name.error();
   Json json = backup_json(*summary, !arguments.keys.empty());
   json["cluster"] = *name;
-  return print(options, json,
-               fmt::format("restored {}. The new cluster {} is running",
-                           backup_text(*summary, !arguments.keys.empty()), *name));
+  std::string text = fmt::format("restored {}. The new cluster {} is running",
+                                 backup_text(*summary, !arguments.keys.empty()), *name);
+  mention_leased_keys(left_out, json, text);
+  return print(options, json, text);
 }
 
 }  // namespace

@@ -116,6 +116,10 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
   if (!entries) return invalid_backup(entries.error().message);
   for (const kv::Entry& entry : *entries) {
     if (!kv::is_system_key(entry.key)) ++summary.keys;
+    if (entry.key.starts_with(kv::kLeasePrefix)) {
+      summary.leases[LeaseId(kv::number_of(entry.key))] =
+          kv::parse_lease(entry.value).value_or(kv::Lease());
+    }
     if (entry.key == kv::kCountersKey && entry.value.size() >= sizeof(std::uint64_t)) {
       summary.revision = Revision(read_le<std::uint64_t>(entry.value, 0));
     }

@@ -6,10 +6,12 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <optional>
 
 #include "base/result.hpp"
 #include "client/spool.hpp"
+#include "kv/leases.hpp"
 #include "kv/tree.hpp"
 #include "ledger/signed_note.hpp"
 #include "net/input_file.hpp"
@@ -19,7 +21,9 @@ namespace paxledger::cli {
 struct BackupSummary {
   ledger::Checkpoint checkpoint;
   std::uint64_t keys = 0;  // without system keys
-  Revision revision;       // of the newest change
+
+  Revision revision;  // of the newest change
+  std::map<LeaseId, kv::Lease> leases;
 };
 
 // Replaces `file`, atomically and durably, by one that only its owner can read. Reads it back

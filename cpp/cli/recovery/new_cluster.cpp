@@ -152,11 +152,16 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   if (done) done = writes.wait_until_left(0);
   if (!done) return done;
   std::uint64_t keys = 0;
-  done = data.copy([&](std::string_view key, std::string_view value) {
+  done = data.copy([&](const kv::Entry& entry, const std::optional<kv::Lease>& lease) {
     if (keys++ % 100 == 0)
       show_progress(fmt::format("writing key {}{}", keys,
                                 data.keys > 0 ? fmt::format(" of {}", data.keys) : ""));
-    return writes.add(kv::Put{key, value});
+    if (!lease) return writes.add(kv::Put{entry.key, entry.value});
+    const kv::Step put{.kind = kv::Step::Kind::put,
+                       .keys = {entry.key},
+                       .value = entry.value,
+                       .ttl_ms = lease->ttl_ms};
+    return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
   });
   return done ? writes.wait_until_left(0) : done;
 }
@@ -269,6 +274,14 @@ Result<void> check_complete(const config::Configuration& configuration) {
 
 std::filesystem::path old_data_folder(const config::Configuration& old) {
   return old.data_dir / ("old-" + old.cluster);
+}
+
+void mention_leased_keys(std::uint64_t count, Json& json, std::string& text) {
+  if (count == 0) return;
+  json["leased_keys_left_out"] = count;
+  text += fmt::format(
+      ". All leases have ended, so {} left out",
+      count == 1 ? "the key that had one is" : fmt::format("the {} keys that had one are", count));
 }
 
 }  // namespace paxledger::cli

@@ -12,12 +12,16 @@
 #include <string_view>
 
 #include "base/result.hpp"
+#include "cli/terminal/json.hpp"
 #include "config/configuration.hpp"
+#include "kv/leases.hpp"
 
 namespace paxledger::cli {
 
 struct EarlierData {
-  using Put = std::function<Result<void>(std::string_view key, std::string_view value)>;
+  // `lease` is that of the entry, if it has one.
+  using Put =
+      std::function<Result<void>(const kv::Entry& entry, const std::optional<kv::Lease>& lease)>;
 
   Revision revision;             // the newest that is known
   std::uint64_t keys = 0;        // to show progress; 0: unknown
@@ -45,5 +49,14 @@ inline constexpr const char* kLowerRevisionsHelp =
 
 // Where `recover` keeps the data that it replaces.
 [[nodiscard]] std::filesystem::path old_data_folder(const config::Configuration& old);
+
+// A key with a time to live gets all of it again. Other leases end with their cluster: nobody
+// could renew them.
+[[nodiscard]] inline bool is_left_out(const kv::Entry& entry,
+                                      const std::optional<kv::Lease>& lease) {
+  return entry.lease != kNoLease && !(lease && lease->is_of_one_key);
+}
+// Adds the number of such keys to the result, unless it is 0.
+void mention_leased_keys(std::uint64_t count, Json& json, std::string& text);
 
 }  // namespace paxledger::cli

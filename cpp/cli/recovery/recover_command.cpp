@@ -181,11 +181,18 @@ Result<Survivor> choose_survivor(const CommonOptions& options, control::LocalClu
                            best->node.value())};
 }
 
-Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::size_t& keys) {
+Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::size_t& keys,
+                       std::size_t& leased_keys) {
   auto cursor = tree.seek("");
   while (const auto entry = cursor.next()) {
     if (kv::is_system_key(entry->key)) continue;
-    if (auto written = put(entry->key, entry->value); !written) return written;
+    const auto lease =
+        entry->lease == kNoLease ? std::nullopt : kv::Leases::find(tree, entry->lease);
+    if (is_left_out(*entry, lease)) {
+      ++leased_keys;
+      continue;
+    }
+    if (auto written = put(*entry, lease); !written) return written;
     ++keys;
   }
   return {};
@@ -224,16 +231,22 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
                              damage.empty() ? "" : ": ", damage)};
   }
   std::size_t keys = 0;
+  std::size_t leased_keys = 0;
   data.revision = state->store().revision();
-  data.copy = [&](const auto& put) { return copy_keys(state->store().tree(), put, keys); };
+  data.copy = [&](const auto& put) {
+    return copy_keys(state->store().tree(), put, keys, leased_keys);
+  };
   const auto name = found_cluster(old, data);
   if (!name) return name.error();
   const auto folder = old_data_folder(old);
-  return print(options, {{"cluster", *name}, {"keys", keys}, {"old", folder.string()}},
-               fmt::format("the new cluster {} has {} keys of node {}. The old data is in {}. Add "
-                           "machines with `paxledger member add`, and users with `paxledger user "
-                           "add`",
-                           *name, keys, survivor->node.value(), folder.string()));
+  Json json{{"cluster", *name}, {"keys", keys}, {"old", folder.string()}};
+  std::string text = fmt::format(
+      "the new cluster {} has {} keys of node {}. The old data is in {}. Add "
+      "machines with `paxledger member add`, and users with `paxledger user "
+      "add`",
+      *name, keys, survivor->node.value(), folder.string());
+  mention_leased_keys(leased_keys, json, text);
+  return print(options, json, text);
 }
 
 }  // namespace

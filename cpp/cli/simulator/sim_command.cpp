@@ -43,6 +43,8 @@ struct SimArguments {
   std::string seeds;  // "7", or "1..1000"; empty: 1
   std::uint64_t jobs = 1;
   std::optional<std::uint32_t> nodes;
+  std::optional<std::uint64_t> watchers;
+  std::optional<std::uint64_t> workers;
   std::optional<double> minutes;  // of the safety phase
   // "all", "none", or a list; as the seed draws them if left out
   std::optional<std::string> faults;
@@ -106,6 +108,10 @@ Result<void> choose_faults(const std::string& text, sim::FaultProfile& faults) {
 Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   sim::Profile& profile = plan.profile;
   if (arguments.nodes) profile.options.nodes = *arguments.nodes;
+  if (arguments.watchers) profile.work.watchers = *arguments.watchers;
+  if (arguments.workers) profile.work.workers = *arguments.workers;
+  if (arguments.workers.value_or(0) > 0 && !profile.faults.versions)
+    profile.options.program_version = kv::kVersionMax;
   if (arguments.minutes) {
     profile.safety_phase = std::chrono::duration_cast<Duration>(
         std::chrono::duration<double, std::ratio<60>>(*arguments.minutes));
@@ -121,6 +127,8 @@ std::string replay_command(const SimArguments& arguments, std::uint64_t seed) {
                                       : "--case " + shell_word(arguments.case_file);
   if (arguments.nodes) text += " --nodes " + std::to_string(*arguments.nodes);
   if (arguments.minutes) text += fmt::format(" --minutes {}", *arguments.minutes);
+  if (arguments.watchers) text += fmt::format(" --watchers {}", *arguments.watchers);
+  if (arguments.workers) text += fmt::format(" --workers {}", *arguments.workers);
   if (arguments.faults) text += " --faults " + *arguments.faults;
   return text;
 }
@@ -430,6 +438,10 @@ void add_sim_command(CommandLine& line) {
   auto* seed = app->add_option("--seed,--seeds", arguments->seeds, "A seed, or A..B");
   app->add_option("--jobs", arguments->jobs, "Parallel processes")->check(CLI::Range(1, 256));
   app->add_option("--nodes", arguments->nodes, "Number of nodes")->check(CLI::Range(1, 9));
+  app->add_option("--watchers", arguments->watchers, "Clients that watch")
+      ->check(CLI::Range(0, 1000));
+  app->add_option("--workers", arguments->workers, "Clients with leases, a lock and a topic")
+      ->check(CLI::Range(0, 1000));
   app->add_option("--minutes", arguments->minutes, "Simulated time under faults")
       ->check(CLI::Range(0.001, 1440.0));
   app->add_option(

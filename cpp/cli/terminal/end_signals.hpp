@@ -3,14 +3,16 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <csignal>
+#include <utility>
 
 namespace paxledger::cli {
 
 class EndSignals {
  public:
-  // To be called before threads are started: they inherit the mask, so that only wait() sees these
-  // signals.
+  // To be called before threads are started: they inherit the mask, so that only this class sees
+  // these signals.
   EndSignals() {
     sigemptyset(&signals_);
     sigaddset(&signals_, SIGINT);
@@ -22,7 +24,16 @@ class EndSignals {
     sigwait(&signals_, &signal);
   }
 
+  // The first of these signals that has come and was not taken, or 0. Neither waits.
+  int arrived() {
+    const timespec at_once{};
+    if (arrived_ == 0) arrived_ = std::max(::sigtimedwait(&signals_, nullptr, &at_once), 0);
+    return arrived_;
+  }
+  int take() { return arrived() == 0 ? 0 : std::exchange(arrived_, 0); }
+
  private:
+  int arrived_ = 0;
   sigset_t signals_{};
 };
 

@@ -54,8 +54,14 @@ export function renderConsole(element, source) {
 }
 
 function makePanels(cluster, send, compact) {
-  const ring = new RingPanel(cluster, send), panels = [new StatusPanel(cluster, send), ring];
-  panels.push(cluster.plan ? new TimePanel(cluster, send, compact) : new ChartPanel());
+  const ring = new RingPanel(cluster, send), status = new StatusPanel(cluster, send), panels = [status, ring];
+  if (cluster.plan) {
+    panels.push(new TimePanel(cluster, send, compact));
+  } else {
+    const coordination = new CoordinationPanel(cluster, send);
+    status.view.append(coordination.button);
+    panels.push(new ChartPanel(), coordination);
+  }
   const first = panels.length, checkpoints = new CheckpointPanel(cluster), chain = new ChainPanel(send, checkpoints.button);
   if (!cluster.plan) {
     const proof = new ProofPanel();
@@ -940,6 +946,7 @@ function drawProof(name, {height, state, note, tree}) {
   return [
     h("h3", {}, entry ? `${name} is “${shorten(preview(entry.value), 40)}”, revision ${format(entry.revision)}`
       : `${name} does not exist`),
+    ...entry?.lease ? [h("p", {}, `It has lease ${entry.lease}. The proof covers that too.`)] : [],
     h("p", {}, `This browser hashed the proof of ${count(tree.length / 2, "byte")} again, from `
       + `${entry ? "the key" : "the key that is in its place"} up to the hash of all data.`),
     table(["step", "left", "right", "hash"], steps.map(([step, ...hashes]) => [step, ...hashes.map(shortHash)])),
@@ -948,15 +955,19 @@ function drawProof(name, {height, state, note, tree}) {
     h("pre", {tabindex: 0}, note)];
 }
 
+const HAS_LEASE = 1n << 63n;      // in the version of an entry
+
 // Computes the root of a tree proof (docs/reference/proof-format.md). All bytes are hexadecimal.
 function hashProof(tree) {
   let at = 0, entry = null, root = "00".repeat(32);
   const take = size => tree.slice(at, at += 2 * size), sized = () => take(Number(integer(take(4), 0, 4)));
   const hash = hex => toHex(sha256(fromHex(hex))), steps = [], path = [];
   const leaf = hasValue => {
-    const start = at, key = sized(), revision = integer(take(24), 8, 8), head = tree.slice(start, at);
-    if (hasValue) entry = {revision, value: sized()};
-    steps.push([shorten(keyText(key), 20), "", "", hash(`02${head}${hasValue ? hash(entry.value) : take(32)}`)]);
+    const start = at, key = sized(), numbers = take(24), head = tree.slice(start, at);
+    const lease = hasValue && integer(numbers, 16, 8) >= HAS_LEASE ? take(8) : "";
+    if (hasValue) entry = {revision: integer(numbers, 8, 8), lease: lease && integer(lease, 0, 8), value: sized()};
+    const valueHash = hasValue ? hash(lease + entry.value) : take(32);
+    steps.push([shorten(keyText(key), 20), "", "", hash(`02${head}${valueHash}`)]);
     return steps.at(-1).at(-1);
   };
   while (at < tree.length) {
@@ -977,6 +988,152 @@ const shortHash = hash => h("code", {title: hash}, hash.slice(0, 8));
 const table = (titles, rows) => h("table", {}, h("thead", {}, h("tr", {}, ...titles.map(title => h("th", {}, title)))),
   h("tbody", {}, ...rows.map(cells => h("tr", {}, ...cells.map(cell => h("td", {}, cell))))));
 
+// ---------------------------------------------------------------------------------------------- leases, locks, topics
+
+const OVERVIEW_MS = 1000;    // how often the open sheet asks: a renewal changes no key, so no watch tells of it
+const COUNTDOWN_MS = 100;
+
+class CoordinationPanel {
+  #prefix = h("input", {placeholder: "prefix", "aria-label": "Prefix", spellcheck: "false", autocomplete: "off",
+                        oninput: () => this.#read()});
+  #error = h("p", {class: "error", role: "alert"});
+  #refusal = h("p", {class: "error", role: "alert"});      // of a revocation
+  #more = h("p", {class: "more", hidden: true}, "There may be more. Type a prefix to find them.");
+  #locks = new Listing("Locks", ["lock", "holder", "token", "waiting"], "Nobody holds a lock.");
+  #topics = new Listing("Topics", ["topic", "messages", "group", "backlog", "in progress"], "There are no topics.");
+  #leases = new Listing("Leases", ["lease", "keys", "owner", "time left", ""], "There are no leases.");
+  #leaseRows = new Map();    // id → LeaseRow
+  #isReading = false;
+  #timers = [];
+  view = h("div", {popover: "auto", class: "sheet coordination", ontoggle: () => this.#toggle()},
+           h("header", {}, h("h3", {}, "Locks, topics and leases"), this.#prefix), this.#error,
+           this.#locks.view, this.#topics.view, this.#leases.view, this.#refusal, this.#more);
+  button = h("button", {onclick: () => this.view.showPopover()}, "Locks, topics, leases");
+
+  constructor(cluster, send) {
+    this.cluster = cluster;
+    this.send = send;
+  }
+
+  get #isOpen() { return this.view.matches(":popover-open"); }
+
+  // Also ends the timers of a sheet that was taken out of the page, which has no event.
+  #toggle() {
+    this.#timers.splice(0).forEach(clearInterval);
+    if (!this.#isOpen) return;
+    const every = (ms, action) => setInterval(() => this.#isOpen ? document.hidden || action() : this.#toggle(), ms);
+    this.#timers = [every(OVERVIEW_MS, () => this.#read()),
+                    every(COUNTDOWN_MS, () => { for (const row of this.#leaseRows.values()) row.countDown(); })];
+    setText(this.#refusal, "");
+    this.#read();
+  }
+
+  async #read() {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    const typed = this.#prefix.value, answer = await this.send({action: "coordination", prefix: fromText(typed)});
+    this.#isReading = false;
+    if (typed !== this.#prefix.value) return this.#read();
+    setText(this.#error, answer.error ?? "");
+    this.#more.hidden = !answer.more;
+    for (const listing of [this.#locks, this.#topics, this.#leases]) listing.view.hidden = Boolean(answer.error);
+    if (answer.error) return;
+    this.#locks.showTexts(answer.locks.map(lockCells));
+    this.#topics.showTexts(answer.topics.flatMap(topicCells));
+    this.#showLeases(answer.leases);
+  }
+
+  #showLeases(leases) {
+    const revoke = this.cluster.canChange ? lease => this.#revoke(lease) : null;
+    this.#leaseRows = new Map(leases.map(({lease}) => [lease, this.#leaseRows.get(lease) ?? new LeaseRow(lease, revoke)]));
+    for (const lease of leases) this.#leaseRows.get(lease.lease).show(lease);
+    this.#leases.show([...this.#leaseRows.values()].map(row => row.view));
+  }
+
+  async #revoke(lease) {
+    const {error} = await this.send({action: "revoke", lease});
+    setText(this.#refusal, error ? `Revoking lease ${lease} failed: ${error}` : "");
+    this.#read();
+  }
+}
+
+function lockCells({name, holder, token, waiting, waiters}) {
+  const who = hex => toText(hex, {isCut: true}).replace(/^"([^"\\]*)"$/, "$1");            // mostly a string of JSON
+  const next = [...waiters.map(who), ...waiting > waiters.length ? [`${format(waiting - waiters.length)} more`] : []];
+  return [keyText(name), who(holder), `${token}`, next.join(", ") || "nobody"];
+}
+
+// One row for each group.
+function topicCells({name, messages, groups}) {
+  const rows = groups.map(({name, backlog, open}) => [keyText(name), format(backlog), format(open)]);
+  return (rows.length ? rows : [["", "", ""]])
+    .map((cells, i) => [...i ? ["", ""] : [keyText(name), format(messages)], ...cells]);
+}
+
+// A table with a title, or a sentence if it has no rows. Rows that stay keep their focus and selected text.
+class Listing {
+  #texts = new Map();        // the texts of a row, as JSON → the row
+
+  constructor(title, columns, none) {
+    this.table = table(columns, []);
+    this.none = h("p", {}, none);
+    this.view = h("section", {class: title.toLowerCase(), hidden: true}, h("h4", {}, title), this.table, this.none);
+  }
+
+  show(rows) {
+    const [body] = this.table.tBodies;
+    for (const row of [...body.rows]) if (!rows.includes(row)) row.remove();
+    rows.forEach((row, i) => { if (body.rows[i] !== row) body.insertBefore(row, body.rows[i] ?? null); });
+    this.table.hidden = !rows.length;
+    this.none.hidden = rows.length > 0;
+  }
+
+  showTexts(rows) {
+    this.#texts = new Map(rows.map((cells, i) => {
+      const id = JSON.stringify([i, cells]);
+      return [id, this.#texts.get(id) ?? h("tr", {}, ...cells.map(text => h("td", {title: text}, text)))];
+    }));
+    this.show([...this.#texts.values()]);
+  }
+}
+
+class LeaseRow {
+  #keys = h("td");
+  #owner = h("td");
+  #bar = h("i");
+  #left = h("span");
+  #ttlMs = 0;
+  #end = 0;                  // by performance.now()
+
+  // Revoking takes two clicks, since rows move when a lease ends.
+  constructor(lease, revoke) {
+    const arm = isArmed => { button.textContent = isArmed ? "Confirm" : "Revoke"; button.className = isArmed ? "error" : ""; };
+    const button = h("button", {title: `End lease ${lease} and delete its keys`, onblur: () => arm(false), onclick() {
+      if (button.className) revoke(lease);
+      arm(!button.className);
+    }}, "Revoke");
+    this.view = h("tr", {}, h("td", {title: lease}, lease), this.#keys, this.#owner,
+                  h("td", {}, h("span", {class: "bar"}, this.#bar), this.#left), h("td", {}, revoke ? button : ""));
+  }
+
+  show({keys, key_count, owner, ttl_ms, left_ms}) {
+    const names = keys.map(key => keyText(key).replace(/(#.*\/)0+(?=\d+$)/, "$1…"));       // a lock's number is padded
+    if (key_count > keys.length) names.push(`${format(key_count - keys.length)} more`);
+    setText(this.#keys, names.join(", ") || "none");
+    this.#keys.title = keys.map(keyText).join("\n");
+    setText(this.#owner, owner);
+    this.#ttlMs = ttl_ms;
+    this.#end = performance.now() + left_ms;
+    this.countDown();
+  }
+
+  countDown() {
+    const left = Math.min(Math.max(0, this.#end - performance.now()), this.#ttlMs);
+    this.#bar.style.width = `${100 * left / this.#ttlMs}%`;
+    setText(this.#left, `${formatSpan(left)} of ${formatSpan(this.#ttlMs).replace(".0 ", " ")}`);
+  }
+}
+
 // ---------------------------------------------------------------------------------------------- formats and hashes
 
 // An encoded header, as hexadecimal text (docs/reference/chain-format.md).
@@ -992,7 +1149,8 @@ const HEADER = {
 };
 
 const COMMANDS = ["", "open session", "close session", "put", "delete", "read", "put", "change voters",
-                  "begin checkpoint", "checkpoint", "raise revision", "raise version", "transaction"];
+                  "begin checkpoint", "checkpoint", "raise revision", "raise version", "transaction",
+                  "grant", "renew", "revoke", "expire"];
 const RECEIPT_BIT = 0x80;
 
 // The parts of an encoded command to show; key and value are hexadecimal.
@@ -1000,11 +1158,19 @@ function readCommand(command) {
   if (command.leaf) return {name: "too large to show", key: "", value: ""};
   const kind = Number(integer(command, 1, 1)) & ~RECEIPT_BIT, end = 80 + 2 * Number(integer(command, 2, 2));
   const value = command.slice(end);
-  if (COMMANDS[kind] === "transaction") return {name: "transaction", key: "", value: ""};
-  if (COMMANDS[kind] === "checkpoint" && value.length >= 32)
-    return {name: `checkpoint of block ${format(integer(value, 8, 8))}`, key: "", value: ""};
-  return {name: COMMANDS[kind] ?? "unknown", key: command.slice(80, end), value,
-          canChange: (kind === 3 || kind === 6) && value.length <= 400};
+  const name = COMMANDS[kind] ?? "unknown", sentence = sentenceOf(name, integer(command, 32, 8), value);
+  if (sentence) return {name: sentence, key: "", value: ""};
+  return {name, key: command.slice(80, end), value, canChange: name === "put" && value.length <= 400};
+}
+
+// The text of a command whose value is not the user's; otherwise null.
+function sentenceOf(name, argument, value) {
+  if (name === "transaction") return name;
+  if (name === "checkpoint" && value.length >= 32) return `checkpoint of block ${format(integer(value, 8, 8))}`;
+  if (name === "grant") return `grant a lease for ${argument} ms`;
+  if (name === "revoke") return `revoke lease ${argument}`;
+  if (name !== "renew" && name !== "expire") return null;
+  return `${name} ${value.length === 16 ? `lease ${integer(value, 0, 8)}` : count(value.length >> 4, "lease")}`;
 }
 
 function withValue(command, value) {
@@ -1096,6 +1262,8 @@ const SEARCH_HINT = "Type to search, click a key to open it.";
 const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|([{[,])/g;      // a string, or what ends a line
 const DIFFERENCE_CELLS_MAX = 4_000_000;
 const ROW_HEIGHT = 24;       // as in console.css
+const WATCH_PAUSE_MS = 400;  // after a change, so that busy keys stay readable
+const WATCH_RETRY_MS = 5000;
 
 // Which keys are shown: as many as fit into `list`, of how many, and buttons for the others.
 class KeyPager {
@@ -1198,7 +1366,7 @@ class VersionList {
                             onchange: () => this.#tick(change, box)});
     const row = h("tr", {class: "version"},
       h("td", {}, box, h("button", {onclick: openBlock}, `block ${format(height)}`)),
-      h("td", {}, kind === "delete" ? h("i", {}, "deleted") : preview(value)),
+      h("td", {}, kind === "put" ? preview(value) : h("i", {}, kind === "expire" ? "expired" : "deleted")),
       h("td", {title: `${version ? `version ${format(version)}, ` : ""}${new Date(time).toLocaleString("en-GB")}`},
         [`revision ${format(revision)}`, user, clock(time)].filter(Boolean).join(" · ")));
     if (this.#ticked.length < 2) box.checked = true, this.#tick(change, box);
@@ -1230,6 +1398,36 @@ class VersionList {
   }
 }
 
+// Calls onChange() whenever keys with the prefix may have changed. It keeps one request waiting at the server.
+class KeyWatch {
+  prefix = "";
+  #revision = undefined;     // up to which onChange() has told of all changes
+  #isRunning = false;
+
+  constructor(send, isWanted, onChange) {
+    this.send = send;
+    this.isWanted = isWanted;
+    this.onChange = onChange;
+  }
+
+  // False if the cluster does not answer, or if its nodes are too old for watches.
+  get works() { return this.#revision !== undefined; }
+
+  // Runs as long as it is wanted.
+  async run() {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    while (this.isWanted()) {
+      const {prefix} = this, worked = this.works;
+      const {changed, revision, error} = await this.send({action: "changes", prefix, after: this.#revision});
+      if (error || changed || prefix === this.prefix) this.#revision = revision;       // else ask again from there
+      if (changed || error && worked) this.onChange();
+      if (changed || error) await new Promise(resolve => setTimeout(resolve, error ? WATCH_RETRY_MS : WATCH_PAUSE_MS));
+    }
+    this.#isRunning = false;
+  }
+}
+
 class DataPanel {
   #key = h("input", {placeholder: "key", "aria-label": "Key", spellcheck: "false", autocomplete: "off",
                      oninput: () => this.#search()});
@@ -1252,11 +1450,14 @@ class DataPanel {
     this.#stage(this.#staged ? null : new Map())}, "Transaction");
   #commit = h("button", {type: "button", hidden: true, onclick: () => this.#commitStaged()});
   #history = null;           // the key whose history is shown instead of the search
+  #isStale = false;          // keys have changed while the list could not be drawn
+  #watch;
 
   constructor(cluster, send, openBlock, showProof) {
     this.send = send;
     this.openBlock = openBlock;
     this.showProof = showProof;
+    this.#watch = new KeyWatch(send, () => this.#isShown, () => this.#refresh());
     const submit = event => { event.preventDefault(); if (cluster.canChange) this.#write("put"); };
     const form = h("form", {onsubmit: submit}, this.#key, this.#value);
     this.#value.readOnly = !cluster.canChange;
@@ -1270,12 +1471,21 @@ class DataPanel {
   }
 
   sample({keys}) { this.#pager.setTotal(keys); }
-  block() { this.#refresh(); }
+  block() { this.#poll(); }
   node({role}) { if (role === "leader") this.#refresh(); }
-  #refresh = atMost(2000, () => {
-    const isBusy = this.#history !== null || this.#rows.matches(":active, :focus-within");
-    if (!document.hidden && this.view.checkVisibility() && !isBusy) this.#scan();
-  });
+  update() {
+    this.#watch.run();
+    if (this.#isStale) this.#refresh();
+  }
+
+  get #isShown() { return !document.hidden && this.view.checkVisibility() && this.#history === null; }
+  #poll = atMost(2000, () => { if (!this.#watch.works) this.#refresh(); });
+
+  // Rows do not move while one is being clicked or reached by keyboard.
+  #refresh() {
+    this.#isStale = !this.#isShown || this.#rows.matches(":active, :has(:focus-visible)");
+    if (!this.#isStale) this.#scan();
+  }
 
   #submitOnEnter(event) {                              // Shift and Enter begin a new line
     if (event.key !== "Enter" || event.shiftKey) return;
@@ -1296,7 +1506,7 @@ class DataPanel {
   }
 
   #search() {
-    this.#prefix = fromText(this.#key.value);
+    this.#prefix = this.#watch.prefix = fromText(this.#key.value);
     this.#opened = null;
     this.#actions.hidden = !this.#prefix;
     this.#pager.rewind();
@@ -1312,10 +1522,13 @@ class DataPanel {
     const isOutdated = prefix !== this.#prefix || request.after !== this.#pager.request.after || scan < this.#answered;
     if (this.#history !== null || isOutdated) return;
     this.#answered = scan;
+    const isClicked = this.#rows.matches(":active");
+    if (error || isClicked) this.#isStale = true;      // the watch does not tell of these changes again
     if (error) return this.#say(this.#searchError = error, true);
+    if (isClicked) return;
     if (this.#answer.textContent === this.#searchError) this.#say(SEARCH_HINT);
-    this.#fill(entries.map(entry =>
-      [() => this.#open(entry), keyText(entry.key), preview(entry.value), format(entry.revision)]));
+    this.#fill(entries.map(entry => [() => this.#open(entry), keyText(entry.key), preview(entry.value),
+      entry.lease ? h("span", {class: "leased"}, `lease ${entry.lease} · ${format(entry.revision)}`) : format(entry.revision)]));
     this.#pager.show(answer, prefix !== "");
   }
 
@@ -1336,7 +1549,8 @@ class DataPanel {
     if (!entry || this.#opened?.key !== key) return;
     this.#opened = {key, revision: entry.revision ?? 0};
     this.#value.value = toText(entry.value ?? "");
-    this.#say(entry.revision ? `${name}, revision ${format(entry.revision)}` : `${name} does not exist`);
+    const lease = entry.lease ? `, lease ${entry.lease}` : "";
+    this.#say(entry.revision ? `${name}, revision ${format(entry.revision)}${lease}` : `${name} does not exist`);
   }
 
   // Compares the revision first if the key was opened, so that nobody overwrites a newer value unseen.
@@ -1475,6 +1689,10 @@ const {format} = new Intl.NumberFormat("en");
 const {format: formatShort} = new Intl.NumberFormat("en", {notation: "compact"});
 const count = (n, noun) => `${format(n)} ${noun}${n === 1 ? "" : "s"}`;
 const formatMs = ms => ms < 1000 ? `${ms.toFixed(ms < 10 ? 1 : 0)} ms` : `${(ms / 1000).toFixed(1)} s`;
+const formatSpan = ms => {
+  const [unit, size] = [["d", 86_400_000], ["h", 3_600_000], ["min", 60_000]].find(([, size]) => ms >= 2 * size) ?? ["s", 1000];
+  return `${(ms / size).toFixed(1)} ${unit}`;
+};
 const niceCeiling = value => {
   const unit = 10 ** Math.floor(Math.log10(value));
   return [1, 2, 3, 4, 6, 8, 10].map(step => step * unit).find(top => top >= value);

@@ -13,7 +13,9 @@ std::string AgreedHistory::append(const ledger::Block& block) {
   const auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
   if (!commands) return "the ops of a decided block cannot be split";
   std::string complaint;
-  store_.advance_time(clock_.advance(block.header.proposal));
+  store_.advance_time(
+      clock_.advance(block.header.proposal, version() > kFirstVersion, block.header.op_count));
+  model_.set_time(clock_.now().value());
   for (const auto bytes : *commands) {
     const auto command = kv::parse_command(bytes);
     if (!command) continue;
@@ -29,15 +31,17 @@ std::string AgreedHistory::append(const ledger::Block& block) {
     if (auto differs = compare(bytes, *command, applied); !differs.empty()) {
       complaint = describe_command(bytes) + " " + differs;
     }
-    for (const auto& [key, item, revision] : std::span(model_.changes()).subspan(known)) {
+    for (const auto& [key, item, revision, previous, expired] :
+         std::span(model_.changes()).subspan(known)) {
       versions_[key].push_back({block.header.height,
                                 item ? std::optional(item->value) : std::nullopt,
                                 Revision(revision)});
     }
     auto& outcomes = outcomes_[{command->session, command->sequence}];
     const Outcome outcome{result, block.header.height, store_.revision(), effect};
-    const bool every_copy_runs =
-        kv::only_reads(command->operation) || command->as<kv::OpenSession>() != nullptr;
+    const bool every_copy_runs = kv::only_reads(command->operation) ||
+                                 command->as<kv::OpenSession>() != nullptr ||
+                                 command->as<kv::ExpireLeases>() != nullptr;
     if (outcomes.empty() || every_copy_runs) {
       outcomes.push_back(outcome);
     } else if (effect && outcomes.front().had_effect) {
@@ -58,7 +62,9 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
   const bool is_refused = code == ErrorCode::session_expired || code == ErrorCode::overloaded ||
                           (effect.repeated && code == ErrorCode::bad_request) ||
                           kv::need_of(command.operation).version > store_.version();
-  if ((sender == kv::Sender::writer || sender == kv::Sender::administrator) && !is_refused) {
+  const bool is_modelled = sender == kv::Sender::writer || sender == kv::Sender::administrator ||
+                           command.as<kv::ExpireLeases>() != nullptr;
+  if (is_modelled && !is_refused) {
     Model::Answer answer = model_.run(bytes);
     if (code != answer.code || revision.value() != answer.revision ||
         (code == ErrorCode::ok && value.view() != answer.value)) {
@@ -72,6 +78,7 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
     if (!answer.touched.empty())
       return "touches " + *answer.touched.begin() + ", which no access check sees";
   }
+  if (store_.leases().size() != model_.leases().size()) return "leaves other leases in the model";
   return store_.revision().value() == model_.revision() ? ""
                                                         : "leaves another revision in the model";
 }

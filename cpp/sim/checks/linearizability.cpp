@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "sim/checks/coordination.hpp"
 #include "sim/world/event.hpp"
 
 namespace paxledger::sim {
@@ -148,7 +149,7 @@ std::string check_linearizable(const std::vector<Operation>& operations,
     if (placed) by_key[op.key].push_back(*placed);
   }
   for (const auto& [key, versions] : chain.versions()) {
-    if (key.starts_with(kBankPrefix)) continue;
+    if (key.starts_with(kBankPrefix) || key.starts_with(kWorkersPrefix)) continue;
     const auto& placed = by_key[key];
     const auto changes = static_cast<std::size_t>(
         std::count_if(placed.begin(), placed.end(),

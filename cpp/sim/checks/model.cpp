@@ -41,16 +41,19 @@ bool compares(const Value& left, unsigned relation, const Value& right) {
 }
 
 void put_item(ModelState& state, const std::string& key, std::string_view value,
-              std::uint64_t revision) {
+              std::uint64_t revision, std::uint64_t lease = 0) {
   Model::Item& item = state[key];
   item = {std::string(value), item.version == 0 ? revision : item.created, revision,
-          item.version + 1};
+          item.version + 1, lease};
 }
 
 struct ModelTransaction {
   const ModelState& before;
   ModelState after;
   std::uint64_t revision;  // for its writes
+  std::uint64_t next_lease = 0;
+  std::map<std::uint64_t, std::uint64_t> granted{};  // their times to live
+  std::set<std::uint64_t> used_leases{};
   std::string choices{};
   std::string results{};
   std::set<std::string> touched{};
@@ -72,10 +75,9 @@ struct ModelTransaction {
     if (target == 5 || keys.empty()) return compares<std::uint64_t>(keys.size(), relation, number);
     return std::ranges::all_of(keys, [&](const std::string& key) {
       const Model::Item& item = before.at(key);
-      return compares(target == 2   ? item.revision
-                      : target == 3 ? item.created
-                                    : item.version,
-                      relation, number);
+      const std::vector<std::uint64_t> numbers{item.revision, item.created, item.version, 0,
+                                               item.lease};
+      return compares(numbers.at(target - 2), relation, number);
     });
   }
 
@@ -85,8 +87,10 @@ struct ModelTransaction {
     for (const std::string& key : keys) {
       const Model::Item& item = after.at(key);
       append_sized(entries, key);
-      for (const std::uint64_t number : {item.created, item.revision, item.version})
+      const std::uint64_t mark = item.lease == 0 ? 0 : std::uint64_t{1} << 63;
+      for (const std::uint64_t number : {item.created, item.revision, item.version + mark})
         append_le(entries, number);
+      if (item.lease != 0) append_le(entries, item.lease);
       append_sized(entries, has_values ? item.value : "");
     }
     append_le(results, count);
@@ -94,19 +98,26 @@ struct ModelTransaction {
     append_sized(results, entries);
   }
 
+  void put(ByteReader& in, unsigned flags) {
+    std::string key(in.sized());
+    const std::string digits = std::to_string(revision);
+    if ((flags & 64) != 0) key += std::string(20 - digits.size(), '0') + digits;
+    std::vector<std::string> replaced(after.count(key), key);
+    if ((flags & 1) != 0) add_result(replaced.size(), false, replaced, true);
+    const std::string_view value = in.sized();
+    std::uint64_t lease = 0;
+    if ((flags & 16) != 0) used_leases.insert(lease = in.number<std::uint64_t>());
+    if ((flags & 32) != 0) granted[lease = next_lease++] = in.number<std::uint64_t>();
+    put_item(after, key, value, revision, lease);
+    puts.push_back(key);
+    touched.insert(key);
+  }
+
   void step(ByteReader& in) {
     const unsigned kind = in.number<std::uint8_t>();
     const unsigned flags = in.number<std::uint8_t>();
     if (kind == 4) return run(in.sized());
-    if (kind == 1) {
-      const std::string key(in.sized());
-      std::vector<std::string> replaced(after.count(key), key);
-      if (flags == 1) add_result(replaced.size(), false, replaced, true);
-      put_item(after, key, in.sized(), revision);
-      puts.push_back(key);
-      touched.insert(key);
-      return;
-    }
+    if (kind == 1) return put(in, flags);
     const NamedKeys named(in);
     std::vector<std::string> keys = named.find_in(after);
     const std::size_t all = keys.size();
@@ -157,7 +168,8 @@ Model::Answer Model::run(std::string_view command) {
     read,
     compare_and_put,
     raise_revision = 10,
-    transaction = 12
+    transaction = 12,
+    expire_leases = 16
   };
   const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
   const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
@@ -167,44 +179,85 @@ Model::Answer Model::run(std::string_view command) {
   const Item present = state_.contains(key) ? state_.at(key) : Item();
   const ErrorCode found = present.version == 0 ? ErrorCode::not_found : ErrorCode::ok;
   if (kind == read) return {found, present.revision, present.value, {key}};
+  if (kind == expire_leases) return run_for_leases(kind, 0, value);
   if (answers_.contains(id)) return answers_.at(id);
 
   Answer answer{.touched = {key}};
   if (kind == raise_revision) {
     answer = {.revision = revision_ = std::max(revision_, argument)};
   } else if (kind == transaction) {
-    ModelTransaction running{state_, state_, revision_ + 1};
-    running.run(value);
-    if (running.writes_twice()) return answers_[id] = {ErrorCode::bad_request};
-    commit(std::move(running.after), revision_ + 1);
-    answer = {ErrorCode::ok, revision_, running.value(), running.touched};
+    answer = run_transaction(value);
+  } else if (kind > transaction) {
+    answer = run_for_leases(kind, argument, value);
   } else if (kind == remove && found == ErrorCode::not_found) {
     answer.code = found;
   } else if ((kind == compare_and_put || argument != 0) && argument != present.revision) {
     answer = {ErrorCode::compare_failed, present.revision, {}, {key}};
-  } else if (kind == remove) {
-    state_.erase(key);
-    changes_.push_back({key, std::nullopt, ++revision_});
   } else {
-    put_item(state_, key, value, answer.revision = ++revision_);
-    changes_.push_back({key, state_.at(key), revision_});
+    State next = state_;
+    kind == remove ? void(next.erase(key))
+                   : put_item(next, key, value, answer.revision = revision_ + 1);
+    commit(std::move(next));
   }
   return answers_[id] = answer;
 }
 
-void Model::commit(State next, std::uint64_t revision) {
+Model::Answer Model::run_transaction(std::string_view bytes) {
+  ModelTransaction running{state_, state_, revision_ + 1, std::max(last_lease_, revision_) + 1};
+  running.run(bytes);
+  for (const std::uint64_t lease : running.used_leases) {
+    if (!leases_.contains(lease)) return {ErrorCode::not_found};
+    if (leases_.at(lease).is_of_one_key) return {ErrorCode::bad_request};
+  }
+  if (running.writes_twice()) return {ErrorCode::bad_request};
+  for (const auto& [lease, ttl_ms] : running.granted) {
+    leases_[last_lease_ = lease] = {ttl_ms * 1000, now_ + ttl_ms * 1000, true};
+  }
+  commit(std::move(running.after));
+  return {ErrorCode::ok, revision_, running.value(), running.touched};
+}
+
+Model::Answer Model::run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids) {
+  enum Kind : std::uint8_t { grant = 13, renew, revoke, expire };
+  Answer answer;
+  if (kind == grant) {
+    last_lease_ = std::max(last_lease_, revision_) + 1;
+    leases_[last_lease_] = {argument * 1000, now_ + argument * 1000};
+    append_le(answer.value, last_lease_);
+  }
+  if (kind == revoke && leases_.erase(argument) == 0) return {ErrorCode::not_found};
+  for (ByteReader in(ids); !in.empty();) {
+    const auto id = in.number<std::uint64_t>();
+    if (kind == renew && !leases_.contains(id)) append_le(answer.value, id);
+    if (!leases_.contains(id)) continue;
+    if (kind == renew) leases_[id].deadline = now_ + leases_[id].ttl_us;
+    if (leases_[id].deadline < now_) leases_.erase(expired_.emplace_back(id));
+  }
+  State next = state_;
+  std::erase_if(next, [this](const auto& each) {
+    return each.second.lease != 0 && !leases_.contains(each.second.lease);
+  });
+  commit(std::move(next), kind == expire);
+  if (kind == revoke) answer.revision = revision_;
+  return answer;
+}
+
+void Model::commit(State next, bool expires) {
   if (next == state_) return;
+  ++revision_;
+  const auto item_in = [](const State& state, const std::string& key) {
+    return state.contains(key) ? std::optional(state.at(key)) : std::nullopt;
+  };
   State all = state_;
   all.insert(next.begin(), next.end());
-  for (const auto& [key, old] : all) {
-    if (!next.contains(key)) {
-      changes_.push_back({key, std::nullopt, revision});
-    } else if (next.at(key).revision == revision) {
-      changes_.push_back({key, next.at(key), revision});
-    }
+  for (const auto& [key, any] : all) {
+    if (next.contains(key) && next.at(key).revision != revision_) continue;
+    const Change& change = changes_.emplace_back(
+        Change{key, item_in(next, key), revision_, item_in(state_, key), expires});
+    const auto lease = leases_.find(change.previous ? change.previous->lease : 0);
+    if (lease != leases_.end() && lease->second.is_of_one_key) leases_.erase(lease);
   }
   state_ = std::move(next);
-  revision_ = revision;
 }
 
 Model::State Model::state_at(std::uint64_t revision) const {

@@ -22,6 +22,7 @@ class Model {
     std::uint64_t created = 0;
     std::uint64_t revision = 0;
     std::uint64_t version = 0;
+    std::uint64_t lease = 0;
     bool operator==(const Item&) const = default;
   };
   using State = std::map<std::string, Item>;
@@ -30,7 +31,16 @@ class Model {
     std::string key;
     std::optional<Item> item;  // nothing: deleted
     std::uint64_t revision = 0;
+    std::optional<Item> previous;
+    bool expired = false;
   };
+
+  struct Lease {
+    std::uint64_t ttl_us = 0;
+    std::uint64_t deadline = 0;
+    bool is_of_one_key = false;
+  };
+  using Leases = std::map<std::uint64_t, Lease>;
   struct Answer {
     ErrorCode code = ErrorCode::ok;
     std::uint64_t revision = 0;
@@ -38,21 +48,32 @@ class Model {
     std::set<std::string> touched;  // the keys that it read or changed
   };
 
-  // A well-formed command for keys, in an open session. A repeated write gets its first answer.
+  // The cluster time of the commands that follow.
+  void set_time(std::uint64_t microseconds) { now_ = microseconds; }
+  // A well-formed command for keys or leases, in an open session or by a leader.
+  // A repeated write gets its first answer.
   Answer run(std::string_view command);
   // The results of a transaction without writes, at a revision up to revision().
   [[nodiscard]] std::string view(std::string_view transaction, std::uint64_t revision) const;
 
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
   [[nodiscard]] const std::vector<Change>& changes() const { return changes_; }  // ever
+  [[nodiscard]] const Leases& leases() const { return leases_; }
+  [[nodiscard]] const std::vector<std::uint64_t>& expired() const { return expired_; }  // ever
   [[nodiscard]] State state_at(std::uint64_t revision) const;
 
  private:
-  void commit(State next, std::uint64_t revision);
+  Answer run_transaction(std::string_view bytes);
+  Answer run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids);
+  void commit(State next, bool expires = false);
 
   State state_;
   std::uint64_t revision_ = 0;
   std::vector<Change> changes_;
+  Leases leases_;
+  std::uint64_t last_lease_ = 0;
+  std::vector<std::uint64_t> expired_;
+  std::uint64_t now_ = 0;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Answer> answers_;  // by session and sequence
 };
 

@@ -4,6 +4,7 @@
 
 #include "engine/batch.hpp"
 #include "engine/membership_change.hpp"
+#include "sim/checks/model_changes.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
@@ -327,6 +328,19 @@ void SafetyCheck::view_answered(NodeId node, const engine::View& view,
     violated("read", node,
              "finds something else at revision " + revision + " than the model holds");
   }
+}
+
+void SafetyCheck::poll_answered(NodeId node, const kv::ChangeQuery& query, Revision floor,
+                                const engine::Reply& reply) {
+  const auto* const page = std::get_if<kv::ChangePage>(&reply.what);
+  if (page == nullptr) {
+    if (std::get<kv::CommandResult>(reply.what).code != ErrorCode::bad_request) return;
+    return violated("watch", node, "takes a revision that was seen for a future one");
+  }
+  if (!query.from && page->next.revision <= floor)
+    violated("watch", node, "begins a watch in the past");
+  const std::string wrong = compare_page(history_.model(), query, *page);
+  if (!wrong.empty()) violated("watch", node, wrong);
 }
 
 void SafetyCheck::scan_answered(NodeId node, const std::string& prefix, const std::string& after,

@@ -43,6 +43,7 @@ namespace paxledger::sim {
 //  - exactly-once: a command changes the state at most once and keeps its first result. Each copy
 //    of a read runs.
 //  - read: a read returns what the decided blocks up to its height hold.
+//  - watch: a page has exactly the changes of the model between its two places.
 class SafetyCheck {
  public:
   // `first`: the voters of the new cluster.
@@ -76,6 +77,9 @@ class SafetyCheck {
   void read_answered(NodeId node, const std::string& key, Height height,
                      const kv::CommandResult& result);
   void view_answered(NodeId node, const engine::View& view, const kv::CommandResult& result);
+  // `floor`: the newest revision when it was asked.
+  void poll_answered(NodeId node, const kv::ChangeQuery& query, Revision floor,
+                     const engine::Reply& reply);
   void scan_answered(NodeId node, const std::string& prefix, const std::string& after,
                      std::size_t count_max, Height height, const kv::ScanPage& page);
   // World reports violations of its own rules here: accusation, message, repair, reply and timer.

@@ -42,6 +42,8 @@ void visit(In& in, WorkProfile& work) {
   in.number("reads_percent", work.reads_percent, 0, 100);
   in.number("proofs_permille", work.proofs_permille, 0, 1000);
   in.number("tellers", work.tellers, 0, 1000);
+  in.number("watchers", work.watchers, 0, 1000);
+  in.number("workers", work.workers, 0, 1000);
   in.number("session_ms", work.session_ms, kv::kSessionMillisecondsMin,
             kv::kSessionMillisecondsMax);
   in.number("close_permille", work.close_permille, 0, 1000);

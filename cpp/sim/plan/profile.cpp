@@ -222,6 +222,8 @@ Profile Profile::draw(Prng& prng) {
       prng.chance(1, profile.options.program_version == kFirstVersion ? 2 : 6);
   profile.faults.restores = prng.chance(1, 6);
   if (prng.chance(1, 3)) profile.work.tellers = prng.between(2, 4);
+  if (prng.chance(1, 3)) profile.work.watchers = prng.between(1, 3);
+  if (prng.chance(1, 4)) profile.work.workers = prng.between(5, 8);
   return profile;
 }
 
@@ -272,6 +274,8 @@ std::string Profile::describe() const {
   if (options.disk.prunes()) text += ", pruning";
   if (work.proofs_permille > 0) text += ", proofs";
   if (work.tellers > 0) text += ", transfers";
+  if (work.watchers > 0) text += ", watches";
+  if (work.workers > 0) text += ", leases";
   return text;
 }
 

@@ -62,7 +62,12 @@ void take_answer(Operation& operation, const Answered& answered, Instant now) {
 }  // namespace
 
 Clients::Clients(const WorkProfile& work, Prng prng)
-    : work_(work), prng_(prng), bank_(work, Prng(Seed{prng.next()})), clients_(work.clients) {}
+    : work_(work),
+      prng_(prng),
+      bank_(work, Prng(Seed{prng.next()})),
+      watchers_(work, Prng(Seed{prng.next()})),
+      workers_(work, Prng(Seed{prng.next()})),
+      clients_(work.clients) {}
 
 Duration Clients::timeout() {
   return finishing_ ? Duration(milliseconds(1500))
@@ -79,6 +84,10 @@ NodeId Clients::choose_node(Client& client, const World& world) {
 
 void Clients::wake(std::size_t index, World& world) {
   if (index == 0 && !finishing_) bank_.wake(world);
+  if (index == 0) {
+    watchers_.wake(world, finishing_);
+    workers_.wake(world, finishing_);
+  }
   Client& client = clients_[index];
   const bool idle = client.operations.empty();
   const bool has_session =
@@ -235,6 +244,7 @@ void Clients::answered(const Answered& answered, World& world) {
   }
   const auto request = requests_.extract(answered.request.key);
   if (request.empty()) {
+    if (watchers_.answered(answered, world) || workers_.answered(answered, world)) return;
     if (auto wrong = bank_.answered(answered); !wrong.empty())
       violations_.push_back(std::move(wrong));
     return;
@@ -306,9 +316,11 @@ void Clients::refused(Client& client, std::uint64_t sequence) {
   }
 }
 
-bool Clients::idle() const {
-  return std::all_of(clients_.begin(), clients_.end(),
-                     [](const Client& client) { return client.operations.empty(); });
+std::string Clients::unfinished() const {
+  if (clients_.empty()) return {};
+  const auto waits = [](const Client& client) { return !client.operations.empty(); };
+  if (std::ranges::any_of(clients_, waits)) return "clients still wait";
+  return watchers_.idle() ? workers_.unfinished() : "a watcher has not seen all changes";
 }
 
 // --- requests by hand -----------------------------------------------------------------------

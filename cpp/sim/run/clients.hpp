@@ -12,6 +12,8 @@
 #include "sim/checks/linearizability.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/run/bank.hpp"
+#include "sim/run/watchers.hpp"
+#include "sim/run/workers.hpp"
 #include "sim/world/world.hpp"
 
 namespace paxledger::sim {
@@ -28,7 +30,8 @@ class Clients {
   void answered(const Answered& answered, World& world);
   // From now on clients begin nothing new, and ask until they know every outcome.
   void finish() { finishing_ = true; }
-  [[nodiscard]] bool idle() const;
+  // Why they have not finished; nothing if they have.
+  [[nodiscard]] std::string unfinished() const;
   [[nodiscard]] std::size_t count() const { return clients_.size(); }
   [[nodiscard]] std::uint64_t answered_count() const { return answered_; }
 
@@ -104,6 +107,8 @@ class Clients {
   WorkProfile work_;
   Prng prng_;
   Bank bank_;
+  Watchers watchers_;
+  Workers workers_;
   std::vector<Client> clients_;
   std::map<RequestKey, std::pair<std::size_t, std::uint64_t>> requests_;  // client and sequence
   std::vector<Operation> history_;

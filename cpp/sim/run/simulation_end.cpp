@@ -186,7 +186,7 @@ void Simulation::await_recovery() {
 // Clients whose request went down with a node notice it only when it times out.
 void Simulation::await_clients() {
   wait_for("long after everything was healed", kClientsSettle, [this](auto* why) {
-    if (!clients_.idle()) *why = "clients still wait";
+    *why = clients_.unfinished();
     return why->empty();
   });
 }
@@ -255,6 +255,7 @@ void Simulation::await_rest() {
   clients_stopped_ = true;
   wait_for("long after the clients have gone", kClientsSettle, [this](auto* why) {
     if (world_->checkpoints().replayed().open_checkpoint()) *why = "a checkpoint stays open";
+    if (!world_->history().model().leases().empty()) *why = "a lease has not ended";
     for (const NodeId node : world_->nodes()) {
       if (confirmed_[node] < world_->history().height()) {
         *why = "node " + name(node) + " does not confirm the newest block";

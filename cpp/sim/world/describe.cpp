@@ -190,6 +190,10 @@ std::string describe(const engine::Reply& reply) {
     }
     return page->more ? text + " …" : text;
   }
+  if (const auto* page = std::get_if<kv::ChangePage>(&reply.what)) {
+    const std::size_t count = kv::decode_changes(page->changes.view())->size();
+    return number(count) + " changes, next revision " + number(page->next.revision.value());
+  }
   const auto& result = std::get<kv::CommandResult>(reply.what);
   std::string text(to_string(result.code));
   if (result.revision != Revision(0)) text += " revision=" + number(result.revision.value());

@@ -87,6 +87,7 @@ void World::set_clock_rate(NodeId id, std::int64_t ppm) {
   n.clock_offset = local_now(n).since_origin();
   n.clock_since = now_;
   n.clock_ppm = ppm;
+  coordination_.on_clock_rate(ppm);
   n.deadline = n.replica ? n.to_world(n.replica->next_deadline()) : Instant::never();
   for (auto& [key, request] : open_) {
     if (request.node != id || request.deadline == Instant::never()) continue;
@@ -325,6 +326,8 @@ void World::handle(Node& n, engine::Output out) {
     if (!n.forged) safety_.block_decided(n.id, block);
     report_violation(n, checkpoints_.follow(history()));
     report_violation(n, versions_.follow(history()));
+    coordination_.follow(history().model(), now_);
+    report_violation(n, coordination_.violation());
     if (!n.forged) report_violation(n, versions_.stores(height, n.disk.wanted_version()));
     if (block.header.height.value() == n.disk.block_count() + 1) n.disk.append_block(block);
   }

@@ -23,6 +23,7 @@
 #include "engine/settings.hpp"
 #include "kv/command.hpp"
 #include "sim/checks/checkpoint_check.hpp"
+#include "sim/checks/coordination.hpp"
 #include "sim/checks/promptness.hpp"
 #include "sim/checks/safety.hpp"
 #include "sim/checks/version_check.hpp"
@@ -74,6 +75,8 @@ struct Request {
   std::size_t scan_max = 0;
   bool linearizable = false;
   std::optional<engine::View> view;
+  std::optional<kv::ChangeQuery> poll;
+  Revision newest;  // when the poll was asked for
   std::optional<engine::Prove> proof;
   Height floor;  // was decided when the proof was asked for
   // Or a change of the voters:
@@ -199,6 +202,10 @@ class World {
                   std::size_t count_max, kv::Consistency consistency, Duration patience,
                   Height at = {});
   RequestKey view(NodeId node, const engine::View& what, Duration patience);  // linearizable
+  // It waits up to `wait` for a change.
+  RequestKey poll(NodeId node, engine::Poll what, Duration wait, Duration patience);
+  // A client has heard that what it sent at `sent` has granted or renewed the lease.
+  void lease_confirmed(LeaseId lease, Instant sent, Duration ttl);
   // A linearizable read with a proof.
   RequestKey prove(NodeId node, const engine::Prove& what, Duration patience);
   // An operator asks `node` to make these the voters.
@@ -217,6 +224,7 @@ class World {
   [[nodiscard]] const engine::Replica& replica(NodeId node) const;
   [[nodiscard]] const AgreedHistory& history() const { return safety_.history(); }
   [[nodiscard]] const CheckpointCheck& checkpoints() const { return checkpoints_; }
+  [[nodiscard]] const CoordinationCheck& coordination() const { return coordination_; }
   [[nodiscard]] const VersionCheck& versions() const { return versions_; }
   [[nodiscard]] const std::vector<std::string>& violations() const { return safety_.violations(); }
   [[nodiscard]] ClusterId cluster() const { return cluster_; }
@@ -306,6 +314,8 @@ class World {
   PromptnessCheck promptness_;
   CheckpointCheck checkpoints_{cluster_};
   VersionCheck versions_;
+  CoordinationCheck coordination_;
+
   std::map<NodeId, std::unique_ptr<Node>> nodes_;
   std::map<std::uint64_t, InFlight> in_flight_;
   std::set<std::pair<NodeId, NodeId>> cut_;

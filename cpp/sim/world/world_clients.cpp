@@ -125,6 +125,26 @@ RequestKey World::view(NodeId id, const engine::View& what, Duration patience) {
   return name;
 }
 
+RequestKey World::poll(NodeId id, engine::Poll what, Duration wait, Duration patience) {
+  Node& n = node(id);
+  invariant(n.replica.has_value(), "requests go to a node that runs");
+  Request& request = open_request(n);
+  const RequestKey name = request.key;
+  request.poll = what.query;
+  request.newest = Revision(history().model().revision());
+  hand_in(n, [this, &n, name, what = std::move(what), wait, patience]() mutable -> engine::Input {
+    what.waits_until = local_now(n) + wait;
+    return engine::ReadsRequested{
+        {{name, kv::Consistency::linearizable, what, begin_patience(n, name, patience)}}};
+  });
+  return name;
+}
+
+void World::lease_confirmed(LeaseId lease, Instant sent, Duration ttl) {
+  coordination_.confirmed(lease, sent, ttl);
+  report_violation(node(NodeId(1)), coordination_.violation());
+}
+
 RequestKey World::prove(NodeId id, const engine::Prove& what, Duration patience) {
   Node& n = node(id);
   invariant(n.replica.has_value(), "requests go to a node that runs");
@@ -195,7 +215,9 @@ void World::check_reply(const Answered& answered) {
     }
     return;
   }
-  if (request.proof) {
+  if (request.poll) {
+    safety_.poll_answered(request.node, *request.poll, request.newest, reply);
+  } else if (request.proof) {
     report_violation(node(request.node),
                      checkpoints_.proves(*request.proof, request.floor, reply, history()));
   } else if (result != nullptr && request.view) {

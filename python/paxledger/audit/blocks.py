@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
-from .transactions import check_transaction
+from .transactions import TTL_MS, check_transaction
 from .tree import STATE_PREFIX
 
 HEADER = struct.Struct("<HBBIQQQQIQ32s32s")
@@ -30,6 +30,10 @@ FIELDS = {
     "raise_revision": ("sequence", "argument"),
     "raise_version": ("argument",),
     "transaction": ("sequence", "value", "receipt"),
+    "grant_lease": ("sequence", "argument"),
+    "renew_leases": ("sequence", "value"),
+    "revoke_lease": ("sequence", "argument"),
+    "expire_leases": ("value",),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
@@ -207,6 +211,8 @@ def parse_command(data: bytes) -> Command:
         or (name == "open_session" and value_length > 64)
         or (name == "raise_revision" and argument > 2**56)
         or (name == "raise_version" and argument >= 2**32)
+        or (name == "grant_lease" and argument not in TTL_MS)
+        or (name.endswith("_leases") and value_length not in range(8, 8 * 4096 + 1, 8))
     ):
         raise ValueError("bad request")
     if name == "transaction":

@@ -12,7 +12,14 @@ PARTS_MAX = 16_384
 RANGES_MAX = 512
 DEPTH_MAX = 128
 PUT, DELETE, GET, NESTED = 1, 2, 3, 4
-FLAGS = {PUT: 1, DELETE: 1, GET: 2 | 4 | 8, NESTED: 0}  # that each kind may have
+LEASE, TTL, NUMBERED = 16, 32, 64
+TTL_MS = range(100, 365 * 86_400_000 + 1)
+FLAGS = {
+    PUT: 1 | LEASE | TTL | NUMBERED,
+    DELETE: 1,
+    GET: 2 | 4 | 8,
+    NESTED: 0,
+}  # that each kind may have
 
 
 @dataclass(frozen=True)
@@ -22,12 +29,14 @@ class Step:
     Attributes:
         stop: The end of a range that begins at `key`; None for one key.
         value: Of a put; or a nested transaction.
+        numbered: Whether a put appends its revision to the key.
     """
 
     kind: int
     key: bytes = b""
     stop: bytes | None = None
     value: bytes = b""
+    numbered: bool = False
 
 
 def _read_keys(reader: Reader) -> tuple[bytes, bytes | None]:
@@ -44,8 +53,13 @@ def read_steps(data: bytes) -> list[Step]:
         kind, flags = reader.integer(1), reader.integer(1)
         if kind not in FLAGS or flags & ~FLAGS[kind]:
             raise Damage("an unknown step")
-        if kind in (PUT, NESTED):
-            steps.append(Step(kind, reader.string() if kind == PUT else b"", None, reader.string()))
+        if kind == PUT:
+            steps.append(Step(kind, reader.string(), None, reader.string(), bool(flags & NUMBERED)))
+            number = reader.integer(8) if flags & (LEASE | TTL) else 1
+            if number == 0 or (flags & TTL and (flags & LEASE or number not in TTL_MS)):
+                raise Damage("an invalid lease or time to live")
+        elif kind == NESTED:
+            steps.append(Step(kind, value=reader.string()))
         else:
             steps.append(Step(kind, *_read_keys(reader)))
             reader.take(4 if kind == GET else 0)
@@ -64,7 +78,7 @@ def _read_parts(data: bytes, depth: int) -> list[Step]:
         target, relation = when.integer(1), when.integer(1)
         parts.append(Step(0, *_read_keys(when)))
         when.take(when.integer(4) if target == 1 else 8)
-        if not (1 <= target <= 5 and 1 <= relation <= 6):
+        if not (1 <= target <= 6 and 1 <= relation <= 6):
             raise Damage("an unknown condition")
     if reader.left:
         raise Damage("bytes follow the transaction")
@@ -86,10 +100,13 @@ def check_transaction(data: bytes) -> None:
         len(parts) > PARTS_MAX
         or len(ranges) > RANGES_MAX
         or any(len(key) > KEY_BYTES_MAX for key in keys)
+        or any(len(each.key) > KEY_BYTES_MAX - 20 for each in parts if each.numbered)
         or any(max(len(each.key), len(each.stop or b"")) > KEY_BYTES_MAX + 1 for each in ranges)
     ):
         raise ValueError("too large")
     if any(not key or key.startswith(STATE_PREFIX) for key in keys) or any(
-        each.key.startswith(SYSTEM_PREFIX) for each in ranges
+        each.key.startswith(SYSTEM_PREFIX)
+        for each in parts
+        if each.stop is not None or each.numbered
     ):
         raise ValueError("bad request")

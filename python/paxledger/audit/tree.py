@@ -12,6 +12,7 @@ from .reader import Damage, Reader
 EMPTY = bytes(32)
 SYSTEM_PREFIX = b"\xffpaxledger/"
 STATE_PREFIX = SYSTEM_PREFIX + b"state/"
+HAS_LEASE = 1 << 63
 INSIDE, OUTSIDE, INNER, HIDDEN = range(4)  # the nodes of a proof
 
 
@@ -24,12 +25,18 @@ class Entry:
     modified: int
     version: int
     value: bytes = b""
+    lease: bytes = b""  # 8 bytes, if `version` has HAS_LEASE
 
     @classmethod
     def read(cls, reader: Reader, *, with_value: bool = True) -> Entry:
         """Take an entry, or only its head."""
         head = reader.string(), reader.integer(8), reader.integer(8), reader.integer(8)
-        return cls(*head, reader.string() if with_value else b"")
+        if not with_value:
+            return cls(*head)
+        lease = reader.take(8) if head[3] & HAS_LEASE else b""
+        if lease == bytes(8):
+            raise Damage("an entry has the lease 0")
+        return cls(*head, reader.string(), lease)
 
     def head(self) -> bytes:
         """Encode all fields but the value."""
@@ -38,7 +45,8 @@ class Entry:
 
     def digest(self, value_hash: bytes | None = None) -> bytes:
         """Return the digest of the leaf; `value_hash` replaces a value that is not known."""
-        return sha256(b"\2" + self.head() + (value_hash or sha256(self.value).digest())).digest()
+        value_hash = value_hash or sha256(self.lease + self.value).digest()
+        return sha256(b"\2" + self.head() + value_hash).digest()
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@ from typing import Any
 
 from paxledger.aio import AsyncClient
 from paxledger.errors import ClosedError, Error
+from paxledger.lab.coordination import coordinate
 from paxledger.lab.workload import Operation, Workload
 
 # About 300 MB of records.
@@ -121,8 +122,10 @@ class Load:
                 await db.get(key, consistency=workload.consistency)
             elif kind == "delete":
                 await db.delete(key)
-            else:
+            elif kind == "put":
                 await db.put(key, value)
+            else:
+                await coordinate(db, operation, workload.timeout)
         except ClosedError:  # the cluster was closed
             self._stopped.set()
         except Error as error:

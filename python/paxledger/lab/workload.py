@@ -13,9 +13,18 @@ from pydantic import BaseModel, ConfigDict, Field
 
 
 class Operation(NamedTuple):
-    """One request of a client."""
+    """One request of a client, or several that are timed together.
 
-    kind: Literal["get", "put", "delete"]
+    Attributes:
+        kind: "watch" puts the key, and waits until a watch has seen that. "lease" puts it with a
+            lease, and revokes that. "lock" takes the lock of this name, makes a guarded put, and
+            releases it. "message" publishes to the topic of this name, and takes and acknowledges
+            one message as a member of a group.
+        key: Or the name of a lock or a topic.
+        value: Of a put or a message.
+    """
+
+    kind: Literal["get", "put", "delete", "watch", "lease", "lock", "message"]
     key: str
     value: str | bytes = b""
 
@@ -34,6 +43,7 @@ class Workload(BaseModel):
         rate: Requests per second.
         concurrency: Clients, if there is no `rate`.
         reads: The share of reads, 0 to 1.
+        writes: The kind of the other operations; see `Operation`.
         keys: The number of keys.
         distribution: "zipf" asks for a few keys most of the time.
         value_bytes: The size of each value.
@@ -53,6 +63,7 @@ class Workload(BaseModel):
     rate: float | None = Field(default=None, gt=0, le=100_000)
     concurrency: int = Field(default=16, ge=1, le=1024)
     reads: float = Field(default=0.5, ge=0, le=1)
+    writes: Literal["put", "watch", "lease", "lock", "message"] = "put"
     keys: int = Field(default=1000, ge=1, le=1_000_000)
     distribution: Literal["uniform", "zipf"] = "uniform"
     value_bytes: int = Field(default=64, ge=0, le=2 << 20)
@@ -66,7 +77,7 @@ class Workload(BaseModel):
         key = self.key(self._draw(random))
         if random.random() < self.reads:
             return Operation("get", key)
-        return Operation("put", key, self.value(random))
+        return Operation(self.writes, key, self.value(random))
 
     def initial(self, random: Random) -> Iterator[Operation]:
         """Yield what is written before the experiment starts, so that reads find something."""

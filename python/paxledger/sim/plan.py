@@ -25,6 +25,9 @@ class Clients:
         pipeline: Concurrent requests of each client.
         operations: Requests of each client; by default unlimited.
         timeout: Seconds after which a client asks another node, at most.
+        watchers: Further clients, each of which must see every change of its range.
+        workers: Further clients with leases, a lock and a topic, which doze off or crash while they
+            hold something. Six have all roles.
 
     Example:
         >>> run(clients=Clients(count=2, reads=0.0), duration=1).metadata["verdict"]
@@ -38,6 +41,8 @@ class Clients:
     pipeline: int = 1
     operations: int | None = None
     timeout: float = 0.3
+    watchers: int = 0
+    workers: int = 0
 
     def _to_plan(self) -> dict[str, Any]:
         return {
@@ -49,6 +54,8 @@ class Clients:
             "reads_percent": round(self.reads * 100),
             "session_ms": 600_000,
             "timeout_ms_max": round(self.timeout * 1000),
+            "watchers": self.watchers,
+            "workers": self.workers,
         }
 
 
@@ -130,6 +137,7 @@ def make_plan(
         "disk_us_max": _microseconds(disk),
         "faults": {"every_ms": round(faults_every * 1000), **dict.fromkeys(chosen, True)},
         "work": clients._to_plan(),
+        **({"program_version": 2} if clients.workers else {}),  # the first has no leases
     }
 
 

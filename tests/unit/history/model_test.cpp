@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/evaluation.hpp"
+#include "sim/checks/model_changes.hpp"
 #include "unit/history/random_ledger.hpp"
 
 namespace paxledger {
@@ -24,13 +25,14 @@ TEST(Model, AgreesWithEveryResultAndWithTheTree) {
     }
     const auto state = ledger.model.state_at(ledger.model.revision());
     for (const auto& [key, item] : state) {
-      expected.put(
-          {key, item.value, Revision(item.created), Revision(item.revision), item.version});
+      expected.put({key, item.value, Revision(item.created), Revision(item.revision), item.version,
+                    LeaseId(item.lease)});
     }
     EXPECT_EQ(tree.digest(), expected.digest());
     EXPECT_EQ(tree.size(), expected.size());
     EXPECT_EQ(tree.encoded_bytes(), expected.encoded_bytes());
     EXPECT_EQ(ledger.state.store().key_count(), state.size());
+    EXPECT_EQ(ledger.state.store().leases().size(), ledger.model.leases().size());
   }
 }
 
@@ -49,6 +51,26 @@ TEST(Model, AgreesWithViewsAtEveryRecentRevision) {
       const std::string view = ledger.transaction(false);
       EXPECT_EQ(kv::evaluate(view, past.tree, 0).result.value.view(),
                 ledger.model.view(view, revision));
+    }
+  }
+}
+
+TEST(Model, AgreesWithWatchesFromEveryRecentRevision) {
+  for (std::uint64_t seed = 1; seed <= 20 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    RandomLedger ledger(seed);
+    ledger.state.keep_recent_changes(1 << 20);
+    for (int block = 0; block < 60; ++block) (void)ledger.grow();
+    const Revision newest(ledger.model.revision());
+    for (Revision first(1); first <= newest; first = first.plus(ledger.prng.between(1, 9))) {
+      kv::ChangeQuery query{ledger.range(), kv::PastPlace{first, {}}, ledger.prng.chance(1, 2)};
+      for (std::uint64_t work = 0; query.from->revision <= newest;) {
+        const kv::ChangePage page =
+            ledger.state.recent_changes().page(query, newest, ledger.prng.between(1, 400), work);
+        ASSERT_EQ(sim::compare_page(ledger.model, query, page), "");
+        ASSERT_FALSE(page.next == *query.from);
+        query.from = page.next;
+      }
     }
   }
 }

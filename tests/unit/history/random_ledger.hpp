@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -43,7 +44,7 @@ class RandomLedger {
     for (std::uint64_t left = prng.below(3); left > 0; --left) {
       const kv::KeyRange keys = range();
       const std::string one = key();
-      const auto target = static_cast<kv::Condition::Target>(prng.between(1, 5));
+      const auto target = static_cast<kv::Condition::Target>(prng.between(1, 6));
       const bool is_small = target >= kv::Condition::Target::version;
       writer.when({target, static_cast<kv::Condition::Relation>(prng.between(1, 6)),
                    prng.chance(1, 3) ? kv::Keys::of(keys) : kv::Keys{one},
@@ -57,6 +58,9 @@ class RandomLedger {
       const std::uint64_t what = prng.between(writes ? 0 : 6, depth < 2 ? 9 : 8);
       if (what < 5) {
         step = {kv::Step::Kind::put, {one}, bytes, prng.chance(1, 4)};
+        step.numbered = prng.chance(1, 10);
+        step.ttl_ms = prng.chance(1, 6) ? ttl_ms() : 0;
+        if (step.ttl_ms == 0 && !model.leases().empty() && prng.chance(1, 5)) step.lease = lease();
       } else if (what == 5) {
         step = {kv::Step::Kind::remove, step.keys, {}, prng.chance(1, 4)};
       } else if (what == 9) {
@@ -81,7 +85,10 @@ class RandomLedger {
       commands.push_back(!sent_.empty() && prng.chance(1, 8) ? sent_[prng.below(sent_.size())]
                                                              : command());
     }
+    const std::string due = kv::encode_lease_ids(std::array{lease(), lease(), lease()});
+    if (prng.chance(1, 3)) commands.emplace_back(kv::leader_command(kv::ExpireLeases{due}).view());
     auto applied = append(commands);
+    model.set_time(kBlockMicroseconds * (blocks.size() - 1));
     for (std::size_t i = 0; i < commands.size(); ++i) {
       const sim::Model::Answer expected = model.run(commands[i]);
       const auto& [code, revision, bytes] = applied.results.at(i);
@@ -100,6 +107,17 @@ class RandomLedger {
   std::vector<std::uint64_t> revisions{0, 0};  // after each height
 
  private:
+  static constexpr std::uint64_t kBlockMicroseconds = 20'000;
+
+  std::uint64_t ttl_ms() { return 20 * prng.between(5, 15); }
+  // Mostly one that exists.
+  LeaseId lease() {
+    const sim::Model::Leases& all = model.leases();
+    if (all.empty() || prng.chance(1, 10)) return LeaseId(prng.between(1, 99));
+    return LeaseId(
+        std::next(all.begin(), static_cast<std::ptrdiff_t>(prng.below(all.size())))->first);
+  }
+
   std::string value() { return std::string(prng.below(3), static_cast<char>('a' + prng.below(2))); }
 
   std::string command() {
@@ -107,13 +125,17 @@ class RandomLedger {
     std::string bytes = value();
     const Revision near(prng.below(model.revision() + 3));
     kv::Operation operation = kv::Put{one, bytes};
-    const std::uint64_t what = prng.below(40);
+    const std::uint64_t what = prng.below(50);
     if (what < 20) operation = kv::Transaction{bytes = transaction(true), prng.chance(1, 8)};
     if (what == 20 || what == 21) operation = kv::Remove{one, what == 20 ? Revision(0) : near};
     if (what == 22) operation = kv::Put{one, bytes, prng.chance(1, 2) ? Revision(0) : near};
     if (what == 23) operation = kv::Read{one};
     if (what == 24) operation = kv::RaiseRevision{near.plus(3)};
     if (what == 25) operation = kv::Put{"\xffpaxledger/other", bytes};
+    if (what >= 26 && what < 31) operation = kv::GrantLease(ttl_ms());
+    if (what >= 31 && what < 35)
+      operation = kv::RenewLeases(bytes = kv::encode_lease_ids(std::array{lease(), lease()}));
+    if (what == 35) operation = kv::RevokeLease(lease());
     sequence_ = sequence_.next();
     std::string encoded = kv::encode_command({operation, SessionId(1), sequence_});
     if (!kv::only_reads(operation)) sent_.push_back(encoded);
@@ -124,7 +146,9 @@ class RandomLedger {
     std::string ops;
     for (const std::string& each : commands) append_sized(ops, each);
     blocks.push_back(chain_.extend(SharedBytes(ops), {commands.begin(), commands.end()},
-                                   {Timestamp(1000 * (blocks.size() + 1))}, 0, 0));
+                                   {Timestamp(1000 * (blocks.size() + 1)), Round(1), NodeId(1),
+                                    kBlockMicroseconds * blocks.size()},
+                                   0, 0));
     return *state.apply_block(blocks.back());
   }
 

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "history/reader.hpp"
+#include "sim/checks/model_changes.hpp"
 #include "sim/disk/simulated_disk.hpp"
 #include "unit/history/random_ledger.hpp"
 
@@ -51,17 +52,21 @@ class HistoryNode {
     if (store->save()) snapshot = store->last();
   }
 
-  // All pages, and how they ended.
-  std::pair<std::vector<Row>, ErrorCode> ask(kv::PastQuery query) {
+  Reader reader() {
     const auto read = [this](Height height) -> Result<SharedBytes> {
       EXPECT_GE(height, first_block);
       return SharedBytes(ledger::encode_block(ledger.blocks.at(height.value() - 1)));
     };
+    return {*store, {first_block, read}};
+  }
+
+  // All pages, and how they ended.
+  std::pair<std::vector<Row>, ErrorCode> ask(kv::PastQuery query) {
     const Present present{ledger.state.store().revision(),
                           ledger.state.store().find(query.range.from)};
     std::vector<Row> rows;
     do {
-      const auto page = Reader(*store, {first_block, read}).answer(query, present);
+      const auto page = reader().answer(query, present);
       if (!page) return {rows, page.error().code};
       for (const kv::PastChange& change : page->changes) rows.push_back(row_of(change));
       query.from = page->next;
@@ -83,7 +88,7 @@ class HistoryNode {
     const std::uint64_t after = prng.chance(1, 2) ? 0 : prng.below(newest + 1);
     std::vector<Row> expected;
     bool is_any_gone = false;
-    for (const auto& [key, item, revision] : ledger.model.changes()) {
+    for (const auto& [key, item, revision, previous, expired] : ledger.model.changes()) {
       if (!range.contains(key) || key.starts_with("\xffpaxledger/") || revision > newest ||
           revision <= after)
         continue;
@@ -134,10 +139,31 @@ class HistoryNode {
     EXPECT_EQ(rows, expected);
   }
 
+  // Page by page, as a watcher does.
+  void check_watch() {
+    Prng& prng = ledger.prng;
+    const Revision newest(ledger.model.revision());
+    kv::ChangeQuery query{ledger.range(),
+                          kv::PastPlace{Revision(prng.below(newest.value() + 1) + 1), {}},
+                          prng.chance(1, 2)};
+    while (query.from->revision <= newest) {
+      const auto page = reader().follow(query, newest, prng.between(1, 400));
+      if (!page) {
+        EXPECT_EQ(page.error().code, ErrorCode::pruned);
+        EXPECT_TRUE(query.previous ? floor() > 0 : query.from->revision.value() <= floor());
+        return;
+      }
+      ASSERT_EQ(sim::compare_page(ledger.model, query, *page), "");
+      ASSERT_FALSE(page->next == *query.from);
+      query.from = page->next;
+    }
+  }
+
   void check() {
     for (int i = 0; i < 15; ++i) {
       check_listing();
       check_lookup();
+      check_watch();
     }
   }
 

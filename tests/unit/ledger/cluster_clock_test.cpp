@@ -33,5 +33,24 @@ TEST(ClusterClock, GetsNothingFromALowerBallot) {
   EXPECT_EQ(clock.advance(proposed(3, 1, 10)), ClusterTime(10));
 }
 
+// A deposed leader may have got a renewal long after the next one had counted those 900 µs.
+TEST(ClusterClock, CountsNoTimeThatMayHavePassedBeforeAnEarlierBlockWasSent) {
+  ClusterClock clock;
+  clock.advance(proposed(3, 1, 0), true, 0);
+  clock.advance(proposed(2, 5, 1'000'000), true, 1);
+  clock.advance(proposed(3, 1, 0), true, 1);
+  EXPECT_EQ(clock.advance(proposed(3, 1, 900), true, 1), ClusterTime(0));
+  clock.advance(proposed(4, 2, 0), true, 0);
+  EXPECT_EQ(clock.advance(proposed(4, 2, 10), true, 1), ClusterTime(10));
+}
+
+TEST(ClusterClock, GoesOnAfterTheBarrierOfALeaderThatRecoveredValues) {
+  ClusterClock clock;
+  clock.advance(proposed(3, 1, 0), true, 0);  // fills a gap
+  clock.advance(proposed(2, 5, 1'000'000), true, 1);
+  clock.advance(proposed(3, 1, 0), true, 0);
+  EXPECT_EQ(clock.advance(proposed(3, 1, 10), true, 1), ClusterTime(10));
+}
+
 }  // namespace
 }  // namespace paxledger::ledger

@@ -1,0 +1,116 @@
+// lease grant, renew, revoke and list.
+#include <fmt/format.h>
+
+#include "cli/keys/key_options.hpp"
+#include "cli/terminal/escape.hpp"
+#include "cli/terminal/listing.hpp"
+#include "config/quantities.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct LeaseArguments {
+  std::uint64_t ttl_ms = 0;
+  std::uint64_t id = 0;
+  bool full = false;
+};
+
+Result<ExitCode> grant_lease(const CommonOptions& options, const LeaseArguments& arguments) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const client::Outcome outcome =
+      connection->client->execute(kv::GrantLease(arguments.ttl_ms)).get();
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  const std::uint64_t id = ByteReader(outcome.value.view()).number<std::uint64_t>();
+  return print(options, {{"lease", id}, {"ttl_ms", arguments.ttl_ms}}, std::to_string(id));
+}
+
+Result<ExitCode> use_lease(const CommonOptions& options, const LeaseArguments& arguments,
+                           bool revokes) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  client::Client& client = *connection->client;
+  const LeaseId id(arguments.id);
+  const auto outcome =
+      client::as_future<client::Outcome>([&](auto done) {
+        revokes ? client.execute(kv::RevokeLease(id), {}, done) : client.renew(id, {}, done);
+      }).get();
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  Json json{{"lease", arguments.id}};
+  if (revokes) json["revision"] = outcome.revision.value();
+  return print(options, json,
+               fmt::format("{} lease {}", revokes ? "revoked" : "renewed", arguments.id));
+}
+
+void list_lease(const kv::LeaseInfo& lease, const LeaseArguments& arguments, Listing& listing) {
+  Json keys = Json::array();
+  std::string names;
+  for (const std::string& key : lease.keys) {
+    set_bytes(keys.emplace_back(), "key", key);
+    if (arguments.full || keys.size() <= 2)
+      names += (names.empty() ? "" : " ") + (arguments.full ? escape(key) : shorten(key));
+  }
+  const std::size_t named = arguments.full ? keys.size() : std::min<std::size_t>(keys.size(), 2);
+  if (lease.key_count > named) names += fmt::format(" … {} more", lease.key_count - named);
+  listing.add_item({{"lease", lease.id.value()},
+                    {"ttl_ms", lease.ttl_ms},
+                    {"left_ms", lease.left_ms},
+                    {"owner", printable(lease.owner, SIZE_MAX)},
+                    {"key_count", lease.key_count},
+                    {"keys", keys}});
+  listing.add_row({std::to_string(lease.id.value()),
+                   config::format_duration(std::chrono::milliseconds(lease.ttl_ms)),
+                   fmt::format("{:.1f}s", static_cast<double>(lease.left_ms) / 1000),
+                   lease.owner.empty() ? "-" : shorten(lease.owner), names.empty() ? "-" : names});
+}
+
+Result<ExitCode> list_all_leases(const CommonOptions& options, const LeaseArguments& arguments) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  Listing listing(options, Listing::Lines::allowed);
+  listing.open(Json::object(), "leases");
+  kv::LeaseQuery query;
+  if (arguments.full) query.keys_max = kv::kLeaseKeysMax;
+  std::size_t count = 0;
+  do {
+    const auto page = client::as_future<Result<kv::LeasePage>>([&](auto done) {
+                        connection->client->leases(query, {}, done);
+                      }).get();
+    if (!page) return listing.fail(page.error());
+    for (const kv::LeaseInfo& lease : page->leases) {
+      if (count++ == 0) listing.add_row({"LEASE", "TTL", "LEFT", "OWNER", "KEYS"});
+      list_lease(lease, arguments, listing);
+      if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
+    }
+    query.first = page->next;
+  } while (query.first != kNoLease);
+  listing.close();
+  if (count == 0) listing.add_text("no leases\n");
+  return listing.finish();
+}
+
+}  // namespace
+
+void add_lease_commands(CommandLine& line) {
+  const auto lease = std::make_shared<LeaseArguments>();
+  CLI::App* group = line.app.add_subcommand("lease", "Grant, renew, revoke and list leases");
+  group->require_subcommand(1);
+  auto* grant =
+      line.add(*group, "grant", "Print the id of a new lease, for put --lease",
+               [lease](const CommonOptions& options) { return grant_lease(options, *lease); });
+  add_ttl(*grant, "ttl", lease->ttl_ms, "It ends so long after its last renewal")->required();
+  for (const bool revokes : {false, true}) {
+    line.add(*group, revokes ? "revoke" : "renew",
+             revokes ? "End a lease, and delete its keys" : "Start its time to live again",
+             [lease, revokes](const CommonOptions& options) {
+               return use_lease(options, *lease, revokes);
+             })
+        ->add_option("id", lease->id)
+        ->required();
+  }
+  line.add(*group, "list", "Show the leases with their keys",
+           [lease](const CommonOptions& options) { return list_all_leases(options, *lease); })
+      ->add_flag("--full", lease->full, "Name all keys, and do not cut them");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,159 @@
+// lock, elect and leader.
+#include <fmt/format.h>
+
+#include <iostream>
+#include <map>
+
+#include "cli/coordination/supervisor.hpp"
+#include "cli/coordination/waiting.hpp"
+#include "cli/keys/key_options.hpp"
+#include "cli/terminal/escape.hpp"
+#include "client/overview.hpp"
+#include "recipes/lock.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct LockArguments {
+  std::string name;
+  std::optional<std::string> value;
+  std::vector<std::string> command;
+  std::uint64_t ttl_ms = 10'000;
+  Duration wait = Duration::max();
+  bool follow = false;
+};
+
+Error lock_lost(const LockArguments& arguments, const client::Hold& hold, const char* consequence) {
+  return {ErrorCode::compare_failed,
+          fmt::format("lost the lock {}: {}{}", shorten(arguments.name),
+                      hold.ending().value_or(std::string(client::kNotRenewed)), consequence)};
+}
+
+Result<ExitCode> run_under_lock(const LockArguments& arguments, client::Hold& hold,
+                                const Supervisor& supervisor, EndSignals& signals) {
+  const recipes::Claim claim = hold.claim();
+  for (;;) {
+    // The time is taken first, so that a pause in between cannot lengthen it.
+    const auto now = std::chrono::steady_clock::now();
+    supervisor.extend(now + hold.left(), claim.key, claim.token.value());
+    if (const int signal = signals.take()) supervisor.pass_on(signal);
+    const auto end = supervisor.wait(std::chrono::milliseconds(20));
+    if (end && end->was_stopped) return lock_lost(arguments, hold, "; the command was stopped");
+    if (end) return static_cast<ExitCode>(end->code);
+  }
+}
+
+Result<ExitCode> keep_lock(const CommonOptions& options, const LockArguments& arguments,
+                           client::Hold& hold, EndSignals& signals) {
+  const recipes::Claim claim = hold.claim();
+  Json json{{"token", claim.token.value()}, {"lease", claim.lease.value()}};
+  set_bytes(json, "key", claim.key);
+  print(options, json, escape(claim.key));
+  if (auto flushed = flush_output(); !flushed) return flushed.error();
+  const auto ended =
+      client::as_future<bool>([&](auto done) { hold.when_ended([done] { done(true); }); });
+  if (await_unless_signalled(ended, signals)) return lock_lost(arguments, hold, "");
+  return ExitCode::ok;
+}
+
+Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& arguments) {
+  if (auto checked = recipes::check_name("lock", arguments.name); !checked) return checked.error();
+  EndSignals signals;
+  std::optional<Supervisor> supervisor;
+  if (!arguments.command.empty()) {
+    const Duration grace = std::min<Duration>(std::chrono::milliseconds(arguments.ttl_ms) / 10,
+                                              std::chrono::seconds(10));
+    auto started = Supervisor::start(arguments.command, grace);
+    if (!started) return started.error();
+    supervisor.emplace(std::move(*started));
+  }
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto hold = std::make_shared<client::Hold>(*connection->client);
+  const client::Outcome outcome = run_recipe(
+      *hold,
+      std::make_unique<recipes::LockWaiter>(
+          arguments.name, arguments.value.value_or(client::own_name()), arguments.ttl_ms),
+      arguments.wait == Duration::max() ? std::nullopt : std::optional(arguments.wait), signals);
+  if (!outcome.ok() && signals.arrived() != 0) return exit_code_for_signal(signals.arrived());
+  if (outcome.code == ErrorCode::not_found) {
+    return Error{ErrorCode::timeout,
+                 fmt::format("did not get the lock {} in time", shorten(arguments.name))};
+  }
+  if (!outcome.ok()) return outcome.error();
+  auto ended = supervisor ? run_under_lock(arguments, *hold, *supervisor, signals)
+                          : keep_lock(options, arguments, *hold, signals);
+  release_hold(*hold);
+  return ended;
+}
+
+void print_leader(const CommonOptions& options, std::optional<std::string_view> value,
+                  Revision token, Json json = Json::object()) {
+  json["token"] = value ? Json(token.value()) : Json(nullptr);
+  if (value) set_bytes(json, "value", *value);
+  print(options, json, value ? escape(*value) : "(nobody)");
+}
+
+Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& arguments) {
+  if (auto checked = recipes::check_name("lock", arguments.name); !checked) return checked.error();
+  EndSignals signals;
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto status = client::lock_status(*connection->client, arguments.name);
+  if (!status) return status.error();
+  if (!status->holder && !arguments.follow)
+    return Error{ErrorCode::not_found, "nobody holds " + shorten(arguments.name)};
+  Revision token = status->holder ? status->holder->created : Revision(0);
+  print_leader(options, status->holder ? std::optional(status->holder->value.view()) : std::nullopt,
+               token, {{"waiting", status->waiting}});
+  if (!arguments.follow) return ExitCode::ok;
+
+  std::map<Revision, std::string> queue;
+  const auto tell = [&] {
+    const Revision first = queue.empty() ? Revision(0) : queue.begin()->first;
+    if (std::exchange(token, first) == first) return;
+    print_leader(
+        options,
+        queue.empty() ? std::nullopt : std::optional<std::string_view>(queue.begin()->second),
+        first);
+  };
+  const auto take = [&](const std::vector<kv::WatchedChange>& changes,
+                        const client::WatchPage& page) {
+    for (std::size_t i = 0; i < changes.size(); ++i) {
+      const Revision place = recipes::number_in(changes[i].entry.key);
+      changes[i].deleted ? void(queue.erase(place)) : void(queue[place] = changes[i].entry.value);
+      const bool is_last = i + 1 == changes.size();
+      if (is_last ? !page.is_cut : changes[i + 1].entry.revision != changes[i].entry.revision)
+        tell();
+    }
+    return true;
+  };
+  const client::WatchQuery query{recipes::lock_queue(arguments.name), {}, true};
+  const auto followed = follow_watch(*connection->client, query, {}, signals, take);
+  if (!followed) return followed.error();
+  return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_lock_commands(CommandLine& line) {
+  const auto lock = std::make_shared<LockArguments>();
+  const auto take = [lock](const CommonOptions& options) { return take_lock(options, *lock); };
+  auto* lock_app = line.add(line.app, "lock", "Run a command while holding a lock", take);
+  auto* elect_app =
+      line.add(line.app, "elect", "The same as a candidate: others see its value", take);
+  for (CLI::App* app : {lock_app, elect_app}) {
+    app->add_option("name", lock->name)->required();
+    if (app == elect_app) app->add_option("value", lock->value, "What `leader` shows")->required();
+    app->add_option("command", lock->command, "After --; without one, hold it until Ctrl-C");
+    add_ttl(*app, "--ttl", lock->ttl_ms, "Others get it so long after this process has died");
+    add_duration(*app, "--wait", lock->wait, "Give up after this time [never]")->default_str("");
+  }
+  auto* leader_app =
+      line.add(line.app, "leader", "Show who leads an election, or holds a lock",
+               [lock](const CommonOptions& options) { return show_leader(options, *lock); });
+  leader_app->add_option("name", lock->name)->required();
+  leader_app->add_flag("--follow", lock->follow, "And each later one");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,45 @@
+// Waits of commands that Ctrl-C must end in good order.
+#pragma once
+
+#include <future>
+#include <memory>
+
+#include "cli/terminal/end_signals.hpp"
+#include "cli/terminal/report.hpp"
+#include "client/hold.hpp"
+#include "client/watch.hpp"
+
+namespace paxledger::cli {
+
+// Returns whether the future is ready; if not, a signal has come.
+template <class Value>
+bool await_unless_signalled(const std::future<Value>& future, EndSignals& signals) {
+  while (signals.arrived() == 0) {
+    if (future.wait_for(std::chrono::milliseconds(20)) == std::future_status::ready) return true;
+  }
+  return false;
+}
+
+// As a shell reports a command that this signal has ended.
+[[nodiscard]] inline ExitCode exit_code_for_signal(int signal) {
+  return static_cast<ExitCode>(128 + signal);  // NOLINT: no name of the enumeration
+}
+
+// Runs the recipe. After a signal it leaves nothing behind, and the code is shutting_down.
+[[nodiscard]] client::Outcome run_recipe(client::Hold& hold,
+                                         std::unique_ptr<recipes::Recipe> recipe,
+                                         std::optional<Duration> patience, EndSignals& signals);
+// Waits for at most a second.
+void release_hold(client::Hold& hold);
+
+// Calls `visit` for each page until it returns false, or a signal comes. Errors: those of the
+// watch; io, if nobody reads the output any more.
+using PageVisitor =
+    std::function<bool(const std::vector<kv::WatchedChange>&, const client::WatchPage&)>;
+[[nodiscard]] Result<void> follow_watch(client::Client& client, client::WatchQuery query,
+                                        const client::CallOptions& call, EndSignals& signals,
+                                        const PageVisitor& visit);
+// Errors: io.
+[[nodiscard]] Result<void> flush_output();
+
+}  // namespace paxledger::cli

@@ -1,0 +1,127 @@
+#include "console/coordination.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "client/overview.hpp"
+#include "recipes/lock.hpp"
+
+namespace paxledger::console {
+namespace {
+
+constexpr std::size_t kRowsShown = 20;
+constexpr std::uint32_t kLeasesSearched = 2000;
+constexpr std::size_t kKeysSearched = 20'000;
+constexpr std::size_t kHolderBytesShown = 128;
+constexpr std::size_t kWaitersShown = 3;
+
+// Who is next after the holder of a lock.
+Result<Json> waiters_of(client::Client& db, const std::string& name, const kv::ScanItem& holder) {
+  const auto page = db.scan(recipes::lock_queue(name).from, holder.key.view()).get();
+  if (!page) return page.error();
+  Json waiters = Json::array();
+  for (const kv::ScanItem& item : page->items) {
+    if (waiters.size() == kWaitersShown) break;
+    waiters.push_back(to_hex(item.value.view().substr(0, kHolderBytesShown)));
+  }
+  return waiters;
+}
+
+Result<void> add_locks(client::Client& db, const std::set<std::string>& names, Json& answer) {
+  for (const std::string& name : names) {
+    if (answer["locks"].size() == kRowsShown) {
+      answer["more"] = true;
+      break;
+    }
+    const auto status = client::lock_status(db, name);
+    if (!status) return status.error();
+    if (!status->holder) continue;
+    const auto waiters = waiters_of(db, name, *status->holder);
+    if (!waiters) return waiters.error();
+    answer["locks"].push_back(
+        {{"name", to_hex(name)},
+         {"holder", to_hex(status->holder->value.view().substr(0, kHolderBytesShown))},
+         {"token", status->holder->created.value()},
+         {"lease", status->holder->lease.value()},
+         {"waiting", status->waiting},
+         {"waiters", *waiters}});
+  }
+  return {};
+}
+
+Result<void> add_topics(client::Client& db, const std::string& prefix, Json& answer) {
+  const auto topics = client::find_topics(db, prefix, kRowsShown, kKeysSearched);
+  if (!topics) return topics.error();
+  if (!topics->is_complete) answer["more"] = true;
+  for (const std::string& name : topics->names) {
+    const auto status = client::topic_status(db, name, kRowsShown);
+    if (!status && status.error().code == ErrorCode::bad_request)
+      continue;  // keys that only look so
+    if (!status) return status.error();
+    Json groups = Json::array();
+    for (const auto& [group, backlog, open] : status->groups) {
+      groups.push_back({{"name", to_hex(group)}, {"backlog", backlog}, {"open", open}});
+    }
+    answer["topics"].push_back(
+        {{"name", to_hex(name)}, {"messages", status->messages}, {"groups", groups}});
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
+  const auto page = client::as_future<Result<kv::LeasePage>>([&](auto done) {
+                      db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
+                    }).get();
+  if (!page) return page.error();
+  Json answer{{"leases", Json::array()},
+              {"locks", Json::array()},
+              {"topics", Json::array()},
+              {"more", page->next != kNoLease}};
+  std::set<std::string> locks;
+  for (const kv::LeaseInfo& lease : page->leases) {
+    const auto has_prefix = [&prefix](const std::string& key) { return key.starts_with(prefix); };
+    if (!prefix.empty() && std::ranges::none_of(lease.keys, has_prefix)) continue;
+    Json keys = Json::array();
+    for (const std::string& key : lease.keys) {
+      keys.push_back(to_hex(key));
+      const std::string name = key.substr(0, key.find('#'));
+      if (recipes::lock_queue(name).contains(key)) locks.insert(name);
+    }
+    if (answer["leases"].size() == kRowsShown) {
+      answer["more"] = true;
+      continue;
+    }
+    answer["leases"].push_back({{"lease", lease.id.value()},
+                                {"ttl_ms", lease.ttl_ms},
+                                {"left_ms", lease.left_ms},
+                                {"owner", printable(lease.owner)},
+                                {"key_count", lease.key_count},
+                                {"keys", keys}});
+  }
+  auto added = add_locks(db, locks, answer);
+  if (added) added = add_topics(db, prefix, answer);
+  if (!added) return added.error();
+  return answer;
+}
+
+Result<Json> await_changes(client::Client& db, const kv::KeyRange& range,
+                           std::optional<Revision> after) {
+  kv::ChangeQuery query{range};
+  if (after) query.from = {after->next(), {}};
+  const auto ask = [&db](const kv::ChangeQuery& asked, Duration wait) {
+    return client::as_future<Result<wire::ChangesReply>>(
+               [&](auto done) { db.changes(asked, wait, {}, done); })
+        .get();
+  };
+  // Not long, for it takes one of the few connections of a browser.
+  auto reply = ask(query, after ? std::chrono::seconds(2) : Duration());
+  const bool changed = !reply || !after || !reply->page.changes.empty();
+  // The page reads the keys again, so it need not see each change.
+  if (changed && after) reply = ask({range}, {});
+  if (!reply) return reply.error();
+  return Json{{"changed", changed}, {"revision", reply->page.next.revision.value() - 1}};
+}
+
+}  // namespace paxledger::console

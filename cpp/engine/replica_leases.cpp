@@ -1,0 +1,50 @@
+// What a leader proposes for leases, and the list of leases (docs/decisions/0042).
+#include <algorithm>
+
+#include "engine/replica_impl.hpp"
+
+namespace paxledger::engine {
+namespace {
+
+// A change of the leader loses the time since the last block. So while there are leases, an idle
+// leader logs its time: often at first, so that even short leaderships count, and then as rarely as
+// the next deadline allows. All in microseconds.
+std::uint64_t idle_time_max(std::uint64_t led_until_last_block, std::uint64_t until_deadline) {
+  constexpr std::uint64_t kShortest = 500'000;
+  constexpr std::uint64_t kLongest = 60'000'000;
+  return std::min(led_until_last_block, std::clamp(until_deadline / 8, kShortest, kLongest));
+}
+
+}  // namespace
+
+// Precondition: this node leads, and plans no change of the voters.
+void Replica::Impl::propose_for_leases() {
+  const kv::Leases& leases = applied_.store().leases();
+  if (leases.empty() || applied_slot() < std::max(leader_->barrier(), expiry_proposed_)) return;
+  if (!window_has_room() || is_disputed()) return;
+  const ledger::Proposal next = next_proposal();
+  const ClusterTime now = applied_.time_of(next);
+  if (const std::vector<LeaseId> due = leases.due(now); !due.empty()) {
+    expiry_proposed_ = leader_->next_slot();
+    return propose_batch({kv::leader_command(kv::ExpireLeases{kv::encode_lease_ids(due)})});
+  }
+  const std::uint64_t last = applied_.store().time().value();
+  const std::uint64_t idle = now.value() - last;
+  if (leader_->window().empty() &&
+      std::chrono::microseconds(idle) >= settings_.timing.heartbeat_interval &&
+      idle >= idle_time_max(next.leader_time_us - idle, leases.first_deadline().value() - last)) {
+    propose_batch({});
+  }
+}
+
+void Replica::Impl::answer_read(const ClientRead& read, const kv::LeaseQuery& query) {
+  constexpr std::uint64_t kWorkPerItem = 10;
+  std::uint64_t work = 0;
+  const kv::StateMachine& store = applied_.store();
+  const kv::LeasePage page = kv::list_leases(store.tree(), store.leases(), query, work);
+  backlog_.charge(kWorkPerItem * (1 + work), now_);
+  answer(read.request, {ErrorCode::ok, store.revision(), SharedBytes(kv::encode_lease_page(page))},
+         {});
+}
+
+}  // namespace paxledger::engine

@@ -1,0 +1,59 @@
+// The polls of watches that wait for a change (docs/decisions/0043).
+#pragma once
+
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/state_hasher.hpp"
+#include "engine/io.hpp"
+#include "engine/range_index.hpp"
+#include "kv/recent_changes.hpp"
+
+namespace paxledger::engine {
+
+// Invariant: nothing in the range of a waiting poll has changed from its place on. So when it stops
+// waiting, its place moves up to the present, however much else was written.
+class Watches {
+ public:
+  [[nodiscard]] std::size_t size() const { return by_end_.size(); }
+  // Precondition: it is a Poll, and has no changes yet.
+  void add(ClientRead read);
+  // For each block.
+  void wake(const BlockRecord& record);
+  // Those that wake() has found.
+  [[nodiscard]] std::vector<ClientRead> take_woken() { return std::exchange(woken_, {}); }
+  // Those whose time to wait ends by `now`.
+  [[nodiscard]] std::vector<ClientRead> take_due(Instant now, Revision newest);
+  [[nodiscard]] Instant next_deadline() const {
+    return by_end_.empty() ? Instant::never() : by_end_.begin()->first;
+  }
+
+  // As RecentChanges::page(). Watches that keep pace with each other share one encoded page.
+  [[nodiscard]] const kv::ChangePage& page(const Poll& poll, const kv::RecentChanges& recent,
+                                           Revision newest, std::uint64_t& work);
+
+  // Whether clients have watched here lately. The leader then tells of each decision at once.
+  void on_poll(Instant now) { watched_until_ = now + std::chrono::seconds(5); }
+  [[nodiscard]] bool is_watched(Instant now) const { return size() > 0 || now < watched_until_; }
+
+  // No exploration watches.
+  void hash_into(StateHasher& hasher) const { hasher.add(size()); }
+
+ private:
+  ClientRead take(RangeIndex::Handle handle, Revision unchanged_through);
+
+  RangeIndex index_;
+  std::vector<std::optional<ClientRead>> waiting_;  // by handle
+  std::set<std::pair<Instant, RangeIndex::Handle>> by_end_;
+  std::vector<ClientRead> woken_;
+  Instant watched_until_;
+  struct Encoded {
+    kv::ChangeQuery query;
+    Revision newest;
+    kv::ChangePage page;
+  } last_;
+};
+
+}  // namespace paxledger::engine

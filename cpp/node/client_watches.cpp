@@ -1,0 +1,103 @@
+// The part of ClientService for watches and for the list of leases.
+#include <algorithm>
+
+#include "node/access.hpp"
+#include "node/client_service.hpp"
+
+namespace paxledger::node {
+namespace {
+
+// What a waiting poll takes here and in the replica.
+std::size_t bytes_of(const kv::ChangeQuery& query) {
+  constexpr std::size_t kPollBytes = 640;
+  const std::size_t key = query.from ? query.from->key.size() : 0;
+  return kPollBytes + 3 * (query.range.from.size() + query.range.to.size() + key);
+}
+
+}  // namespace
+
+void ClientService::take(net::ConnectionId connection, wire::WatchRequest& request,
+                         std::string_view key, Instant now) {
+  ++counters_->polls;
+  if (refuse_unread(connection, request.id)) return;
+  if (poll_bytes_ + bytes_of(request.query) > kPollBytesMax) {
+    return refuse(connection, request.id,
+                  {ErrorCode::overloaded, "the node has no room for more than its " +
+                                              std::to_string(polls_.size()) + " watches"});
+  }
+  // The place of a quiet watch must not be pruned before its client hears how far it has moved.
+  const config::HistorySettings& history = configuration_->history;
+  const bool prunes = history.bytes_max || history.age_max;
+  const std::chrono::milliseconds wait(std::min(request.wait_ms, prunes ? 2'000U : 60'000U));
+  const RequestKey name = pending_.draw_key();
+  poll_bytes_ += bytes_of(request.query);
+  new_polls_.push_back({name, kv::Consistency::linearizable,
+                        engine::Poll{request.query, now + wait},
+                        deadline_of(request.budget_ms, now)});
+  polls_.emplace(name, PendingPoll{connection, std::string(key), std::move(request)});
+}
+
+void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now) {
+  const net::ConnectionId connection = poll.connection;
+  const std::uint64_t id = poll.request.id;
+  poll_bytes_ -= bytes_of(poll.request.query);
+  // The user may have been removed while the poll waited.
+  if (configuration_->has_keys()) {
+    const auto allowed =
+        check_access(poll.key, *configuration_, replica_->applied().store(), now, poll.request);
+    if (!allowed) return refuse(connection, id, allowed.error());
+  }
+  if (refuse_unread(connection, id)) return;
+  const auto* const result = std::get_if<kv::CommandResult>(&reply.what);
+  if (result == nullptr || result->code != ErrorCode::pruned) {
+    return sink_->reply(connection, to_client_reply(id, std::move(reply)));
+  }
+  if (const auto name = add_pending({connection, id, false})) {
+    history_reads_.push_back(
+        {.request = *name,
+         .history = {{std::move(poll.request.query), reply.height, result->revision, {}}}});
+  }
+}
+
+void ClientService::end_polls(const Error& error) {
+  new_polls_.clear();
+  poll_bytes_ = 0;
+  for (const auto& [name, poll] : std::exchange(polls_, {})) {
+    refuse(poll.connection, poll.request.id, error);
+  }
+}
+
+void ClientService::take(net::ConnectionId connection, wire::LeasesRequest& request,
+                         std::string_view key, Instant now) {
+  constexpr std::size_t kLeaseBytes = 256;  // a guess
+  count_read(kv::Consistency::linearizable);
+  const auto name = add_read(
+      connection, request.id, kLeaseBytes * request.query.count_max,
+      {{}, kv::Consistency::linearizable, request.query, deadline_of(request.budget_ms, now)}, now);
+  if (name) lease_reads_.emplace(*name, LeaseRead{std::string(key), request.query});
+}
+
+// Users see their own leases. Of another one that they name, they learn only its times: members of
+// a group must know whether the others live.
+SharedBytes ClientService::lease_page_for(const LeaseRead& read, const SharedBytes& all,
+                                          ClusterTime now) const {
+  const kv::StateMachine& state = replica_->applied().store();
+  const auto user = [&](std::string_view key) {
+    return find_user(key, *configuration_, state, ClusterTime(0));
+  };
+  const bool sees_all =
+      !configuration_->has_keys() || user(read.key).value_or(kv::User()).role == kv::Role::admin;
+  kv::LeasePage page = *kv::decode_lease_page(all.view());
+  std::erase_if(page.leases, [&](const kv::LeaseInfo& lease) {
+    return !sees_all && lease.owner != read.key && lease.id != read.query.first;
+  });
+  for (kv::LeaseInfo& lease : page.leases) {
+    if (!sees_all && lease.owner != read.key) lease = {lease.id, lease.ttl_ms, lease.deadline};
+    lease.left_ms = (lease.deadline.value() - std::min(lease.deadline, now).value()) / 1000;
+    if (const auto owner = lease.owner.empty() ? std::nullopt : user(lease.owner))
+      lease.owner = owner->name;
+  }
+  return SharedBytes(kv::encode_lease_page(page));
+}
+
+}  // namespace paxledger::node

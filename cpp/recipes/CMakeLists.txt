@@ -1,0 +1,1 @@
+paxledger_module(recipes DEPS base kv)

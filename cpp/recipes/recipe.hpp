@@ -1,0 +1,80 @@
+// Locks and topics are made of transactions, leases and watches (docs/reference/recipes.md). A
+// recipe says which request comes next, and sends none. So the client (client/hold.hpp) and the
+// simulator run the same code.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "kv/transaction_results.hpp"
+
+namespace paxledger::recipes {
+
+// A key that is this client's while its lease lasts.
+struct Claim {
+  std::string key;
+  Revision token;  // that created the key
+  LeaseId lease;
+  // Of a message.
+  std::string open_key;  // exists until it is acknowledged
+  Revision message;      // at which it was published
+  std::string value;
+  std::uint64_t attempt = 0;
+
+  // Holds as long as the key is this client's.
+  [[nodiscard]] kv::Condition guard() const {
+    return {kv::Condition::Target::created, kv::Condition::Relation::equal, {key}, token.value()};
+  }
+};
+
+// What to do next, in this order.
+struct Move {
+  std::vector<LeaseId> probed;          // wait until each was renewed, or has ended
+  std::optional<kv::KeyRange> awaited;  // wait for a change here, above the last result
+  std::string transaction;              // run it, and pass its results on; empty: the end
+};
+
+class Recipe {
+ public:
+  virtual ~Recipe() = default;
+
+  // The first transaction. Calling it again gives up the claim, and starts over.
+  [[nodiscard]] std::string begin();
+  // Errors: compare_failed, if it must start over; bad_request, if foreign keys are in the way.
+  [[nodiscard]] Result<Move> take(std::string_view results, Revision revision);
+
+  // It has a lease from when the key exists. The caller renews that.
+  [[nodiscard]] const Claim& claim() const { return claim_; }
+  [[nodiscard]] std::uint64_t ttl_ms() const { return ttl_ms_; }
+
+  // What to do if a transaction gets no answer.
+  enum class OnFailure : std::uint8_t { give_up, start_over, repeat, succeed };
+  [[nodiscard]] virtual OnFailure on_failure() const = 0;
+
+ protected:
+  explicit Recipe(std::uint64_t ttl_ms) : ttl_ms_(ttl_ms) {}
+  virtual std::string first() = 0;
+  virtual Result<Move> next(const kv::StepResult& result, Revision revision) = 0;
+
+  Claim claim_;
+
+ private:
+  std::uint64_t ttl_ms_;
+  std::string transaction_;  // whose results come next
+};
+
+inline constexpr std::size_t kNameBytesMax = 1024;
+// Of a lock, a topic or a group. Errors: bad_request.
+[[nodiscard]] Result<void> check_name(std::string_view what, std::string_view name);
+
+// The keys that numbered puts with this prefix make.
+[[nodiscard]] kv::KeyRange numbered_keys(const std::string& prefix);
+// The revision in such a key; 0 if it ends with none.
+[[nodiscard]] Revision number_in(std::string_view key);
+
+}  // namespace paxledger::recipes

@@ -1,0 +1,92 @@
+#include "recipes/topic.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+#include "kv/leases.hpp"
+
+namespace paxledger::recipes {
+namespace {
+
+kv::Step count_of(const kv::KeyRange& range) {
+  return {.keys = kv::Keys::of(range), .count = true, .limit = 0};
+}
+
+}  // namespace
+
+std::string Retention::encode() const {
+  return "{\"keep\":" + std::to_string(keep) + ",\"keep_for_ms\":" + std::to_string(keep_for_ms) +
+         "}";
+}
+
+Result<Retention> Retention::parse(std::string_view value) {
+  const auto number_after = [value](std::size_t colon) {
+    std::uint64_t number = 0;
+    if (colon < value.size())
+      std::from_chars(value.data() + colon + 1, value.data() + value.size(), number);
+    return number;
+  };
+  const Retention read{number_after(value.find(':')), number_after(value.rfind(':'))};
+  if (read.encode() == value && (read.keep_for_ms == 0 || kv::check_ttl(read.keep_for_ms)))
+    return read;
+  return Error{ErrorCode::bad_request,
+               "invalid retention of the topic: " + printable(value) + "; set it again"};
+}
+
+std::string Publisher::first() {
+  kv::TransactionWriter writer;
+  const std::string retention = topic_.retention_key();
+  if (known_ == nullptr) {
+    writer.then({kv::Step::Kind::put, {retention}, value_});
+  } else {
+    keep_ = known_->retention.keep;
+    writer.when({.keys = {retention}, .number = known_->revision.value()})
+        .then({.kind = kv::Step::Kind::put,
+               .keys = {topic_.message_prefix()},
+               .value = value_,
+               .ttl_ms = known_->retention.keep_for_ms,
+               .numbered = true})
+        .otherwise({.keys = {retention}});
+  }
+  if (keep_ != 0) writer.then(count_of(topic_.messages()));
+  return writer.encode();
+}
+
+Move Publisher::look_at_oldest(std::uint64_t count) const {
+  constexpr std::uint64_t kAtOnce = 1000;
+  if (count <= keep_) return {};
+  const kv::KeyRange messages = topic_.messages();
+  const auto limit = static_cast<std::uint32_t>(std::min(count - keep_, kAtOnce));
+  return {.transaction = kv::TransactionWriter()
+                             .then({.keys = kv::Keys::of(messages),
+                                    .keys_only = true,
+                                    .count = true,
+                                    .limit = limit})
+                             .encode()};
+}
+
+Result<Move> Publisher::next(const kv::StepResult& result, Revision revision) {
+  const kv::StepResult& last = result.results.back();
+  const std::vector<kv::Entry> found = last.decode_entries();
+  if (!result.succeeded) {
+    const auto retention = found.empty() ? Retention() : Retention::parse(found.front().value);
+    if (!retention) return retention.error();
+    *known_ = {found.empty() ? Revision(0) : found.front().revision, *retention};
+    return Move{.transaction = first()};
+  }
+  if (claim_.message == Revision(0)) {
+    claim_.message = revision;
+    const bool waits = known_ != nullptr && last.count - std::min(last.count, keep_) <= keep_ / 16;
+    return keep_ == 0 || waits ? Move() : look_at_oldest(last.count);
+  }
+  if (found.empty() || last.count <= keep_) return look_at_oldest(last.count);
+  // Others may have deleted some since they were counted.
+  const std::size_t excess = std::min<std::size_t>(found.size(), last.count - keep_);
+  const kv::KeyRange oldest{topic_.messages().from, std::string(found[excess - 1].key) + '\0'};
+  return Move{.transaction = kv::TransactionWriter()
+                                 .then({kv::Step::Kind::remove, kv::Keys::of(oldest)})
+                                 .then(count_of(topic_.messages()))
+                                 .encode()};
+}
+
+}  // namespace paxledger::recipes

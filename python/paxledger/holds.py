@@ -1,0 +1,141 @@
+"""What leases, locks and messages share: a client has them for as long as it renews them."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+from collections.abc import Callable, Iterable
+from datetime import timedelta
+from numbers import Real
+from typing import Any, NamedTuple
+
+from paxledger import _core
+from paxledger._calls import U64_MAX, Caller, Key, Outcome, error_from, key_bytes, named
+from paxledger._connection import whole
+from paxledger._waits import Deadline, Steps, Wait, outcome_of
+from paxledger.errors import BadRequest, Error, LockLost
+
+Ttl = float | timedelta
+_TTL_MIN_S = 0.1
+_TTL_MAX_S = 365 * 86400
+
+
+class Claim(NamedTuple):
+    """The fields of recipes::Claim in cpp/recipes/recipe.hpp."""
+
+    key: bytes = b""
+    token: int = 0
+    lease: int = 0
+    open_key: bytes = b""
+    message: int = 0
+    value: bytes = b""
+    attempt: int = 0
+
+
+def ttl_ms(ttl: Ttl, what: str = "ttl") -> int:
+    """Return a time to live in milliseconds. Raises TypeError, BadRequest."""
+    number = ttl.total_seconds() if isinstance(ttl, timedelta) else ttl
+    if isinstance(number, bool) or not isinstance(number, Real):
+        raise TypeError(f"{what} must be a number of seconds, not {type(ttl).__qualname__}")
+    if not _TTL_MIN_S <= number <= _TTL_MAX_S:
+        raise BadRequest(f"{what} must be 0.1 seconds to 365 days, not {number!s:.30} seconds")
+    return math.ceil(round(number * 1000, 3))
+
+
+def name_bytes(what: str, name: Key) -> bytes:
+    """Return the name of a lock, a topic or a group as it is stored. Raises BadRequest."""
+    stored = key_bytes(name)
+    _core.check_name(what, stored)
+    return stored
+
+
+class Held:
+    """It lasts until it is given back or lost, or its client closes."""
+
+    def __init__(self, client: Caller) -> None:
+        self._client = client
+        self._hold: _core.Hold | None = None
+        self._claim = Claim()
+
+    @property
+    def held(self) -> bool:
+        """Whether it lasts. False a tenth of the time to live before the cluster may end it."""
+        return self._claim.lease != 0 and self._hold is not None and self._hold.ending() is None
+
+    @property
+    def remaining(self) -> float:
+        """Seconds for which it is certain to last, unless somebody revokes it."""
+        return self._hold.left() if self._hold is not None and self.held else 0.0
+
+    def _take(self, start: Callable[..., Any]) -> Steps[Outcome]:
+        """Run `start(hold, queue)`."""
+        hold = self._hold = _core.Hold(self._client._connection.core)
+        self._claim = Claim()
+        outcome = yield from outcome_of(lambda queue=None: start(hold, queue), hold.release)
+        if not outcome.code:
+            self._claim = Claim(*hold.claim())
+        else:
+            self._client._connection.core.check()
+        return outcome
+
+    def _release(self, what: str) -> Steps[None]:
+        if self._hold is not None:
+            outcome = yield Wait(self._hold.release)
+            if outcome is not None and outcome.code:
+                raise error_from(outcome, what)
+
+    def _leave(self) -> Steps[None]:
+        """End a `with`. It stays the parent's in a fork, and expires if no node answers."""
+        if self._hold is not None and not self._hold.forked:
+            with contextlib.suppress(Error):
+                yield from self._release("")
+
+    def _wait_lost(self, timeout: float | None) -> Steps[bool]:
+        deadline = Deadline(timeout)
+        while self._hold is not None and self.held and deadline.left != 0:
+            yield Wait(self._hold.when_ended, deadline.left)
+        return not self.held
+
+
+def lease_id(lease: Held | int) -> int:
+    """Return the id of the argument `lease`."""
+    if not isinstance(lease, Held):
+        return whole(lease, "lease", 1, U64_MAX)
+    if not lease._claim.lease:
+        raise BadRequest("the lease is not granted yet; use `await` or `async with`")
+    return lease._claim.lease
+
+
+def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
+    """Return the arguments of a put as numbers; 0 for None."""
+    if lease is not None and ttl is not None:
+        raise BadRequest("a put takes a lease or a ttl, not both")
+    return 0 if lease is None else lease_id(lease), 0 if ttl is None else ttl_ms(ttl)
+
+
+def guard_of(guard: Held) -> tuple[bytes, int]:
+    """Return the key of a lock or a message, and the revision that must have created it."""
+    if not isinstance(guard, Held):
+        raise TypeError(f"guard must be a lock or a message, not {type(guard).__qualname__}")
+    if not guard._claim.key:
+        raise BadRequest("guard must be a lock that was acquired, or a message of a group")
+    return guard._claim.key, guard._claim.token
+
+
+def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int]]:
+    """The same for any number of them."""
+    if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
+        return list(map(guard_of, guard))
+    return [] if guard is None else [guard_of(guard)]
+
+
+def lock_lost(key: bytes) -> LockLost:
+    """Return the error for a guard that failed."""
+    name, _, rest = key.decode("utf-8", "backslashreplace").partition("#")
+    if rest.startswith("lock/"):
+        return LockLost(f"the lock {named(name)} is lost; nothing was written")
+    return LockLost(
+        f"the message of {named(name)} is no longer this member's: it was acknowledged, it "
+        "expired, or it was released, as when its subscription is closed or dropped; "
+        "nothing was written"
+    )

@@ -1,0 +1,259 @@
+"""Watches: every change of some keys, once and in order."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncIterator, Generator, Iterator
+from typing import Any, NamedTuple
+
+from paxledger import _core
+from paxledger._calls import (
+    U64_MAX,
+    Caller,
+    Key,
+    decode_value,
+    error_from,
+    key_bytes,
+    key_like,
+    key_range,
+    timeout_of,
+)
+from paxledger._connection import whole
+from paxledger._waits import Deadline, Steps, Wait, outcome_of, run_async, run_blocking
+from paxledger.codecs import Codec
+from paxledger.entries import Change, make_entry
+from paxledger.errors import BadRequest, ClosedError
+
+_CHANGES_PER_TURN = 256  # of the event loop
+
+
+class WatchArguments(NamedTuple):
+    """Those of `Client.watch`."""
+
+    prefix: Key = ""
+    key: Key | None = None
+    start: Key | None = None
+    stop: Key | None = None
+    after: int | None = None
+    initial: bool = False
+    previous: bool = False
+    node: int | None = None
+    codec: str | Codec | None = None
+    timeout: float | None = None
+
+    def bounds(self) -> tuple[bytes, bytes]:
+        """Return the range of keys."""
+        if self.key is None:
+            return key_range(self.prefix, self.start, self.stop)
+        if self.prefix or self.start is not None or self.stop is not None:
+            raise TypeError("name either key=, or a range with a prefix, start= or stop=")
+        if not (stored := key_bytes(self.key)):
+            raise BadRequest("invalid key: must not be empty")
+        return stored, stored + b"\0"
+
+
+class BaseWatch:
+    """What `Watch` and `AsyncWatch` share."""
+
+    def __init__(self, client: Caller, arguments: WatchArguments) -> None:
+        self._client = client
+        self._codec = client._choose(arguments.codec)
+        names = arguments.key, arguments.prefix, arguments.start, arguments.stop
+        self._named = next((each for each in names if each), arguments.prefix)
+        self._core = _core.Watch(
+            client._connection.core,
+            *arguments.bounds(),
+            None if arguments.after is None else whole(arguments.after, "after", 0, U64_MAX),
+            bool(arguments.initial),
+            bool(arguments.previous),
+            timeout_of(arguments.timeout),
+            client._connection.endpoint_of(arguments.node),
+        )
+        self._has_begun = self._is_closed = False
+        self._changes: deque[Any] = deque()  # as the C++ client gives them
+        self._is_initial = self._is_cut = False  # of the last page
+
+    @property
+    def revision(self) -> int | None:
+        """For `after=` of a later watch, which then misses nothing.
+
+        Within a revision it is the one before, so that the later watch repeats that revision. None
+        while present keys are left.
+        """
+        if not self._changes:
+            return self._core.through() if self._has_begun else None
+        return None if self._is_initial else int(self._changes[0][0][2]) - 1
+
+    def close(self) -> None:
+        """End the watch, from any thread. A loop over it ends too."""
+        self._is_closed = True
+        self._core.close()
+
+    def _begin(self) -> Steps[None]:
+        if not self._has_begun:
+            self._has_begun = True
+            outcome = yield from outcome_of(self._core.start, self._give_up)
+            if outcome.code:
+                raise error_from(outcome, "watch", self._named)
+
+    def _give_up(self, queue: _core.CompletionQueue | None = None) -> Any:
+        self.close()
+        return self._core.when_ready(queue)
+
+    def _fetch(self, deadline: Deadline) -> Steps[bool]:
+        yield from self._begin()
+        while (page := self._core.pop()) is None:
+            if deadline.left == 0:
+                return False
+            yield Wait(self._core.when_ready, deadline.left)
+        changes, self._is_initial, self._is_cut = page
+        self._changes.extend(changes)
+        return True
+
+    def _next(self, timeout: float | None) -> Steps[Change | None]:
+        deadline = Deadline(timeout)
+        if (self._is_closed or not self._changes) and not (yield from self._fetch(deadline)):
+            return None
+        return self._decode(self._changes.popleft())
+
+    def _has_whole_batch(self) -> bool:
+        if not self._changes or not self._is_cut:
+            return bool(self._changes)
+        return not self._is_initial and bool(self._changes[0][0][2] != self._changes[-1][0][2])
+
+    def _next_batch(self, timeout: float | None) -> Steps[list[Change]]:
+        changes, deadline = self._changes, Deadline(timeout)
+        while self._is_closed or not self._has_whole_batch():
+            if not (yield from self._fetch(deadline)):
+                return []
+        batch = [changes.popleft()]
+        while changes and (self._is_initial or changes[0][0][2] == batch[0][0][2]):
+            batch.append(changes.popleft())
+        return [self._decode(change) for change in batch]
+
+    def _decode(self, change: Any) -> Change:
+        (data, value, revision, created, version, lease), deleted, expired, old = change
+        key, codec = key_like(self._named, data), self._codec
+        decoded = None if deleted else decode_value(codec, key, value)
+        previous = old and make_entry(key, decode_value(codec, key, old[1]), old[2], 0, *old[3:])
+        fields = created, version, None, lease or None, expired, previous
+        return Change(key, decoded, revision, deleted, None, None, *fields)
+
+
+class Watch(BaseWatch):
+    """What `Client.watch` returns: an endless iterator of `Change`. One thread reads it.
+
+    Example:
+        >>> with db.watch("config/") as watch:
+        ...     _ = db.put("config/timeout", "5")
+        ...     watch.next(timeout=5).key, watch.next(timeout=0)
+        ('config/timeout', None)
+    """
+
+    def __init__(self, client: Caller, arguments: WatchArguments) -> None:
+        super().__init__(client, arguments)
+        run_blocking(self._begin())
+
+    def next(self, timeout: float | None = None) -> Change | None:
+        """Return the next change, or None after `timeout` seconds without one.
+
+        Raises:
+            Pruned: No node has the next change any more.
+            Unauthorized: The user was removed, or may no longer read these keys.
+            CodecError: The value cannot be decoded. The next call goes on after it.
+            ClosedError: The watch or its client is closed.
+        """
+        return run_blocking(self._next(timeout))
+
+    def next_batch(self, timeout: float | None = None) -> list[Change]:
+        """Return all changes of the next revision, or all present keys; [] after `timeout`."""
+        return run_blocking(self._next_batch(timeout))
+
+    def batches(self) -> Iterator[list[Change]]:
+        """Yield `next_batch()` until the watch is closed."""
+        try:
+            while True:
+                yield self.next_batch()
+        except ClosedError:
+            if not self._is_closed:
+                raise
+
+    def __iter__(self) -> Watch:
+        return self
+
+    def __next__(self) -> Change:
+        try:
+            while self._is_closed or not self._changes:
+                run_blocking(self._fetch(Deadline(None)))
+        except ClosedError:
+            if self._is_closed:
+                raise StopIteration from None
+            raise
+        return self._decode(self._changes.popleft())
+
+    def __enter__(self) -> Watch:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+class AsyncWatch(BaseWatch):
+    """What `AsyncClient.watch` returns; see `Watch`. It begins when it is first awaited or entered.
+
+    Example:
+        >>> async def main():
+        ...     async with paxledger.AsyncClient(db.endpoints) as adb, adb.watch("k") as watch:
+        ...         await adb.put("k", "v")
+        ...         async for change in watch:
+        ...             return change.value
+        >>> asyncio.run(main())
+        b'v'
+    """
+
+    _taken = 0
+
+    async def next(self, timeout: float | None = None) -> Change | None:
+        """Return the next change; see `Watch.next`. Cancelling it loses nothing."""
+        self._taken += 1
+        if self._taken % _CHANGES_PER_TURN == 0:
+            await asyncio.sleep(0)
+        return await run_async(self._client, self._next(timeout))
+
+    async def next_batch(self, timeout: float | None = None) -> list[Change]:
+        """Return the changes of the next revision; see `Watch.next_batch`."""
+        await asyncio.sleep(0)
+        return await run_async(self._client, self._next_batch(timeout))
+
+    async def batches(self) -> AsyncIterator[list[Change]]:
+        """Yield `next_batch()` until the watch is closed."""
+        try:
+            while True:
+                yield await self.next_batch()
+        except ClosedError:
+            if not self._is_closed:
+                raise
+
+    def __aiter__(self) -> AsyncWatch:
+        return self
+
+    async def __anext__(self) -> Change:
+        try:
+            change = await self.next()
+        except ClosedError:
+            if self._is_closed:
+                raise StopAsyncIteration from None
+            raise
+        assert change is not None
+        return change
+
+    def __await__(self) -> Generator[Any, None, AsyncWatch]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> AsyncWatch:
+        await run_async(self._client, self._begin())
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.close()

@@ -1,0 +1,93 @@
+// Limits, large deletes and snapshots. tests/unit/history/model_test.cpp checks what leases do.
+#include "kv/leases.hpp"
+
+#include <gtest/gtest.h>
+
+#include "kv/state_machine.hpp"
+#include "kv/transaction.hpp"
+
+namespace paxledger::kv {
+namespace {
+
+class LeasedKeys : public testing::Test {
+ protected:
+  LeasedKeys() {
+    machine.apply({OpenSession{60'000}, SessionId(9)});
+    machine.apply({RaiseVersion{kVersionMax}, SessionId(9)});
+    lease = decode_lease_ids(run(GrantLease(100)).value.view()).at(0);
+  }
+
+  CommandResult run(const Operation& operation) {
+    machine.advance_time(now);
+    sequence = sequence.next();
+    return machine.apply({operation, SessionId(1), sequence}).result;
+  }
+  ErrorCode attach(const std::string& prefix, std::size_t count) {
+    TransactionWriter puts;
+    for (std::size_t i = 0; i < count; ++i)
+      puts.then({.kind = Step::Kind::put, .keys = {prefix + std::to_string(i)}, .lease = lease});
+    return run(Transaction{puts.encode()}).code;
+  }
+  void expire_at(std::uint64_t microseconds) {
+    machine.advance_time(now = ClusterTime(microseconds));
+    const SharedBytes command = leader_command(ExpireLeases{encode_lease_ids({&lease, 1})});
+    machine.apply(*parse_command(command.view()));
+  }
+
+  StateMachine machine;
+  ClusterTime now;
+  Sequence sequence;
+  LeaseId lease;
+};
+
+TEST_F(LeasedKeys, GoInOneRevisionAndNotBeforeTheirTime) {
+  attach("k/", 3);
+  expire_at(100'000);
+  EXPECT_EQ(machine.key_count(), 3U);
+  expire_at(100'001);
+  EXPECT_EQ(machine.key_count(), 0U);
+  EXPECT_EQ(machine.revision(), Revision(2));
+  EXPECT_TRUE(machine.leases().empty());
+  EXPECT_EQ(machine.leases().index_bytes(), 0U);
+}
+
+TEST_F(LeasedKeys, OutliveAnExpiryThatARenewalOvertook) {
+  attach("k/", 1);
+  now = ClusterTime(150'000);
+  EXPECT_TRUE(run(RenewLeases(encode_lease_ids({&lease, 1}))).value.empty());
+  expire_at(150'001);
+  EXPECT_EQ(machine.key_count(), 1U);
+}
+
+TEST_F(LeasedKeys, AreLimitedAndMakeRoomWhenALargeRangeIsDeleted) {
+  ASSERT_EQ(attach("k/", kLeaseKeysMax), ErrorCode::ok);
+  EXPECT_EQ(attach("other/", 1), ErrorCode::too_large);
+  const KeyRange all = KeyRange::of_prefix("k/");
+  run(Transaction{TransactionWriter().then({Step::Kind::remove, Keys::of(all)}).encode()});
+  run(Put{"k/7", "has no lease"});
+  EXPECT_EQ(attach("other/", 1), ErrorCode::ok);
+  run(RevokeLease(lease));
+  EXPECT_EQ(machine.key_count(), 1U);
+  EXPECT_TRUE(machine.find("k/7"));
+}
+
+TEST_F(LeasedKeys, AreFoundAgainInTheTreeAlone) {
+  attach("k/", 3);
+  Tree tree = machine.tree();
+  machine.leases().save(tree);
+  Leases loaded;
+  ASSERT_TRUE(loaded.load(tree));
+  EXPECT_EQ(loaded.keys_of(tree, lease), machine.leases().keys_of(tree, lease));
+  EXPECT_EQ(loaded.due(ClusterTime(100'001)), std::vector{lease});
+  EXPECT_GT(loaded.next_id(Revision(0)), lease);
+}
+
+TEST(TimeToLive, IsATenthOfASecondToAYear) {
+  EXPECT_FALSE(check_ttl(99).ok());
+  EXPECT_TRUE(check_ttl(100).ok());
+  EXPECT_TRUE(check_ttl(kLeaseMillisecondsMax).ok());
+  EXPECT_FALSE(check_ttl(kLeaseMillisecondsMax + 1).ok());
+}
+
+}  // namespace
+}  // namespace paxledger::kv
