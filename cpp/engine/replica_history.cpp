@@ -103,11 +103,12 @@ void Replica::Impl::catch_up(bool urgent) {
 }
 
 // Heartbeats overtake Accepts, which arrive in order: only a later one shows that one is missing.
+// Values of earlier ballots show nothing.
 bool Replica::Impl::awaits_accept() const {
-  const auto& held = acceptor_.accepted();
-  const bool has_no_gap =
-      held.empty() || (held.begin()->second.ballot == acceptor_.promised() &&
-                       held.rbegin()->first.value() == applied_slot().value() + held.size());
+  std::uint64_t next = applied_slot().value() + 1;
+  const bool has_no_gap = std::ranges::all_of(acceptor_.accepted(), [&](const auto& held) {
+    return held.second.ballot != acceptor_.promised() || held.first.value() == next++;
+  });
   return links_.is_receiving(election_.leader(), now_) && !is_non_voting() && has_no_gap &&
          learner_.highest().value() < applied_slot().value() + accepts_ahead();
 }
