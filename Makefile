@@ -1,6 +1,6 @@
 # The commands of the project. Each runs a script in scripts/, which describes it.
 .DEFAULT_GOAL := help
-.PHONY: help up down notebooks wheel package test verify test-long test-planted test-pythons test-bindings-asan bench bench-guard \
+.PHONY: help up down notebooks wheel package test verify test-long test-etcd test-planted test-pythons test-bindings-asan bench bench-guard \
 	check docs clean
 
 help:
@@ -8,7 +8,7 @@ help:
 	@echo "make down               stop the nodes; their data stays"
 	@echo "make notebooks          install the Python package and JupyterLab, and open the examples"
 	@echo "make wheel              build dist/*.whl for machines that have only Python and pip"
-	@echo "make package            build dist/*.deb with the programs, the systemd service and the C++ client"
+	@echo "make package            build dist/*.deb with the programs, the systemd services and the C++ client"
 	@echo
 	@echo "make test               build, and run the tests that you need before a commit"
 	@echo "make verify             run everything else that CI runs: lint, docs and their examples"
@@ -18,6 +18,7 @@ help:
 	@echo "make bench-guard        fail if a write takes more instructions than before"
 	@echo
 	@echo "make test-long          run what takes too long for CI: notebooks, sanitizers, planted bugs, 100,000 seeds"
+	@echo "make test-etcd          test the etcd front with Kubernetes, Patroni, etcdctl and etcd's own validators"
 	@echo "make test-planted       plant bugs, and check that the simulator finds each"
 	@echo "make test-pythons       test the wheel with every supported Python on this machine"
 	@echo "make test-bindings-asan test the Python module with AddressSanitizer and UBSan"
@@ -46,6 +47,9 @@ verify:
 
 test-long:
 	@scripts/test thorough
+
+test-etcd:
+	@scripts/test-etcd
 
 test-pythons:
 	@scripts/test deps all_pythons

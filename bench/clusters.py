@@ -37,7 +37,7 @@ Value = TypeVar("Value")
 class Load:
     """Requests of which a fixed number, `outstanding`, is pending at any time."""
 
-    workload: str = "put"  # or get, mixed, txn or range; for Paxledger also batch
+    workload: str = "put"  # or get, mixed, txn or range; batch for Paxledger, update for etcd_load
     outstanding: int = 64
     connections: int = 16
     value_bytes: int = 256

@@ -237,7 +237,9 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                            std::optional<std::uint64_t> cluster, double timeout_s,
                                            const std::optional<std::filesystem::path>& file,
                                            const std::optional<std::filesystem::path>& keys_file,
-                                           const std::optional<std::filesystem::path>& trust_file) {
+                                           const std::optional<std::filesystem::path>& trust_file,
+                                           std::optional<double> session_ttl_s,
+                                           std::optional<double> attempt_timeout_s) {
   client::Options options;
   if (file) {
     const auto configuration = value_or_raise(config::read_configuration(*file));
@@ -247,10 +249,25 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   if (cluster) options.cluster = ClusterId(*cluster);
   options.deadline = duration_of(timeout_s, "timeout");
   options.outstanding_max = kOutstandingMax;
+  if (session_ttl_s) options.session_ttl = duration_of(*session_ttl_s, "session_ttl");
+  if (attempt_timeout_s)
+    options.attempt_timeout = duration_of(*attempt_timeout_s, "attempt_timeout");
   std::optional<ledger::ClusterKeys> keys;
   if (keys_file) keys = value_or_raise(client::read_keys(*keys_file));
   return std::make_shared<ClientBinding>(std::move(options), std::move(keys),
                                          trust_file.value_or(""));
+}
+
+py::typing::Dict<py::str, int> counters_of(const ClientBinding& self) {
+  self.check_usable();
+  const client::Counters& counted = self.client().counters();
+  py::dict all;
+  all["packets_sent"] = counted.packets_sent.load();
+  all["requests_sent"] = counted.requests_sent.load();
+  all["retries"] = counted.retries.load();
+  all["sessions_opened"] = counted.sessions_opened.load();
+  all["malformed_replies"] = counted.malformed_replies.load();
+  return all;
 }
 
 std::string_view view_of(const py::bytes& bytes) {
@@ -304,7 +321,8 @@ void define_client(py::module_& module) {
   client
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
-           py::arg("trust_file") = py::none())
+           py::arg("trust_file") = py::none(), py::arg("session_ttl") = py::none(),
+           py::arg("attempt_timeout") = py::none())
       .def(
           "put",
           [](ClientBinding& self, const py::bytes& key, const py::bytes& value,
@@ -356,6 +374,7 @@ void define_client(py::module_& module) {
           [](ClientBinding& self, const std::string& action, const std::string& argument, double t,
              int e, const Queue& q) { return self.admin(action, argument, call_of(t, e, q)); },
           py::arg("action"), py::arg("argument"), timeout, endpoint, queue)
+      .def("counters", &counters_of)
       .def("check", &ClientBinding::check_usable, "Raises ClosedError or ForkedError.")
       .def("close", &ClientBinding::close, "Ends calls under way; idempotent.")
       .def("begin_close", &ClientBinding::begin_close, py::arg("abandon_session") = false,

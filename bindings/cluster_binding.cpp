@@ -176,8 +176,7 @@ class ClusterBinding {
       const Turn turn(*this, hears);
       if (!turn.is_ours() || !is_owned()) return Result<void>();
       cluster_.interrupt_when(hears);
-      const auto nodes = configuration_.node_ids();
-      auto ended = cluster_.end({nodes.begin(), nodes.end()}, kill);
+      auto ended = cluster_.end_all(kill);
       cluster_.interrupt_when([this] { return is_interrupted(); });
       return ended;
     }();

@@ -32,6 +32,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     ),
     "node": frozenset(
         {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "history", "net", "config"}
+        | {"compat/old_node.hpp"}
     ),
     "control": frozenset(
         {
@@ -51,7 +52,12 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
         {"base", "client", "control", "ledger", "kv", "recipes", "net/address.hpp", "config"}
     ),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage"}),
-    "compat": frozenset({"base", "ledger", "kv", "engine", "storage"}),
+    "compat": frozenset(
+        {"base", "ledger", "kv", "engine", "wire", "storage", "net/translator.hpp"}
+    ),
+    "etcd": frozenset(
+        {"base", "net", "kv", "ledger", "client", "engine/range_index.hpp", "config", "cli"}
+    ),
     "cli": frozenset(
         {
             "base",
@@ -78,13 +84,17 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     ),
 }
 
-# `compat` reads the formats of old releases. Only these files call it, each through one header.
+# The module `compat`, and a subfolder of that name in another module, serve old releases.
+# Outside of them, only these files call them, each through one header.
 COMPAT_HOOKS = {
+    "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",
+    "cli/application.cpp": "cli/compat/old_names.hpp",
     "cli/history/export_file.cpp": "compat/old_export.hpp",
     "cli/history/log_command.cpp": "compat/old_directory.hpp",
     "cli/simulator/sim_command.cpp": "compat/sim_case.hpp",
     "cli/cluster/upgrade_command.cpp": "compat/upgrade.hpp",
     "cli/history/verify_command.cpp": "compat/old_directory.hpp",
+    "node/main.cpp": "compat/old_node.hpp",
 }
 
 # The modules that are a function of their inputs alone.
@@ -111,9 +121,15 @@ def is_allowed(module: str, header: str) -> bool:
     return owner == module or owner in allowed or header in allowed
 
 
+def is_compat(file: str) -> bool:
+    """Whether a file, a path like "cli/compat/old_names.hpp", serves old releases."""
+    return "compat" in file.split("/")[:-1]
+
+
 def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]:
     """The faults of one source file; adds the modules that it includes to `edges`."""
     module = path.relative_to(cpp).parts[0]
+    source = str(path.relative_to(cpp))
     faults = []
     text = path.read_text(encoding="utf-8")
     for match in INCLUDE.finditer(text):
@@ -132,7 +148,7 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
         if not is_allowed(module, header):
             rows = ", ".join(sorted(MAY_INCLUDE[module])) or "nothing"
             faults.append(f'{where}: {module} may not include "{header}" (allowed: {rows})')
-        elif owner == "compat" != module and COMPAT_HOOKS.get(str(path.relative_to(cpp))) != header:
+        elif is_compat(header) and not is_compat(source) and COMPAT_HOOKS.get(source) != header:
             faults.append(f'{where}: only the files of COMPAT_HOOKS may include "{header}"')
     return faults
 

@@ -46,10 +46,11 @@ def database(entries: list[Entry], files: list[Path], root: Path, output: Path) 
         for entry, sources in zip(entries, units, strict=True)
         if sources[0].is_relative_to(root / "cpp")
     ]
-    grouped: dict[int, list[Path]] = {}
+    grouped: dict[tuple[int, str], list[Path]] = {}
     for file in sorted(files):
-        grouped.setdefault(nearest(file, units), []).append(file)
-    for number, group in grouped.items():
+        program = file.name if file.parent.name == "fuzz" else ""  # each has the same entry point
+        grouped.setdefault((nearest(file, units), program), []).append(file)
+    for (number, _), group in grouped.items():
         entry, unit = entries[number], output / f"{group[0].stem}_{number}.cpp"
         unit.write_text("".join(f'#include "{file}"\n' for file in group), encoding="utf-8")
         command = PRECOMPILED.sub("", entry["command"]).replace(entry["file"], str(unit))

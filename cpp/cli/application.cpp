@@ -10,6 +10,7 @@
 #include <set>
 
 #include "cli/commands.hpp"
+#include "cli/compat/old_names.hpp"
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/report.hpp"
@@ -57,14 +58,7 @@ void add_common_options(CommandLine& line, CommonOptions& common) {
   app.option_defaults()->always_capture_default();
   app.fallthrough();  // the options of every command may follow it
   app.footer("Options of every command: paxledger --help");
-  line.add_input(app, "-f,--file,--credentials", common.file,
-                 "Configuration of the cluster [./cluster.yaml]");
-  app.add_option("--endpoint,--endpoints", common.endpoints,
-                 "Client address of a node, HOST:PORT; repeatable")
-      ->delimiter(',')
-      ->allow_extra_args(false);
-  add_duration(app, "--timeout", common.timeout,
-               "How long to wait for an answer [5s; status of a node: 1s]");
+  line.inputs.push_back(add_connection_options(app, common));
   app.add_option("-o,--output", common.output, "Output format")
       ->check(CLI::IsMember({"table", "json", "jsonl"}));
 }
@@ -108,16 +102,18 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_verify_command(line);
   add_fault_commands(line);
   add_console_command(line);
+  add_etcd_command(line);
   add_bench_command(line);
   add_sim_command(line);
   add_explore_command(line);
   add_notebooks_command(line);
+  accept_old_names(line, common);
   line.app.footer(kExitCodes);
   // An empty prefix means all keys. The client refuses an empty key, with its own exit code.
   const std::set<std::string> may_be_empty{"key", "value", "prefix", "--prefix", "command"};
   config::check_arguments(line.app, may_be_empty);
   try {
-    line.app.parse(config::parser_input(arguments, may_be_empty));
+    line.app.parse(config::parser_input(common.arguments, may_be_empty));
     common.is_output_taken = line.claim_streams();
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return line.app.exit(error);  // help, or the version

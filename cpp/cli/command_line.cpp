@@ -1,7 +1,10 @@
 // The kinds of options that commands declare.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -47,6 +50,13 @@ CLI::App* CommandLine::add(CLI::App& parent, const char* name, const char* descr
   return command;
 }
 
+void CommandLine::add_delegate(const char* name, const char* description, Action action) {
+  CLI::App* command = add(app, name, description, std::move(action));
+  command->set_help_flag();
+  command->fallthrough(false);
+  command->allow_extras();
+}
+
 CLI::Option* CommandLine::add_input(CLI::App& command, const std::string& name, std::string& target,
                                     const std::string& description) {
   return inputs.emplace_back(add_path_option(command, name, target, description, kStandardInput));
@@ -77,6 +87,32 @@ bool CommandLine::claim_streams() const {
   };
   is_claimed(inputs, is_input, "input");
   return is_claimed(outputs, is_standard_output, "output");
+}
+
+Result<ExitCode> become_program(const char* name, std::vector<std::string> arguments,
+                                const char* build_command) {
+  std::error_code ignored;
+  const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+  std::string program = here / name;
+  std::vector<char*> argv{program.data()};
+  for (std::string& argument : arguments) argv.push_back(argument.data());
+  argv.push_back(nullptr);
+  ::execv(program.c_str(), argv.data());
+  const std::string reason =
+      errno == ENOENT ? std::string("not built; run: ") + build_command : std::strerror(errno);
+  return Error{ErrorCode::io, "cannot start " + program + ": " + reason};
+}
+
+CLI::Option* add_connection_options(CLI::App& app, CommonOptions& common) {
+  auto* file = add_path_option(app, "-f,--file,--credentials", common.file,
+                               "Configuration of the cluster [./cluster.yaml]", kStandardInput);
+  app.add_option("--endpoint,--endpoints", common.endpoints,
+                 "Client address of a node, HOST:PORT; repeatable")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  add_duration(app, "--timeout", common.timeout,
+               "How long to wait for an answer [5s; status of a node: 1s]");
+  return file;
 }
 
 CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target,

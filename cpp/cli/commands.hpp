@@ -24,6 +24,9 @@ struct CommandLine {
   // Adds a command to `parent`, which is `app` or a group of commands.
   CLI::App* add(CLI::App& parent, const char* name, const char* description, Action action);
 
+  // Adds a command that leaves all its options, --help too, to another program.
+  void add_delegate(const char* name, const char* description, Action action);
+
   // A file to read or to write. `-` becomes kStandardInput or kStandardOutput
   // (cli/terminal/streams.hpp).
   CLI::Option* add_input(CLI::App& command, const std::string& name, std::string& target,
@@ -38,6 +41,13 @@ struct CommandLine {
   std::vector<CLI::Option*> inputs;
   std::vector<CLI::Option*> outputs;
 };
+
+// Replaces this process by the program next to it. Returns only with an error: io.
+[[nodiscard]] Result<ExitCode> become_program(const char* name, std::vector<std::string> arguments,
+                                              const char* build_command);
+
+// -f, --endpoint and --timeout, which cli/connection.hpp takes. Returns the option -f.
+CLI::Option* add_connection_options(CLI::App& app, CommonOptions& common);
 
 // A folder, or a file that is changed in place: it cannot be a pipe.
 CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target,
@@ -76,6 +86,7 @@ void add_lost_commands(CommandLine& line);   // lost show and dismiss
 void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);
+void add_etcd_command(CommandLine& line);
 void add_bench_command(CommandLine& line);
 // The program `paxledger-sim` runs these two; `paxledger` starts it (start_simulator.cpp).
 void add_sim_command(CommandLine& line);

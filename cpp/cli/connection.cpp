@@ -96,6 +96,41 @@ void find_server_key(client::Options& to, const std::string& endpoint) {
   }
 }
 
+// Sets all of `connection` but its client, and returns the options for that.
+Result<client::Options> prepare_connection(const CommonOptions& options, Connection& connection) {
+  const auto or_default = [&](Duration otherwise) {
+    return options.timeout > Duration::zero() ? options.timeout : otherwise;
+  };
+  connection.status_timeout = or_default(std::chrono::seconds(1));
+  client::Options to;
+  if (options.endpoints.empty() || !options.file.empty()) {
+    auto configuration = read_configuration(options);
+    if (!configuration) return configuration.error();
+    auto its_options = control::client_options(*configuration);
+    if (!its_options) return its_options.error();
+    to = std::move(*its_options);
+    if (configuration->secret_key.empty()) connection.data_dir = configuration->data_dir;
+    if (options.endpoints.empty()) connection.configuration = std::move(*configuration);
+  }
+  if (!options.endpoints.empty()) to.endpoints.clear();
+  to.deadline = or_default(std::chrono::seconds(5));
+  to.session_ttl = std::chrono::seconds(30);
+  for (const std::string& typed : options.endpoints) {
+    const std::string endpoint(trimmed(typed));
+    std::error_code missing;
+    if (endpoint.find(':') == std::string::npos &&
+        std::filesystem::is_regular_file(endpoint, missing)) {
+      return Error{ErrorCode::configuration,
+                   fmt::format("--endpoint: {} is a file, not HOST:PORT; use -f {}", endpoint,
+                               shell_word(endpoint))};
+    }
+    to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
+                                                                     : endpoint);
+    find_server_key(to, to.endpoints.back());
+  }
+  return to;
+}
+
 }  // namespace
 
 // The name does not depend on what a node says, or a node could make the client forget.
@@ -206,39 +241,16 @@ std::vector<client::Outcome> Connection::ask(std::string_view action,
   return outcomes;
 }
 
+Result<client::Options> client_options(const CommonOptions& options) {
+  Connection unused;
+  return prepare_connection(options, unused);
+}
+
 Result<Connection> connect(const CommonOptions& options) {
-  const auto or_default = [&](Duration otherwise) {
-    return options.timeout > Duration::zero() ? options.timeout : otherwise;
-  };
   Connection connection;
-  connection.status_timeout = or_default(std::chrono::seconds(1));
-  client::Options to;
-  if (options.endpoints.empty() || !options.file.empty()) {
-    auto configuration = read_configuration(options);
-    if (!configuration) return configuration.error();
-    auto its_options = control::client_options(*configuration);
-    if (!its_options) return its_options.error();
-    to = std::move(*its_options);
-    if (configuration->secret_key.empty()) connection.data_dir = configuration->data_dir;
-    if (options.endpoints.empty()) connection.configuration = std::move(*configuration);
-  }
-  if (!options.endpoints.empty()) to.endpoints.clear();
-  to.deadline = or_default(std::chrono::seconds(5));
-  to.session_ttl = std::chrono::seconds(30);
-  for (const std::string& typed : options.endpoints) {
-    const std::string endpoint(trimmed(typed));
-    std::error_code missing;
-    if (endpoint.find(':') == std::string::npos &&
-        std::filesystem::is_regular_file(endpoint, missing)) {
-      return Error{ErrorCode::configuration,
-                   fmt::format("--endpoint: {} is a file, not HOST:PORT; use -f {}", endpoint,
-                               shell_word(endpoint))};
-    }
-    to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
-                                                                     : endpoint);
-    find_server_key(to, to.endpoints.back());
-  }
-  auto client = client::Client::connect(std::move(to));
+  auto to = prepare_connection(options, connection);
+  if (!to) return to.error();
+  auto client = client::Client::connect(std::move(*to));
   if (!client && client.error().code == ErrorCode::bad_request) {
     return Error{ErrorCode::configuration, client.error().message};
   }

@@ -55,6 +55,9 @@ struct Connection {
 // --endpoint wins over -f, -f over ./cluster.yaml. Errors: configuration, io.
 [[nodiscard]] Result<Connection> connect(const CommonOptions& options);
 
+// What connect() gives its client. Errors: configuration, io.
+[[nodiscard]] Result<client::Options> client_options(const CommonOptions& options);
+
 // Why a node did not answer: "cannot connect", "does not answer", or its own words.
 [[nodiscard]] std::string no_answer_reason(const Error& error);
 

@@ -138,6 +138,10 @@ bool Client::wait_closed(std::chrono::steady_clock::time_point until) {
   return loop_->wait_closed(until);
 }
 
+const Counters& Client::counters() const {
+  return loop_->counters();
+}
+
 void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done) {
   Result<void> fits;
   if (const auto* const transaction = std::get_if<kv::Transaction>(&operation)) {
@@ -231,11 +235,17 @@ void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
 
 void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
                     Done<kv::LeasePage> done) {
-  loop_->submit(
-      wire::LeasesRequest{.query = query}, call,
-      to_outcome([done = std::move(done)](const Outcome& outcome) {
-        done(outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error());
-      }));
+  loop_->submit(wire::LeasesRequest{.query = query}, call,
+                to_outcome([done = std::move(done)](const Outcome& outcome) {
+                  auto page =
+                      outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error();
+                  if (page) page->revision = outcome.revision;
+                  done(std::move(page));
+                }));
+}
+
+void Client::prefer(std::size_t endpoint) {
+  loop_->prefer(endpoint);
 }
 
 void Client::catch_up(const CallOptions& call, Callback done) {

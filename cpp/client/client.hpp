@@ -106,6 +106,15 @@ struct Outcome {
   }
 };
 
+// What a client has done since it was made. Any thread may read them.
+struct Counters {
+  std::atomic<std::uint64_t> packets_sent = 0;
+  std::atomic<std::uint64_t> requests_sent = 0;  // with retries
+  std::atomic<std::uint64_t> retries = 0;
+  std::atomic<std::uint64_t> sessions_opened = 0;
+  std::atomic<std::uint64_t> malformed_replies = 0;
+};
+
 // Whether the request failed because no node that could be asked knows requests of its kind.
 [[nodiscard]] bool is_too_old(const Error& error);
 
@@ -201,6 +210,9 @@ class Client {
   // waits only for a file that is being read or written.
   [[nodiscard]] bool wait_closed(std::chrono::steady_clock::time_point until);
 
+  // Later calls begin with this node, until it fails. The leader saves them a hop.
+  void prefer(std::size_t endpoint);
+
   [[nodiscard]] bool is_closing() const { return is_closing_; }
 
   // Runs a task that reads or writes files, as FileThread::post. close() waits for it.
@@ -208,6 +220,7 @@ class Client {
 
   [[nodiscard]] const std::shared_ptr<Background>& background() const { return background_; }
   [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] const Counters& counters() const;
 
  private:
   Client(Options options, std::unique_ptr<IoLoop> loop);

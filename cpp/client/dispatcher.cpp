@@ -116,6 +116,7 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
     Request& request = found->second;
     request.phase = Phase::sent;
     request.since = now;
+    if (request.attempts > 0) ++counters_.retries;
     if (request.attempts++ == 0) request.first_sent = now;
     ++request.unanswered;
     request.answers.asked.set(endpoint);

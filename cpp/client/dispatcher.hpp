@@ -95,6 +95,10 @@ class Dispatcher {
   [[nodiscard]] bool has_polls() const;
   [[nodiscard]] bool idle() const { return requests_.empty(); }
 
+  [[nodiscard]] Counters& counters() { return counters_; }
+
+  void prefer(std::size_t endpoint) { preferred_ = endpoint % links_.size(); }
+
  private:
   enum class LinkState : std::uint8_t { untried, up, down };
   // The connection to an endpoint.
@@ -196,6 +200,7 @@ class Dispatcher {
   std::uint64_t last_id_ = 0;
   Clock::time_point copies_since_;  // the time over which copied_bytes_ counts
   std::size_t copied_bytes_ = 0;
+  Counters counters_;
 
   SessionState session_state_ = SessionState::none;
   Session session_;

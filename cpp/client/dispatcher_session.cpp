@@ -61,6 +61,7 @@ void Dispatcher::session_opened(Answers answers, const wire::ClientReply& reply,
     if (given->code == ErrorCode::ok && id != SessionId(0)) {
       session_state_ = SessionState::open;
       session_ = Session(id);
+      ++counters_.sessions_opened;
       return;  // finish() releases what waits
     }
     if (given->code != ErrorCode::ok) value = *given;

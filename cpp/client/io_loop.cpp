@@ -121,6 +121,11 @@ void IoLoop::run() {
   has_ended_.notify_all();
 }
 
+void IoLoop::prefer(std::size_t endpoint) {
+  const std::lock_guard lock(mutex_);
+  preferred_ = endpoint;
+}
+
 bool IoLoop::take_submitted() {
   std::vector<Request> taken;
   bool close_requested = false;
@@ -132,6 +137,7 @@ bool IoLoop::take_submitted() {
     close_requested = close_requested_;
     session_abandoned = session_abandoned_;
     revoked.swap(revoked_);
+    if (preferred_) dispatcher_.prefer(*std::exchange(preferred_, std::nullopt));
   }
   const auto now = Clock::now();
   for (Request& request : taken) dispatcher_.submit(std::move(request), now);
@@ -150,6 +156,8 @@ void IoLoop::flush() {
     while (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) {
       dispatcher_.fill_packet(endpoint, writer_, Clock::now());
       if (writer_.empty()) break;
+      ++dispatcher_.counters().packets_sent;
+      dispatcher_.counters().requests_sent += writer_.count();
       // What cannot be sent now counts as sent and not answered, and is tried elsewhere.
       static_cast<void>(connections_[endpoint].dialer->send(writer_.finish()));
     }
@@ -235,7 +243,10 @@ bool IoLoop::receive(std::size_t endpoint) {
     if (got == Got::nothing || got == Got::failed) return false;
     if (got != Got::message || connection.replies.count() != 1) continue;
     auto packet = wire::decode_replies(net::to_shared_bytes(connection.replies.frame(0)));
-    if (!packet) continue;
+    if (!packet) {
+      ++dispatcher_.counters().malformed_replies;
+      continue;
+    }
     const auto now = Clock::now();
     if (options_.cluster && packet->cluster != *options_.cluster) {
       refused_by_other_cluster(endpoint, *packet);

@@ -44,6 +44,8 @@ class IoLoop {
   // Any thread: as Client's.
   void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked = {});
   [[nodiscard]] bool wait_closed(Clock::time_point until);
+  void prefer(std::size_t endpoint);
+  [[nodiscard]] const Counters& counters() { return dispatcher_.counters(); }
 
  private:
   struct Connection {
@@ -88,6 +90,7 @@ class IoLoop {
   bool close_requested_ = false;
   bool session_abandoned_ = false;
   std::vector<LeaseId> revoked_;
+  std::optional<std::size_t> preferred_;
   bool ended_ = false;  // the thread has nothing left to do but to end
   std::condition_variable has_ended_;
 

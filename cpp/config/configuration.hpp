@@ -13,6 +13,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "config/address_book.hpp"
+#include "config/etcd_settings.hpp"
 #include "engine/settings.hpp"
 
 namespace paxledger::config {
@@ -56,6 +57,7 @@ struct Configuration {
   engine::Limits limits;
   ServiceSettings service;
   HistorySettings history;
+  EtcdSettings etcd;
   std::uint8_t work_bits = 0;
   std::optional<Version> cluster_version;  // the cluster rises no higher
   bool fault_injection = false;

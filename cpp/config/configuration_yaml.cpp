@@ -8,7 +8,9 @@
 #include "base/bytes.hpp"
 #include "base/text.hpp"
 #include "base/utf8.hpp"
+#include "config/compat/old_keys.hpp"
 #include "config/configuration.hpp"
+#include "config/etcd_yaml.hpp"
 #include "config/quantities.hpp"
 #include "config/secrets.hpp"
 #include "config/typed_path.hpp"
@@ -91,7 +93,7 @@ std::optional<NodeEntry> read_node(YamlDocument& document, const YamlSection& se
 
 // Fails if an earlier entry has the same id or address.
 void check_repetition(YamlDocument& document, const YamlSection& section, const NodeEntry& entry,
-                      std::map<NodeId, std::string>& ids,
+                      const std::optional<Address>& etcd, std::map<NodeId, std::string>& ids,
                       std::map<std::pair<std::string, Address>, std::string>& taken) {
   const auto mark_of = [&](const char* key) { return section.mark_of(key); };
   const auto [earlier_id, new_id] = ids.emplace(entry.id, document.place(mark_of("id")));
@@ -100,11 +102,13 @@ void check_repetition(YamlDocument& document, const YamlSection& section, const 
                                      " a second time (first at " + earlier_id->second +
                                      "), expected an id of its own for each node");
   }
-  for (const auto& [key, address] :
-       {std::pair{"peer", entry.peer}, std::pair{"client", entry.client},
-        std::pair{"http", entry.http}}) {
-    // Each machine has a loopback interface of its own.
-    const bool is_shared = address.is_loopback() && !entry.peer.is_loopback();
+  std::vector<std::pair<const char*, Address>> addresses{
+      {"peer", entry.peer}, {"client", entry.client}, {"http", entry.http}};
+  if (etcd) addresses.emplace_back("etcd", *etcd);
+  for (const auto& [key, address] : addresses) {
+    // Each machine has a loopback interface of its own, and its own set of all addresses.
+    const bool is_local = address.is_loopback() || (address.is_wildcard() && address == etcd);
+    const bool is_shared = is_local && !entry.peer.is_loopback();
     const auto [earlier, fresh] = taken.emplace(
         std::pair(is_shared ? entry.peer.host : "", address), document.place(mark_of(key)));
     if (!fresh) {
@@ -130,10 +134,15 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
   std::map<NodeId, std::string> ids;
   std::map<std::pair<std::string, Address>, std::string> taken;
   for (const auto& each : yaml) {
-    const YamlSection section(document, each, "nodes", {"id", "peer", "client", "http", "key"});
+    const YamlSection section(document, each, "nodes",
+                              {"id", "peer", "client", "http", "key", "etcd"});
     const auto entry = read_node(document, section);
     if (!entry) return;
-    check_repetition(document, section, *entry, ids, taken);
+    const auto etcd = section.at("etcd") ? read_address(document, section, "etcd",
+                                                        configuration.etcd.scheme(), true)
+                                         : std::nullopt;
+    if (etcd) add_etcd_address(document, section, entry->id, *etcd, configuration);
+    check_repetition(document, section, *entry, etcd, ids, taken);
     if (!configuration.nodes.empty() && configuration.has_keys() == entry->key.empty()) {
       document.fail(each.Mark(), "found a key for some nodes, expected one for each, or none");
     } else if (!entry->key.empty() && configuration.find_key(entry->key) != nullptr) {
@@ -154,19 +163,15 @@ void read_nodes(YamlDocument& document, const YAML::Node& yaml, Configuration& c
 }
 
 void read_timing(YamlDocument& document, const YAML::Node& yaml, Configuration& configuration) {
-  const YamlSection section(
-      document, yaml, "timing",
-      {"heartbeat", "election_timeout", "resend", "batch_wait", "keep_awake"});
+  const YamlSection section(document, yaml, "timing",
+                            {"heartbeat", "election_timeout", "resend", "batch_wait"},
+                            kOldTimingKey);
   engine::Timing& timing = configuration.timing;
   section.read_duration("heartbeat", timing.heartbeat_interval, milliseconds(1), minutes(1));
   section.read_duration("election_timeout", timing.election_timeout, milliseconds(10), hours(1));
   section.read_duration("resend", timing.resend_interval, milliseconds(5), minutes(10));
   section.read_duration("batch_wait", timing.batch_wait_max, milliseconds(0), milliseconds(100));
-  Duration keep_awake{0};  // only accepted, so that older files work
-  section.read_duration("keep_awake", keep_awake, milliseconds(0), hours(1));
-  if (keep_awake > Duration::zero()) {
-    document.warn(section.mark_of("keep_awake"), "keep_awake has no effect; remove it");
-  }
+  check_old_timing_key(document, section);
   if (2 * timing.batch_wait_max > timing.resend_interval) {
     document.fail(
         section.mark_of("batch_wait"),
@@ -302,11 +307,13 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   const YamlSection top(
       document, root, "the configuration",
       {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version", "timing",
-       "limits", "ledger", "fault_injection", "secret", "listen", "security", "cluster_version"});
+       "limits", "ledger", "fault_injection", "secret", "listen", "cluster_version", "etcd"},
+      kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_folders(document, top, configuration);
   read_history(document, top, configuration);
+  read_etcd_section(document, top, configuration);
   std::size_t version = 0;
   top.read_count("nodes_version", version, 0, UINT32_MAX);
   configuration.nodes_version = version;
@@ -316,6 +323,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   configuration.written_nodes = configuration.nodes;
   configuration.written_version = version;
   read_listen(document, top, configuration);
+  settle_etcd_credentials(document, top, configuration);
   if (const auto timing = top.at("timing")) read_timing(document, *timing, configuration);
   if (const auto limits = top.at("limits")) read_limits(document, *limits, configuration);
   if (const auto yaml = top.at("ledger")) {
@@ -329,12 +337,7 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
   top.read_count("cluster_version", held, 1, UINT32_MAX);
   if (held > 0) configuration.cluster_version = Version(static_cast<Version::rep>(held));
   read_key(document, top, "secret", configuration.secret_key);
-  // Older files may have this section, but only empty.
-  if (const auto security = top.at("security");
-      security && !(security->IsMap() && security->size() == 0)) {
-    document.fail(security->Mark(),
-                  "found settings under security, expected none; keys belong to the nodes");
-  }
+  check_old_top_key(document, top);
 }
 
 // Fails if there is a second document, which yaml-cpp would ignore. Reports the line `---`, because

@@ -54,8 +54,9 @@ class YamlDocument {
 // Docker Compose: they hold anchors. The document outlives its sections.
 class YamlSection {
  public:
+  // `unlisted` is one more key, which no message names.
   YamlSection(YamlDocument& document, const YAML::Node& node, std::string name,
-              std::initializer_list<std::string_view> known);
+              std::initializer_list<std::string_view> known, std::string_view unlisted = {});
 
   // The value under `key`, if it is there and not null.
   [[nodiscard]] std::optional<YAML::Node> at(std::string_view key) const;
@@ -91,6 +92,7 @@ class YamlSection {
 
   YamlDocument* document_;
   std::string name_;
+  std::string_view unlisted_;
   YAML::Mark mark_;
   std::vector<std::pair<std::string, YAML::Node>> entries_;
 };

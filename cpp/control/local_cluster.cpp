@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
-#include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <iterator>
@@ -42,24 +41,6 @@ std::string name(NodeId node) {
 
 Error error_of(const std::vector<std::string>& problems, ErrorCode code = ErrorCode::io) {
   return {code, fmt::format("{}", fmt::join(problems, "\n"))};
-}
-
-// The paxledgerd next to the running executable, or on PATH.
-Result<std::filesystem::path> find_daemon() {
-  std::error_code error;
-  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
-  const char* path = std::getenv("PATH");
-  std::string_view rest = path == nullptr ? "" : path;
-  for (std::filesystem::path folder = self.parent_path();;) {
-    if (::access((folder / "paxledgerd").c_str(), X_OK) == 0) return folder / "paxledgerd";
-    if (rest.empty()) break;
-    const auto end = std::min(rest.find(':'), rest.size());
-    folder = rest.substr(0, end);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-  }
-  return Error{ErrorCode::io, fmt::format("cannot find paxledgerd next to {} or on PATH; build it "
-                                          "first",
-                                          self.string())};
 }
 
 }  // namespace
@@ -129,6 +110,12 @@ bool LocalCluster::is_running() const {
   return std::any_of(all.begin(), all.end(), [](const ProcessStatus& each) {
     return each.state != ProcessState::stopped && !each.stopping;
   });
+}
+
+EtcdFronts LocalCluster::fronts() const {
+  return {configuration_, daemon_.empty() ? daemon_ : daemon_.parent_path() / kEtcdProgram,
+          die_with_parent_, [this](const std::string& line) { tell(line); },
+          [this] { return sleep(); }};
 }
 
 Result<void> LocalCluster::check_identity(NodeId node) const {
@@ -210,6 +197,13 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
   return {};
 }
 
+Result<void> LocalCluster::end_all(bool kill) {
+  auto fronts_ended = fronts().stop(kill);
+  const auto nodes = configuration_.node_ids();
+  if (auto ended = end({nodes.begin(), nodes.end()}, kill); !ended) return ended;
+  return fronts_ended;
+}
+
 Result<void> LocalCluster::stop(NodeId node) {
   if (auto known = check_node(configuration_, node); !known) return known;
   return end({node}, false);
@@ -233,7 +227,10 @@ Result<std::size_t> LocalCluster::down() {
     if (auto ours = check_identity(each.node); !ours) return ours.error();
     running.insert(each.node);
   }
+  // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
+  const auto fronts_ended = fronts().stop(false);
   if (auto ended = end(running, false); !ended) return ended.error();
+  if (!fronts_ended) return fronts_ended.error();
   if (auto written = write_fault_record(fault_file(), {}); !written) return written.error();
   return running.size();
 }
@@ -312,12 +309,15 @@ std::string LocalCluster::why_not_new() const {
 Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord& record) {
   const NodeId node = step.node;
   if (daemon_.empty()) {
-    auto found = find_daemon();
+    auto found = find_program("paxledgerd");
     if (!found) return found.error();
     daemon_ = std::move(*found);
   }
-  DaemonArguments arguments{daemon_, configuration_.file, node,
-                            {},      die_with_parent_,    pid_file(node)};
+  DaemonArguments arguments{
+      daemon_,
+      {"--config", configuration_.file, "--node", std::to_string(node.value())},
+      die_with_parent_,
+      pid_file(node)};
   if (step.founds) arguments.flags.emplace_back("--initialise");
   for (const LinkFaultSetting& fault : record.links) {
     if (fault.from != node || fault.is_clear() || !configuration_.fault_injection) continue;
@@ -369,7 +369,15 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
   if (!is_running()) {
     if (auto cleared = write_fault_record(fault_file(), {}); !cleared) return cleared;
   }
-  return start_all(configuration_.nodes_here(), Need::ready, timeout, is_new);
+  auto served = start_all(configuration_.nodes_here(), Need::ready, timeout, is_new);
+  // Fronts are of use if only some of the nodes have a problem.
+  const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
+  if (!has_fronts_ || !may_serve) return served;
+  const auto started = fronts().start(false);
+  if (started) return served;
+  return error_of(
+      {started.error().message, served ? "the nodes are ready" : served.error().message},
+      started.error().code);
 }
 
 Result<void> LocalCluster::start(NodeId node) {
@@ -450,7 +458,8 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
     if (auto restarted = restart(node); !restarted) return restarted;
     if (auto ready = wait_for({node}, Need::ready, timeout, timeout); !ready) return ready;
   }
-  return {};
+  const auto control = lock("control.lock");
+  return control ? fronts().start(true) : control.error();
 }
 
 Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {

@@ -3,6 +3,7 @@
 // The data directory has, for each node N: node-N/, node-N.pid (control/process.hpp), node-N.log,
 // and node-N.never-started until the node is initialized (control/start_plan.hpp); and faults.json.
 // The nodes outlive the LocalCluster: another one, in this process or in another, finds them again.
+// What starts or stops all nodes does so with their etcd fronts too (control/etcd_fronts.hpp).
 //
 // Threads: one at a time.
 #pragma once
@@ -23,6 +24,7 @@
 #include "base/time.hpp"
 #include "client/client.hpp"
 #include "config/configuration.hpp"
+#include "control/etcd_fronts.hpp"
 #include "control/fault_record.hpp"
 #include "control/process.hpp"
 #include "control/start_plan.hpp"
@@ -60,6 +62,8 @@ class LocalCluster {
   void on_spawn(std::function<void(NodeId, pid_t)> spawned) { spawned_ = std::move(spawned); }
   // Whether nodes that are started from now on are killed when this process ends.
   void die_with_this_process(bool wanted) { die_with_parent_ = wanted; }
+  // Keeps up() from starting etcd fronts, for a cluster that must not have clients yet.
+  void leave_out_fronts() { has_fronts_ = false; }
 
   [[nodiscard]] const config::Configuration& configuration() const { return configuration_; }
 
@@ -70,8 +74,9 @@ class LocalCluster {
   [[nodiscard]] Result<void> up(Duration timeout, bool is_new = false);
   // Stops every node and clears all faults. Returns how many nodes ran.
   [[nodiscard]] Result<std::size_t> down();
-  // Stops these nodes at the same time: SIGTERM, and SIGKILL after 10 s, or at once with `kill`.
-  [[nodiscard]] Result<void> end(const std::set<NodeId>& nodes, bool kill);
+  // Stops every node, without down()'s lock: SIGTERM, and SIGKILL after 10 s, or at once with
+  // `kill`.
+  [[nodiscard]] Result<void> end_all(bool kill);
 
   // Starts one node as up() does, and waits until it answers.
   [[nodiscard]] Result<void> start(NodeId node);
@@ -148,6 +153,9 @@ class LocalCluster {
   // Starts what does not run of `nodes`, and waits. Precondition: lock() is held.
   Result<void> start_all(const std::vector<NodeId>& nodes, Need need, Duration timeout,
                          bool is_new = false);
+  // As end_all(), for these nodes and no fronts.
+  Result<void> end(const std::set<NodeId>& nodes, bool kill);
+  [[nodiscard]] EtcdFronts fronts() const;
   // Waits for a node that was told to end, e.g. by a stop() that was interrupted.
   Result<void> finish_stop(NodeId node);
   // Which processes of this object have ended since the last call, how, and what they wrote last.
@@ -173,6 +181,7 @@ class LocalCluster {
   std::function<bool()> interrupted_;
   std::function<void(NodeId, pid_t)> spawned_;
   bool die_with_parent_ = false;
+  bool has_fronts_ = true;
   std::vector<Started> started_;
   // Signalled without a pid file. An ending process has no environment, but still holds its lock.
   std::map<NodeId, Process> signalled_;

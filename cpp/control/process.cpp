@@ -10,11 +10,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <deque>
 #include <fstream>
 #include <future>
 #include <iterator>
+#include <set>
 #include <sstream>
 #include <system_error>
 #include <thread>
@@ -130,9 +132,7 @@ class SpawnPlan {
 };
 
 Result<pid_t> spawn_here(const DaemonArguments& arguments, const std::filesystem::path& log) {
-  std::vector<std::string> command = {arguments.daemon.string(), "--config",
-                                      arguments.configuration.string(), "--node",
-                                      std::to_string(arguments.node.value())};
+  std::vector<std::string> command = {arguments.daemon.string()};
   command.insert(command.end(), arguments.flags.begin(), arguments.flags.end());
   if (arguments.die_with_parent) {
     command.insert(command.end(), {"--die-with-parent", std::to_string(::getpid())});
@@ -179,6 +179,31 @@ bool Process::is_stopping() const {
   return stopping || ProcessStat(pid).exiting;
 }
 
+bool Process::listens_on(std::uint16_t port) const {
+  const std::string folder = fmt::format("/proc/{}/", pid);
+  std::set<std::string> opened;  // e.g. "socket:[1362]"
+  std::error_code error;
+  for (std::filesystem::directory_iterator each(folder + "fd", error), end; !error && each != end;
+       each.increment(error)) {
+    std::error_code closed;
+    opened.insert(std::filesystem::read_symlink(each->path(), closed));
+  }
+  for (const char* table : {"net/tcp", "net/tcp6"}) {
+    std::ifstream in(folder + table);
+    for (std::string line; std::getline(in, line);) {
+      // `slot local remote state queues timer retransmits uid timeout inode …`
+      std::istringstream row(line);
+      const std::vector<std::string> words{std::istream_iterator<std::string>(row), {}};
+      if (words.size() < 10 || words[3] != "0A") continue;  // TCP_LISTEN
+      if (words[1].ends_with(fmt::format(":{:04X}", port)) &&
+          opened.contains("socket:[" + words[9] + "]")) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
 std::optional<std::string> Process::reap() const {
   int status = 0;
   pid_t reaped = 0;
@@ -217,6 +242,22 @@ std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
   return config::replace_file(file, fmt::format("{} {} {}{}\n", process.pid, process.start_time,
                                                 boot_id(), process.stopping ? " stopping" : ""));
+}
+
+Result<std::filesystem::path> find_program(const std::string& name) {
+  std::error_code error;
+  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
+  const char* path = std::getenv("PATH");
+  std::string_view rest = path == nullptr ? "" : path;
+  for (std::filesystem::path folder = self.parent_path();;) {
+    if (::access((folder / name).c_str(), X_OK) == 0) return folder / name;
+    if (rest.empty()) break;
+    const auto end = std::min(rest.find(':'), rest.size());
+    folder = rest.substr(0, end);
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+  return Error{ErrorCode::io, fmt::format("cannot find {} next to {} or on PATH; build it first",
+                                          name, self.string())};
 }
 
 std::uintmax_t rotate_log(const std::filesystem::path& log) {

@@ -1,4 +1,4 @@
-// Processes of nodes: start them, and find them again from another program.
+// Processes of nodes and etcd fronts: start them, and find them again from another program.
 //
 // node-N.pid := pid start_time boot_id [ "stopping" ] LF
 //
@@ -39,6 +39,8 @@ struct Process {
   [[nodiscard]] ProcessState state() const;
   // Whether it was told to end, or is ending without that.
   [[nodiscard]] bool is_stopping() const;
+  // Whether it has a socket that listens on this TCP port.
+  [[nodiscard]] bool listens_on(std::uint16_t port) const;
   // How it ended, e.g. "exit code 3" or "signal 9 (Killed)", if it is a child that has ended.
   [[nodiscard]] std::optional<std::string> reap() const;
 };
@@ -52,11 +54,12 @@ struct Process {
 [[nodiscard]] Result<void> write_pid_file(const std::filesystem::path& file,
                                           const Process& process);
 
+// The program of this name next to the running executable, or on PATH. Errors: io.
+[[nodiscard]] Result<std::filesystem::path> find_program(const std::string& name);
+
 struct DaemonArguments {
-  std::filesystem::path daemon;         // the paxledgerd to run
-  std::filesystem::path configuration;  // absolute
-  NodeId node;
-  std::vector<std::string> flags;  // e.g. --initialise
+  std::filesystem::path daemon;  // the program to run
+  std::vector<std::string> flags;
   bool die_with_parent = false;    // killed when this process ends, however it does
   std::filesystem::path pid_file;  // for find_lock_holder()
 };

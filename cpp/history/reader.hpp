@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -64,6 +65,12 @@ class Reader {
     std::string_view value;
     LeaseId lease;
   };
+  // Where the puts and deletes of a transaction stand among those that ran.
+  struct Orders {
+    Revision revision;
+    std::map<std::string, std::uint16_t, std::less<>> of_keys;
+    std::vector<std::pair<kv::KeyRange, std::uint16_t>> of_ranges;
+  };
   struct OpenBlock {
     Height height;
     SharedBytes bytes;
@@ -72,6 +79,7 @@ class Reader {
     Revision revision;  // of the command that `puts` is of
     bool expires = false;
     std::vector<Put> puts;  // sorted
+    Orders orders;
   };
   // Changes in the order of kv::PastPlace: from a place on, until the revision `end`.
   struct Stretch {
@@ -101,6 +109,8 @@ class Reader {
                                const Present& present);
   Result<void> open_block(const BlockSummary& summary);
   Result<kv::PastChange> describe(std::size_t part, const Found& found);
+  // kv::WatchedChange::order of the change that was described last.
+  std::uint16_t order_of(std::string_view key);
   Result<kv::PastChange> describe_previous(const Found& found, Revision floor);
 
   const Store& store_;

@@ -1,5 +1,9 @@
 // Reader::follow(): the changes for a watch that the memory of the node no longer has.
+#include <algorithm>
+
 #include "history/reader.hpp"
+#include "kv/command.hpp"
+#include "kv/user.hpp"
 
 namespace paxledger::history {
 namespace {
@@ -23,6 +27,34 @@ Result<kv::PastChange> Reader::describe_previous(const Found& found, Revision fl
       part_of(change.previous),
       {found.key,
        {.revision = change.previous, .created = change.created, .version = change.version - 1}});
+}
+
+std::uint16_t Reader::order_of(std::string_view key) {
+  Orders& orders = block_.orders;
+  if (orders.revision != block_.revision) {
+    orders = {block_.revision};
+    const auto outcome =
+        std::ranges::find(block_.outcomes, orders.revision, &kv::Outcome::revision);
+    const auto command = kv::parse_command(
+        block_.commands[static_cast<std::size_t>(outcome - block_.outcomes.begin())]);
+    const auto* const transaction = command->as<kv::Transaction>();
+    if (transaction == nullptr) return 0;
+    std::uint16_t next = 0;
+    kv::for_each_step(transaction->body, outcome->choices, [&](const kv::Step& step) {
+      if (!step.writes()) return;
+      if (step.keys.to) return void(orders.of_ranges.emplace_back(step.keys.range(), next++));
+      orders.of_keys.emplace(step.numbered ? kv::with_number(step.keys.from, orders.revision)
+                                           : std::string(step.keys.from),
+                             next++);
+    });
+  }
+  // Of several deletes, the first one found the key.
+  const auto named = orders.of_keys.find(key);
+  for (const auto& [range, order] : orders.of_ranges) {
+    if (named != orders.of_keys.end() && named->second < order) break;
+    if (range.contains(key) && !kv::is_system_key(key)) return order;
+  }
+  return named == orders.of_keys.end() ? 0 : named->second;
 }
 
 Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision newest,
@@ -54,7 +86,8 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
       if (!change) return change.error();
       const auto before = has_previous ? earlier.describe_previous(each, *floor) : kv::PastChange();
       if (!before) return before.error();
-      kv::WatchedChange watched{entry_of(*change), !change->value, change->expired};
+      kv::WatchedChange watched{
+          entry_of(*change), !change->value, change->expired, {}, order_of(each.key)};
       if (has_previous) watched.previous = entry_of(*before);
       if (!writer.add(watched)) break;
     }

@@ -8,12 +8,15 @@ namespace {
 constexpr unsigned kIsDeleted = 1;
 constexpr unsigned kIsExpired = 2;
 constexpr unsigned kHasPrevious = 4;
+constexpr unsigned kHasOrder = 8;
 
 }  // namespace
 
 void append_change(std::string& out, const WatchedChange& change) {
-  out += static_cast<char>((change.deleted ? kIsDeleted : 0) | (change.expired ? kIsExpired : 0) |
-                           (change.previous ? kHasPrevious : 0));
+  out +=
+      static_cast<char>((change.deleted ? kIsDeleted : 0) | (change.expired ? kIsExpired : 0) |
+                        (change.previous ? kHasPrevious : 0) | (change.order != 0 ? kHasOrder : 0));
+  if (change.order != 0) append_le(out, change.order);
   append_entry(out, change.entry);
   if (change.previous) append_entry(out, *change.previous);
 }
@@ -23,8 +26,9 @@ Result<std::vector<WatchedChange>> decode_changes(std::string_view changes) {
   ByteReader in(changes);
   while (!in.empty()) {
     const unsigned flags = in.number<std::uint8_t>();
-    WatchedChange& change = decoded.emplace_back(
-        WatchedChange{read_entry(in), (flags & kIsDeleted) != 0, (flags & kIsExpired) != 0});
+    const auto order = (flags & kHasOrder) != 0 ? in.number<std::uint16_t>() : std::uint16_t{0};
+    WatchedChange& change = decoded.emplace_back(WatchedChange{
+        read_entry(in), (flags & kIsDeleted) != 0, (flags & kIsExpired) != 0, {}, order});
     if ((flags & kHasPrevious) != 0) change.previous = read_entry(in);
   }
   if (in.failed()) return Error{ErrorCode::bad_request, "the node gave malformed changes"};
@@ -32,8 +36,8 @@ Result<std::vector<WatchedChange>> decode_changes(std::string_view changes) {
 }
 
 bool ChangePageWriter::add(const WatchedChange& change) {
-  const std::size_t size =
-      1 + change.entry.encoded_size() + (change.previous ? change.previous->encoded_size() : 0);
+  const std::size_t size = (change.order == 0 ? 1 : 3) + change.entry.encoded_size() +
+                           (change.previous ? change.previous->encoded_size() : 0);
   if (!empty() && bytes_.size() + size > bytes_goal_) {
     end_before(change.entry.revision, change.entry.key);
     return false;

@@ -1,7 +1,7 @@
 // What a watch asks for, and what it gets.
 //
-//   changes := { flags:u8 entry [ entry ] }*                                   kv/entry.hpp
-//   flags   := the sum of 1 (deleted), 2 (expired) and 4 (the previous entry follows)
+//   changes := { flags:u8 [ order:u16 ] entry [ entry ] }*                     kv/entry.hpp
+//   flags   := the sum of 1 (deleted), 2 (expired), 4 (with the previous entry) and 8 (with order)
 //
 // Changes rise by revisions, and within a revision by keys. The entry of a delete has only its key
 // and its revision.
@@ -32,6 +32,7 @@ struct WatchedChange {
   bool deleted = false;
   bool expired = false;  // deleted because the time of its lease was up
   std::optional<Entry> previous;
+  std::uint16_t order = 0;  // how many puts and deletes its transaction ran before
 
   bool operator==(const WatchedChange&) const = default;
 };

@@ -82,6 +82,7 @@ class Evaluation {
         break;
       }
       run(step);
+      if (step.writes()) writes_->end_step();
     }
     work.bytes += results_.size();
     if (work.keys > kTransactionWorkMax.keys) {
@@ -129,7 +130,9 @@ class Evaluation {
   // Gives the puts their whole keys and their leases.
   Result<void> prepare_puts() {
     std::map<LeaseId, std::size_t> further_keys;
-    std::size_t granted = 0;
+    const auto granted = static_cast<std::size_t>(
+        std::ranges::count_if(steps_, [](const Step& step) { return step.ttl_ms != 0; }));
+    LeaseId next = granted == 0 ? kNoLease : writes_->next_leases(granted);
     for (Step& step : steps_) {
       if (step.numbered) {
         step.keys.from =
@@ -139,7 +142,7 @@ class Evaluation {
         const bool has_it = tree_.find(step.keys.from).value_or(Entry()).lease == step.lease;
         further_keys[step.lease] += has_it ? 0 : 1;
       }
-      if (step.ttl_ms != 0) step.lease = writes_->next_lease().plus(granted++);
+      if (step.ttl_ms != 0) step.lease = std::exchange(next, next.next());
     }
     for (const auto& [lease, count] : further_keys) {
       if (auto fits = writes_->check_attach(lease, count); !fits) return fits;

@@ -40,6 +40,7 @@ enum class CommandKind : std::uint8_t {
   renew_leases = 14,
   revoke_lease = 15,
   expire_leases = 16,
+  compact = 17,
 };
 
 // Does not own its bytes.

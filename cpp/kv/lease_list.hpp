@@ -31,7 +31,8 @@ struct LeaseInfo {
 
 struct LeasePage {
   std::vector<LeaseInfo> leases;
-  LeaseId next;  // kNoLease: there are no further ones
+  LeaseId next;       // kNoLease: there are no further ones
+  Revision revision;  // of the state; it is in the reply, not in the encoded page
 };
 
 // Adds to `work` how many leases and keys it passed. Leaves out `left_ms`.

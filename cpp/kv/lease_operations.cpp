@@ -39,15 +39,28 @@ Fields ids_fields(std::string_view encoded) {
 
 }  // namespace
 
-std::string GrantLease::text(const TextContext& /*context*/) const {
-  return "grant a lease for " + std::to_string(ttl_ms) + " ms";
+std::string_view GrantLease::flaw() const {
+  const bool is_id = chosen.size() == sizeof(LeaseId) && decode_lease_ids(chosen)[0] != kNoLease;
+  return chosen.empty() || is_id ? "" : "expected the id of one lease, or none";
+}
+
+std::string GrantLease::text(const TextContext& context) const {
+  return "grant " + (chosen.empty() ? "a lease" : ids_text(chosen, context)) + " for " +
+         std::to_string(ttl_ms) + " ms";
+}
+
+Fields GrantLease::fields() const {
+  Fields fields{{"ttl_ms", ttl_ms}};
+  if (!chosen.empty()) fields.emplace_back("lease", decode_lease_ids(chosen)[0].value());
+  return fields;
 }
 
 CommandResult GrantLease::run(WriteTransaction& transaction) const {
+  const LeaseId id = chosen.empty() ? transaction.next_leases(1) : decode_lease_ids(chosen)[0];
+  if (!transaction.is_free(id)) return {ErrorCode::compare_failed, {}, {}};
   if (auto fits = transaction.check_new_leases(1); !fits) return CommandResult::of(fits.error());
-  const LeaseId id = transaction.next_lease();
-  transaction.grant(id, ttl_ms, false);
-  return {ErrorCode::ok, {}, SharedBytes(encode_lease_ids({&id, 1}))};
+  transaction.grant(id, ttl_ms, false, !chosen.empty());
+  return {ErrorCode::ok, transaction.revision(), SharedBytes(encode_lease_ids({&id, 1}))};
 }
 
 std::string_view RenewLeases::flaw() const {

@@ -68,8 +68,19 @@ std::uint64_t Leases::index_bytes() const {
          attached_bytes_;
 }
 
+LeaseId Leases::next_ids(const Tree& tree, Revision revision, std::size_t count) const {
+  LeaseId first(std::max(last_.value(), revision.value()) + 1);
+  const KeyRange chosen{numbered_key(kLeasePrefix, first.value()),
+                        KeyRange::of_prefix(kLeasePrefix).to};
+  for (auto cursor = tree.walk(chosen); const auto entry = cursor.next();) {
+    const LeaseId taken(number_of(entry->key));
+    if (taken >= first.plus(count)) break;
+    first = taken.next();
+  }
+  return first;
+}
+
 void Leases::grant(Tree& tree, LeaseId id, const Lease& lease) {
-  last_ = id;
   put_lease(tree, id, lease);
   expiry_.emplace(lease.deadline, id);
 }
@@ -201,7 +212,8 @@ bool Leases::load(const Tree& tree) {
        const auto entry = cursor.next();) {
     const LeaseId id(number_of(entry->key));
     const auto lease = parse_lease(entry->value);
-    if (!lease || id > last_ || entry->key != numbered_key(kLeasePrefix, id.value())) return false;
+    if (!lease || id == kNoLease || entry->key != numbered_key(kLeasePrefix, id.value()))
+      return false;
     expiry_.emplace(lease->deadline, id);
   }
   if (empty()) return true;

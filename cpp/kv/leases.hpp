@@ -47,7 +47,7 @@ struct Lease {
 // Indexes over the leases in a tree. Each function takes that tree.
 //
 // Invariants:
-//  1. The lease of every entry exists. Ids are never used again.
+//  1. The lease of every entry exists. next_ids() gives no id twice.
 //  2. No result depends on whether the indexes were loaded or have grown.
 //  3. The index of keys has each key with a lease. It may still have keys that a large range delete
 //     removed, for listing those would stall the node. sweep() drops them.
@@ -64,12 +64,13 @@ class Leases {
   [[nodiscard]] std::uint64_t index_bytes() const;
 
   [[nodiscard]] LeaseId last() const { return last_; }
-  // Above the revision, so that a restored cluster gives out none of the old ids.
-  [[nodiscard]] LeaseId next_id(Revision revision) const {
-    return LeaseId(std::max(last_.value(), revision.value()) + 1);
-  }
+  // The first of `count` unused ids in a row. They are above last(), and above the revision, so
+  // that a restored cluster gives out none of the old ids.
+  [[nodiscard]] LeaseId next_ids(const Tree& tree, Revision revision, std::size_t count) const;
+  // After an id of next_ids() was given out.
+  void count_to(LeaseId id) { last_ = id; }
 
-  // Precondition: the id is above last().
+  // Precondition: no lease has the id.
   void grant(Tree& tree, LeaseId id, const Lease& lease);
   // Precondition of both: `lease` is what find() gives.
   void renew(Tree& tree, LeaseId id, Lease lease, ClusterTime now);

@@ -227,6 +227,27 @@ struct RaiseRevision {
   }
 };
 
+// Raises the mark of kv/compaction.hpp. The code is compare_failed if that is as high already, and
+// not_found for a future revision.
+struct Compact {
+  Revision revision;
+
+  static constexpr Sender kSender = Sender::writer;
+  static constexpr std::array kKinds = {KindName{CommandKind::compact, "compact"}};
+  static Compact from(const Layout& layout) { return {Revision(layout.argument)}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::compact, .argument = revision.value()};
+  }
+  [[nodiscard]] std::string text(const TextContext& /*context*/) const {
+    return "compact to revision " + std::to_string(revision.value()) + " for clients of etcd";
+  }
+  [[nodiscard]] Fields fields() const { return {{"revision", revision.value()}}; }
+  template <class Visit>
+  static void accesses(Visit& /*visit*/) {}
+  [[nodiscard]] static Need need() { return {Version(2), "a compaction"}; }
+  CommandResult run(WriteTransaction& transaction) const { return transaction.compact(revision); }
+};
+
 // --- leases (kv/leases.hpp) ----------------------------------------------------------------------
 
 // What the commands of clients for leases share. They touch keys only through a lease.
@@ -237,19 +258,22 @@ struct LeaseOperation {
   [[nodiscard]] static Need need() { return {Version(2), "a lease"}; }
 };
 
-// The value of the result is its id.
+// The value of the result is its id. The code is compare_failed if the chosen one is taken.
 struct GrantLease : LeaseOperation {
-  explicit GrantLease(std::uint64_t milliseconds) : ttl_ms(milliseconds) {}
+  explicit GrantLease(std::uint64_t milliseconds, std::string_view encoded_id = {})
+      : ttl_ms(milliseconds), chosen(encoded_id) {}
   std::uint64_t ttl_ms;
+  std::string_view chosen;  // one id, or empty
 
   static constexpr std::array kKinds = {KindName{CommandKind::grant_lease, "grant_lease"}};
-  static GrantLease from(const Layout& layout) { return GrantLease(layout.argument); }
+  static GrantLease from(const Layout& layout) { return GrantLease(layout.argument, layout.value); }
   [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::grant_lease, .argument = ttl_ms};
+    return {.kind = CommandKind::grant_lease, .argument = ttl_ms, .value = chosen};
   }
+  [[nodiscard]] std::string_view flaw() const;
   [[nodiscard]] Result<void> check() const { return check_ttl(ttl_ms); }
   [[nodiscard]] std::string text(const TextContext& context) const;
-  [[nodiscard]] Fields fields() const { return {{"ttl_ms", ttl_ms}}; }
+  [[nodiscard]] Fields fields() const;
   CommandResult run(WriteTransaction& transaction) const;
 };
 
@@ -357,9 +381,10 @@ struct RaiseVersion {
   [[nodiscard]] Fields fields() const { return {{"version", std::uint64_t{version.value()}}}; }
 };
 
-using Operation = std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision,
-                               ChangeMembers, BeginCheckpoint, LogCheckpoint, RaiseVersion,
-                               Transaction, GrantLease, RenewLeases, RevokeLease, ExpireLeases>;
+using Operation =
+    std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
+                 BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
+                 RevokeLease, ExpireLeases, Compact>;
 
 template <class Kind>
 concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;

@@ -19,7 +19,8 @@ struct Wanted {
   }
 
   void add_delete(const Entry& old, const Change& change) {
-    found.push_back({{.key = old.key, .revision = change.revision}, true, change.expired});
+    found.push_back(
+        {{.key = old.key, .revision = change.revision}, true, change.expired, {}, change.order});
     if (query.previous) found.back().previous = old;
   }
 
@@ -31,7 +32,7 @@ struct Wanted {
     if (!query.range.contains(entry.key) || entry.key < first_key(change.revision)) return;
     if (is_system_key(entry.key) && !is_system_key(query.range.from)) return;
     if (deleted) return add_delete(entry, change);
-    found.push_back({entry});
+    found.push_back({.entry = entry, .order = change.order});
     if (query.previous && change.before.get() != nullptr) {
       found.back().previous = change.before->entry();
     }

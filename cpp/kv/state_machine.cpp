@@ -125,9 +125,9 @@ Effect StateMachine::apply(const Command& command) {
   changes_.clear();
   owner_.clear();
   repeated_ = false;
-  const LeaseId lease = space_.leases.next_id(space_.revision);
+  space_.granted = kNoLease;
   return {std::visit([&](const auto& each) { return run(command, each); }, command.operation),
-          changes_, owner_, repeated_, space_.leases.last() < lease ? kNoLease : lease};
+          changes_, owner_, repeated_, space_.granted};
 }
 
 void StateMachine::raise_version(Version version) {
@@ -167,7 +167,8 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 void StateMachine::hash_into(StateHasher& hasher) const {
   // The version is in the tree.
   const auto& [space, sessions, version, changes, owner, repeated] = *this;
-  const auto& [tree, revision, keys, receipts, leases, height, timestamp, now, work] = space;
+  const auto& [tree, revision, keys, receipts, leases, height, timestamp, now, work, granted] =
+      space;
   hasher.add(tree.size(), sessions, revision, receipts, leases.last());
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version,

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/compaction.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 #include "ledger/sha256.hpp"
@@ -38,7 +39,7 @@ Revision WriteTransaction::put(std::string_view key, std::string_view value, Lea
   const Revision revision = take_revision();
   auto [before, after] = space_->tree.write(key, value, revision, lease);
   if (before.get() == nullptr) ++space_->keys;
-  changes_->push_back({std::move(before), std::move(after), revision});
+  changes_->push_back({std::move(before), std::move(after), revision, false, order_});
   return revision;
 }
 
@@ -47,7 +48,7 @@ std::uint64_t WriteTransaction::record_removal(NodePointer removed) {
   const std::uint64_t count = removed->totals().keys;
   space_->keys -= count;
   const Revision revision = take_revision();
-  changes_->push_back({std::move(removed), {}, revision});
+  changes_->push_back({std::move(removed), {}, revision, false, order_});
   return count;
 }
 
@@ -76,6 +77,27 @@ void WriteTransaction::keep_receipt(std::string_view key, std::string_view value
 
 Revision WriteTransaction::skip_to(Revision revision) {
   return space_->revision = std::max(space_->revision, revision);
+}
+
+bool WriteTransaction::is_confined() const {
+  const auto entry = find(std::string(kUserPrefix).append(owner_));
+  const User user = entry ? parse_user(entry->value).value_or(User()) : User();
+  return user.role != Role::admin && !user.prefix.empty();
+}
+
+CommandResult WriteTransaction::compact(Revision revision) {
+  const std::string key = compaction_key(is_confined() ? owner_ : "");
+  const auto mark = [this](std::string_view name) {
+    return parse_compaction(find(name).value_or(Entry()).value);
+  };
+  if (revision > space_->revision) return {ErrorCode::not_found, space_->revision, {}};
+  if (revision <= std::max(mark(key), mark(kCompactionPrefix))) {
+    return {ErrorCode::compare_failed, space_->revision, {}};
+  }
+  std::string value;
+  append_le(value, revision.value());
+  space_->tree.put({key, value});
+  return {ErrorCode::ok, space_->revision, {}};
 }
 
 // --- leases -------------------------------------------------------------------------------------
@@ -110,6 +132,11 @@ Result<void> WriteTransaction::check_attach(LeaseId id, std::size_t further_keys
                name() + " would have more than " + std::to_string(kLeaseKeysMax) + " keys"};
 }
 
+// Who takes the id of an ended lease makes the renewals of its former holder fail, also of others.
+bool WriteTransaction::is_free(LeaseId id) const {
+  return !Leases::find(space_->tree, id) && (id > space_->leases.last() || !is_confined());
+}
+
 Result<void> WriteTransaction::check_new_leases(std::size_t count) const {
   if (space_->leases.size() + count <= kLeasesMax) return {};
   return Error{ErrorCode::too_large, "the cluster would have more than " +
@@ -117,7 +144,9 @@ Result<void> WriteTransaction::check_new_leases(std::size_t count) const {
                                          " leases; each key with a time to live has one"};
 }
 
-void WriteTransaction::grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key) {
+void WriteTransaction::grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key, bool is_chosen) {
+  if (space_->granted == kNoLease) space_->granted = id;
+  if (!is_chosen) space_->leases.count_to(id);
   space_->leases.grant(
       space_->tree, id,
       {ttl_ms, space_->now.plus(ttl_ms * 1000), is_of_one_key, std::string(owner_)});

@@ -34,7 +34,8 @@ struct Change {
   NodePointer before;  // a leaf, or the keys of the range; null: the key is new
   NodePointer after;   // a leaf; null: deleted
   Revision revision;
-  bool expired = false;  // deleted because the time of its lease was up
+  bool expired = false;     // deleted because the time of its lease was up
+  std::uint16_t order = 0;  // as in WatchedChange
 
   [[nodiscard]] bool is_of_range() const { return before.get() != nullptr && !before->is_leaf(); }
   // Precondition: `tree` is as this change left it.
@@ -64,6 +65,7 @@ struct Keyspace {
   Timestamp timestamp;
   ClusterTime now;
   ReadWork work;
+  LeaseId granted;  // the first lease of the current command
 
   // The value and its revision, or not_found.
   [[nodiscard]] CommandResult read(std::string_view key) const;
@@ -99,6 +101,8 @@ class WriteTransaction {
   [[nodiscard]] bool has_changes() const { return !changes_->empty(); }
   [[nodiscard]] ReadWork& block_work() { return space_->work; }
 
+  // The changes that follow are those of the next put or delete of a transaction.
+  void end_step() { ++order_; }
   // Returns the revision.
   Revision put(std::string_view key, std::string_view value, LeaseId lease = kNoLease);
   // Returns how many there were.
@@ -112,17 +116,24 @@ class WriteTransaction {
   void keep_receipt(std::string_view key, std::string_view value);
   // Later transactions get revisions above this one. Returns the revision of the keyspace.
   Revision skip_to(Revision revision);
+  // Sets the mark of kv/compaction.hpp that the owner sees.
+  CommandResult compact(Revision revision);
 
   // --- leases. roll_back() does not undo what these do to them. ---
   // The lease, if the owner may use it. Errors: not_found, unauthorized.
   [[nodiscard]] Result<Lease> use_lease(LeaseId id) const;
   // Errors: those of use_lease(), bad_request, too_large.
   [[nodiscard]] Result<void> check_attach(LeaseId id, std::size_t further_keys);
+  // Whether the owner may choose this id for a lease.
+  [[nodiscard]] bool is_free(LeaseId id) const;
   // Errors: too_large.
   [[nodiscard]] Result<void> check_new_leases(std::size_t count) const;
-  // Further leases of this transaction get the ids that follow.
-  [[nodiscard]] LeaseId next_lease() const { return space_->leases.next_id(began_at_); }
-  void grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key);
+  // The first of so many unused ids in a row.
+  [[nodiscard]] LeaseId next_leases(std::size_t count) const {
+    return space_->leases.next_ids(space_->tree, began_at_, count);
+  }
+  // `is_chosen`: by the client, not by next_leases().
+  void grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key, bool is_chosen = false);
   void renew(LeaseId id, Lease lease) {
     space_->leases.renew(space_->tree, id, std::move(lease), space_->now);
   }
@@ -131,6 +142,8 @@ class WriteTransaction {
   void expire_if_due(LeaseId id);
 
  private:
+  // Whether the owner is a user with a prefix.
+  [[nodiscard]] bool is_confined() const;
   Revision take_revision();
   void follow_changes();
   std::uint64_t record_removal(NodePointer removed);
@@ -140,6 +153,7 @@ class WriteTransaction {
   std::string_view owner_;
   Revision began_at_;
   std::uint64_t keys_;  // at that time
+  std::uint16_t order_ = 0;
 };
 
 }  // namespace paxledger::kv

@@ -2,4 +2,4 @@ paxledger_module(node DEPS base ledger paxos kv engine wire storage history net 
                  LIBS paxledger::zmq paxledger::log PRIVATE_LIBS paxledger::json paxledger::http)
 target_compile_definitions(paxledger_node PUBLIC PAXLEDGER_VERSION="${PROJECT_VERSION}")
 
-paxledger_program(paxledgerd DEPS node LIBS paxledger::cli11)
+paxledger_program(paxledgerd DEPS node compat LIBS paxledger::cli11)

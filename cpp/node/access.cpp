@@ -3,6 +3,7 @@
 #include <string>
 
 #include "kv/command.hpp"
+#include "kv/compaction.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
 
@@ -108,10 +109,15 @@ class Access {
   [[nodiscard]] Result<void> to_all_keys(kv::Role least, const kv::Operation& operation) const {
     Result<void> allowed;
     kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
-      if (!allowed) return;
+      if (!allowed || is_own_mark(access)) return;
       allowed = access.to ? to_range(least, access.keys().range()) : to_keys(least, access.key);
     });
     return allowed;
+  }
+  [[nodiscard]] bool is_own_mark(const kv::KeyAccess& access) const {
+    return access.key.starts_with(kv::kCompactionPrefix) && !access.to &&
+           access.kind == kv::KeyAccess::Kind::read &&
+           (access.key == kv::kCompactionPrefix || access.key == kv::compaction_key(key_));
   }
   // A receipt names a key, and is for the users who may read that key.
   [[nodiscard]] Result<void> to_receipt(std::string_view key) const {

@@ -33,20 +33,22 @@ struct Answer {
 
 struct Page {
   const char* path;
-  Answer (*render)(const Report& report);
+  Answer (*render)(const Report& report, const PageFilters& filters);
 };
-Answer livez(const Report& /*report*/) {
+Answer livez(const Report& /*report*/, const PageFilters& /*filters*/) {
   return {200, kText, "ok\n"};
 }
-Answer readyz(const Report& report) {
+Answer readyz(const Report& report, const PageFilters& /*filters*/) {
   const auto reason = not_ready_because(report);
   return {reason ? 503U : 200U, kText, reason.value_or("ok") + "\n"};
 }
-Answer status(const Report& report) {
-  return {200, kJson, status_json(report) + "\n"};
+Answer status(const Report& report, const PageFilters& filters) {
+  const std::string json = status_json(report);
+  return {200, kJson, (filters.status ? filters.status(json) : json) + "\n"};
 }
-Answer metrics(const Report& report) {
-  return {200, kMetrics, metrics_text(report)};
+Answer metrics(const Report& report, const PageFilters& filters) {
+  const std::string text = metrics_text(report);
+  return {200, kMetrics, filters.metrics ? filters.metrics(text) : text};
 }
 constexpr std::array<Page, 4> kPages{
     {{"/livez", livez}, {"/metrics", metrics}, {"/readyz", readyz}, {"/status", status}}};
@@ -76,7 +78,9 @@ MHD_Result send(MHD_Connection* connection, const Answer& answer) {
 // Its callbacks run in the library's thread, one at a time.
 class HttpServer::Impl {
  public:
-  explicit Impl(Ask ask) : ask_(std::move(ask)) { open_.reserve(connections_max_ + 1); }
+  Impl(Ask ask, PageFilters filters) : ask_(std::move(ask)), filters_(std::move(filters)) {
+    open_.reserve(connections_max_ + 1);
+  }
 
   Result<void> open(const net::Address& address, const std::string& token) {
     if (!token.empty()) authorization_ = "Bearer " + token;
@@ -171,7 +175,7 @@ class HttpServer::Impl {
       return {405, kText, "only GET and HEAD are served\n"};
     }
     ++served_[static_cast<std::size_t>(page - kPages.begin())];
-    if (const auto& current = report()) return page->render(*current);
+    if (const auto& current = report()) return page->render(*current, filters_);
     return {503, kText, "the event loop does not respond\n"};
   }
 
@@ -190,6 +194,7 @@ class HttpServer::Impl {
   const unsigned connections_max_ =
       std::min(kConnectionsMax, static_cast<unsigned>(net::descriptor_limit()) / 8);
   Ask ask_;
+  PageFilters filters_;
   std::string authorization_;  // that /status and /metrics need, if it is not empty
   std::optional<Report> report_;
   Instant report_until_;
@@ -200,7 +205,8 @@ class HttpServer::Impl {
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
 };
 
-HttpServer::HttpServer(Ask ask) : impl_(std::make_unique<Impl>(std::move(ask))) {}
+HttpServer::HttpServer(Ask ask, PageFilters filters)
+    : impl_(std::make_unique<Impl>(std::move(ask), std::move(filters))) {}
 HttpServer::~HttpServer() = default;
 Result<void> HttpServer::open(const net::Address& address, const std::string& token) {
   return impl_->open(address, token);

@@ -9,6 +9,7 @@
 
 #include "base/result.hpp"
 #include "config/configuration.hpp"
+#include "node/extensions.hpp"
 #include "node/report.hpp"
 
 namespace paxledger::node {
@@ -29,7 +30,7 @@ class HttpServer {
   // kTimeout.
   using Ask = std::function<std::optional<Report>()>;
 
-  explicit HttpServer(Ask ask);
+  explicit HttpServer(Ask ask, PageFilters filters = {});
   ~HttpServer();  // closes
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

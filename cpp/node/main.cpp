@@ -15,10 +15,12 @@
 #include <variant>
 #include <vector>
 
+#include "compat/old_node.hpp"
 #include "config/argument_checks.hpp"
 #include "config/configuration.hpp"
 #include "net/descriptors.hpp"
 #include "node/admin.hpp"
+#include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
 
@@ -67,6 +69,7 @@ void declare(CLI::App& app, Options& options) {
   app.add_option("--die-with-parent", options.parent,
                  "The process that starts this node; when it ends, the node is killed")
       ->type_name("PID");
+  compat::add_old_node_flags(app);
   app.footer(
       "Exit codes: 0 stopped, 64 wrong command line, 65 data directory refused,\n"
       "69 port not available, 74 disk failed, 78 configuration wrong.");
@@ -128,6 +131,15 @@ Result<void> resolve_own(std::string& host) {
   return {};
 }
 
+node::Extensions for_old_programs(const config::Configuration& configuration) {
+  const compat::OldClients::Settings settings{configuration.cluster_id, configuration.has_keys(),
+                                              node::random_number()};
+  return {[settings](node::Extensions::AppliedTree tree) {
+            return std::make_unique<compat::OldClients>(settings, std::move(tree));
+          },
+          {compat::with_old_status_fields, compat::with_old_metrics}};
+}
+
 int run(Options options) {
   if (options.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -172,8 +184,9 @@ int run(Options options) {
     return node::kExitConfiguration;
   }
   const int stop = stop_descriptor();
-  auto started =
-      node::Node::start(std::move(*configuration), self, mode_of(options), stop, *faults);
+  node::Extensions extensions = for_old_programs(*configuration);
+  auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop, *faults,
+                                   std::move(extensions));
   if (const auto* failure = std::get_if<node::StartFailure>(&started)) {
     spdlog::critical("{}", failure->message);
     return failure->exit_code;

@@ -70,7 +70,7 @@ void fit_into_memory(config::Configuration& configuration) {
 
 std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
     config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
-    const std::vector<FaultRequest>& faults) {
+    const std::vector<FaultRequest>& faults, Extensions extensions) {
   fit_into_memory(configuration);
   auto context = net::Context::create();
   if (!context.ok()) return StartFailure{kExitUnavailable, context.error().message};
@@ -82,6 +82,7 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
   std::unique_ptr<Node> node(new Node(std::move(configuration), self, stop_descriptor,  // NOLINT
                                       std::move(*context), std::move(*log_durable_event),
                                       std::move(*events)));
+  node->extensions_ = std::move(extensions);
   if (auto failure = node->open(mode)) return std::move(*failure);
   // Nothing is sent or taken in before run().
   for (const FaultRequest& fault : faults) {
@@ -125,6 +126,10 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   signer_ = std::move(*signer);
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
   service_.emplace(configuration_, *replica_, counters_, *clients_);
+  if (extensions_.make_translator) {
+    clients_->translate_with(extensions_.make_translator(
+        [this]() -> const kv::Tree& { return replica_->applied().store().tree(); }));
+  }
   now_ = applied_at_ = monotonic_now();
   update_nodes();
   const config::NodeEntry own = configuration_.listening(self_);
@@ -176,12 +181,13 @@ Node::Ready Node::wait() {
                      : std::min({replica_->next_deadline(), peers_->next_deadline(), prune_at_});
   if (stop_by_) deadline = std::min(deadline, *stop_by_);
   deadline = std::min(deadline, service_->next_deadline(now_));
+  if (clients_->has_requests()) deadline = now_;
   std::optional<Duration> timeout;
   if (deadline != Instant::never()) timeout = deadline - monotonic_now();
   poller_.wait(timeout);
   warn_if_late(monotonic_now() - std::max(deadline, now_));
   return {poller_.readable(0),
-          poller_.readable(1),
+          poller_.readable(1) || clients_->has_requests(),
           poller_.readable(2),
           poller_.readable(3),
           poller_.readable(4) && !stop_by_,
@@ -340,7 +346,7 @@ void Node::begin_to_stop(engine::Output& out) {
 
 // Whether requests wait for answers, or no other node leads yet: it may need blocks of this one.
 bool Node::has_work() const {
-  if (service_->pending().size() > 0) return true;
+  if (service_->pending().size() > 0 || clients_->has_requests()) return true;
   if (!hands_over_ || is_reopening()) return false;
   const NodeId leader = replica_->status(now_).leader;
   return leader == self_ || leader == kNobody;

@@ -29,6 +29,7 @@
 #include "node/client_service.hpp"
 #include "node/counters.hpp"
 #include "node/events.hpp"
+#include "node/extensions.hpp"
 #include "node/http_server.hpp"
 #include "node/node_storage.hpp"
 #include "node/pending_sends.hpp"
@@ -51,7 +52,7 @@ class Node {
   // caller, becomes readable when the node is to stop. `faults` apply from the first packet on.
   static std::variant<std::unique_ptr<Node>, StartFailure> start(
       config::Configuration configuration, NodeId self, storage::OpenMode mode, int stop_descriptor,
-      const std::vector<FaultRequest>& faults = {});
+      const std::vector<FaultRequest>& faults = {}, Extensions extensions = {});
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -182,6 +183,7 @@ class Node {
   const int stop_descriptor_;
   const Instant started_;
   Counters counters_;
+  Extensions extensions_;
 
   storage::PosixDisk disk_;
   net::Context context_;

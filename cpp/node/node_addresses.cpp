@@ -111,7 +111,7 @@ std::optional<StartFailure> Node::open_ports() {
   }
   poller_.add(peers_->connections_descriptor());
   if (authenticator_) poller_.add(authenticator_->descriptor());
-  http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); });
+  http_ = std::make_unique<HttpServer>([this] { return ask_for_report(); }, extensions_.pages);
   const auto token = configuration_.read_http_token(own.http);
   if (!token) return port_failure(token.error());
   if (auto listening = http_->open(own.http, *token); !listening.ok()) {

@@ -1,6 +1,8 @@
 """Paxledger for Python."""
 
-from paxledger import _core, op
+from typing import TYPE_CHECKING as _TYPE_CHECKING
+
+from paxledger import _core, _old_names, op
 from paxledger.aio import AsyncClient
 from paxledger.base_cluster import BaseCluster
 from paxledger.chain import Block, Chain, Operation, Outcome
@@ -110,3 +112,7 @@ __all__ = [
     "Watch",
     "op",
 ]
+
+
+if not _TYPE_CHECKING:
+    __getattr__ = _old_names.old_names(__name__, "package.NAMES")

@@ -11,6 +11,7 @@ from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, T
 
 from paxledger import _core
 from paxledger._connection import Connection, seconds, whole
+from paxledger._old_names import adapter
 from paxledger.codecs import Codec, find_codec, name_of
 from paxledger.errors import (
     BadRequest,
@@ -115,8 +116,11 @@ def operation(build: Callable[Concatenate[Any, P], Call[T]]) -> _Operation[P, T]
 
     @functools.wraps(build)
     def method(self: Caller, /, *args: P.args, **kwargs: P.kwargs) -> Any:
+        if kwargs and "deadline" in kwargs:
+            kwargs = adapter("renamed.keywords")(build.__name__, kwargs, {"deadline": "timeout"})
         return self._run(build(self, *args, **kwargs))
 
+    vars(method)["_old_keywords"] = ("deadline",)
     result = str(build.__annotations__["return"]).removeprefix("Call[").removesuffix("]")
     method.__annotations__ = {**build.__annotations__, "return": result}
     signature = inspect.signature(build).replace(return_annotation=result)

@@ -38,6 +38,7 @@ class Connection:
         pending_max: int,
         keys: str | os.PathLike[str] | None = None,
         trust_file: str | os.PathLike[str] | None = None,
+        timing: Mapping[str, float] | None = None,
     ) -> None:
         file = None
         if isinstance(address, os.PathLike) or (isinstance(address, str) and names_file(address)):
@@ -72,6 +73,7 @@ class Connection:
             trust_file=None
             if trust_file is None
             else typed_path(trust_file, "trust_file").absolute(),
+            **(timing or {}),
         )
         _open[id(self)] = self
 

@@ -157,6 +157,8 @@ class Client:
         file: os.PathLike[str] | str | bytes | None = None,
         keys: os.PathLike[str] | str | bytes | None = None,
         trust_file: os.PathLike[str] | str | bytes | None = None,
+        session_ttl: float | None = None,
+        attempt_timeout: float | None = None,
     ) -> None: ...
     def admin(
         self,
@@ -206,6 +208,7 @@ class Client:
         endpoint: int = -1,
         queue: CompletionQueue | None = None,
     ) -> Operation | int: ...
+    def counters(self) -> dict[str, int]: ...
     def entry(
         self,
         key: bytes,

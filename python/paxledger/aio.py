@@ -8,8 +8,9 @@ import os
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from types import TracebackType
+from typing import TYPE_CHECKING
 
-from paxledger import _core, transactions
+from paxledger import _core, _old_names, transactions
 from paxledger._calls import Call, Key, Outcome, RawOutcome, T
 from paxledger._connection import Connection
 from paxledger._waits import Wait
@@ -308,3 +309,7 @@ class AsyncClient(Asynchronous, CoordinatesAsync):
     def __repr__(self) -> str:
         state = "closed" if self.closed else "open"
         return f"<paxledger.AsyncClient of {', '.join(self.endpoints)}: {state}>"
+
+
+if not TYPE_CHECKING:
+    __getattr__ = _old_names.old_names(__name__, "aio.NAMES")

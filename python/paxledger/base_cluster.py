@@ -6,11 +6,13 @@ import contextlib
 import itertools
 import sys
 import threading
+import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 from paxledger import display
+from paxledger._old_names import adapter, old_calls
 from paxledger.chain import Chain
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest, Error, NoQuorum
@@ -62,7 +64,9 @@ class BaseCluster(ABC):
             >>> cluster.node(2).state
             'running'
         """
-        return self.status()[self.ids.index(self._id(node))]
+        status = self.status()[self.ids.index(self._id(node))]
+        object.__setattr__(status, "_cluster", weakref.ref(self))
+        return status
 
     def leader(self) -> int | None:
         """Return the leader that a majority of the nodes follows, or None."""
@@ -94,6 +98,7 @@ class BaseCluster(ABC):
                 raise NoQuorum(f"no leader within {timeout:g} s:\n{status}")
             self._sleep(_POLL_S)
 
+    @old_calls("cluster.in_sync", when=lambda _, timeout=0, **__: timeout is None)
     def in_sync(self, timeout: float = 0.0) -> bool:
         """Return whether all running nodes serve requests and have the same chain.
 
@@ -394,9 +399,8 @@ class BaseCluster(ABC):
             states, links = self._states(), self.link_faults()
             for fault in list(self._faults):
                 # Anybody may have healed the cluster, also from the command line.
-                if not any(link in links for link in fault._links) and states[
-                    fault.nodes[0]
-                ] != _STATE_AFTER.get(fault.kind):
+                is_halted = any(states[n] == _STATE_AFTER.get(fault.kind) for n in fault.nodes)
+                if not is_halted and not any(link in links for link in fault._links):
                     self._faults.remove(fault)
                     fault.end = self._now()
             self._note_others(states, links)
@@ -469,6 +473,8 @@ class BaseCluster(ABC):
     def _id(self, node: NodeName) -> int:
         if node == "leader":
             return self.wait_for_leader()
+        if not isinstance(node, int):
+            node = adapter("node.id_of")(node)
         if isinstance(node, bool) or not isinstance(node, int):
             raise TypeError(f'a node must be an id or "leader", not {node!r}')
         if node not in self.ids:

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta, timezone
 from typing import overload
 
 from paxledger import _core, audit, display
+from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger.errors import BadRequest, CorruptionError
 
 # datetime.UTC does not exist in Python 3.10.
@@ -52,16 +53,16 @@ class Operation:
     Attributes:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
             "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
-            "transaction", "grant_lease", "renew_leases", "revoke_lease" or "expire_leases";
-            "refused" for an invalid command, which changed nothing.
+            "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases" or
+            "compact"; "refused" for an invalid command, which changed nothing.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.
         session: The session of the client.
         sequence: The number of the request within the session.
         argument: The expected revision (compare_and_put, remove), the life of a session in ms,
-            the epoch that a change of the members ends, the revision or version to raise to, the
-            time to live of a new lease in ms, or the lease to revoke.
+            the epoch that a change of the members ends, the revision or version to raise or
+            compact to, the time to live of a new lease in ms, or the lease to revoke.
         receipt: Whether the client asked for a receipt.
         outcome: What became of it; None if the node does not know.
 
@@ -118,14 +119,15 @@ class Operation:
         if self.kind.endswith("_leases"):
             ids = [str(each) for (each,) in struct.iter_unpack("<Q", self.value)]
             return f"{self.kind}({', '.join(ids[:8])}{', …' if len(ids) > 8 else ''})"
-        if self.kind.startswith("raise_") or self.kind.endswith("_lease"):
+        if self.kind.startswith(("raise_", "compact")) or self.kind.endswith("_lease"):
             return f"{self.kind}({self.argument})"
         parts = [_short(each) for each in (self.key, self.value) if each]
         return f"{self.kind}({', '.join(parts)}{', receipt=True' if self.receipt else ''})"
 
 
+@old_members("chain.BLOCK")
 @dataclass(frozen=True, repr=False)
-class Block(audit.Block):
+class Block(audit.Block, metaclass=OldClassMembers):
     """A block of the chain.
 
     Attributes:
@@ -151,6 +153,7 @@ class Block(audit.Block):
     encoded_outcomes: bytes = field(default=b"", compare=False)
 
     @classmethod
+    @old_keywords(octets="encoded")
     def decode(cls, encoded: bytes) -> Block:
         """Decode a block and verify its Merkle root and proof of work.
 
@@ -221,7 +224,8 @@ class Block(audit.Block):
         )
 
 
-class Chain(Sequence[Block]):
+@old_members("chain.CHAIN")
+class Chain(Sequence[Block], metaclass=OldClassMembers):
     """Consecutive blocks, like a list. A notebook shows it as a table.
 
     Attributes:
@@ -233,6 +237,9 @@ class Chain(Sequence[Block]):
         (1, True)
     """
 
+    _node: int | None = None  # where it was read
+
+    @old_calls("chain.with_node", "node")
     def __init__(self, blocks: Iterable[Block], *, genesis: bytes | None = None) -> None:
         """Create a chain without verifying it."""
         self._blocks = tuple(blocks)
@@ -247,7 +254,9 @@ class Chain(Sequence[Block]):
     def __getitem__(self, index: slice) -> Chain: ...
     def __getitem__(self, index: int | slice) -> Block | Chain:
         if isinstance(index, slice):
-            return Chain(self._blocks[index], genesis=self.genesis)
+            part = Chain(self._blocks[index], genesis=self.genesis)
+            part._node = self._node
+            return part
         return self._blocks[index]
 
     def __eq__(self, other: object) -> bool:

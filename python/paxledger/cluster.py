@@ -11,13 +11,15 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from types import TracebackType
 from typing import Any, TypeVar
 
 from paxledger import _core, audit, display
 from paxledger._connection import Connection, close_all
+from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
+from paxledger._old_results import Directory
 from paxledger._paths import typed_path
 from paxledger.aio import AsyncClient
 from paxledger.base_cluster import BaseCluster, NodeName
@@ -42,8 +44,15 @@ _STATUS_TIMEOUT_S = 1.0
 
 AnyClient = TypeVar("AnyClient", Client, AsyncClient)
 
+_OLD_OPTIONS = ("deadline", "outstanding_max", "session_ttl", "attempt_timeout", "connections")
 
-class Cluster(BaseCluster):
+
+def _has_a_list(*args: object, **_: object) -> bool:
+    return len(args) > 1 and isinstance(args[1], Iterable) and not isinstance(args[1], str | bytes)
+
+
+@old_members("cluster.CLUSTER")
+class Cluster(BaseCluster, metaclass=OldClassMembers):
     """The nodes of a cluster.yaml, as processes of this machine.
 
     On one of several machines it starts, stops and disturbs the node of this machine only. Create
@@ -140,6 +149,7 @@ class Cluster(BaseCluster):
 
     # ---- starting and stopping
 
+    @old_calls("cluster.start", "rejoin", "patience", when=_has_a_list)
     def start(self, node: NodeName | None = None, *, timeout: float = 30.0) -> Cluster:
         """Start all nodes, or one, and wait until they serve requests.
 
@@ -194,6 +204,7 @@ class Cluster(BaseCluster):
         """
         super().wipe(node)
 
+    @old_keywords(patience="timeout")
     def heal(self, timeout: float = 30.0) -> None:
         """Undo all faults from any source, and wait until the cluster serves requests.
 
@@ -279,6 +290,7 @@ class Cluster(BaseCluster):
 
     # ---- clients
 
+    @old_calls("cluster.client", *_OLD_OPTIONS, when=lambda *args, **_: len(args) > 1)
     def client(self, **options: Any) -> Client:
         """Return a new `Client`, which is closed with the cluster.
 
@@ -327,7 +339,7 @@ class Cluster(BaseCluster):
             settings = self._nodes[node]
             addresses = {"endpoint": settings["client"], "http": settings["http"]}
             reports[node] = {"id": node, "state": state, "pid": pids.get(node), **addresses}
-            reports[node]["directory"] = settings["directory"]
+            reports[node]["directory"] = Directory(settings["directory"])
         # An older connection may not know yet that a node restarted.
         with Client(self._address) as db:
             core, endpoint_of = db._connection.core, db._connection.endpoint_of
@@ -374,7 +386,9 @@ class Cluster(BaseCluster):
         node, db = self._client_of("leader" if node is None else node)
         with db:
             genesis = audit.genesis(audit.cluster_id(self.name))
-            return Chain(db.chain(first, last, node=node), genesis=genesis)
+            chain = Chain(db.chain(first, last, node=node), genesis=genesis)
+        chain._node = node
+        return chain
 
     def kv(self, node: NodeName, prefix: str = "", codec: str | Codec = "bytes") -> dict[str, Any]:
         """Return the keys and values that a node has.

@@ -13,8 +13,9 @@ about its outcome:
 
 from __future__ import annotations
 
-from typing import ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
+from paxledger import _old_names
 from paxledger._core import ErrorCode
 
 
@@ -229,3 +230,7 @@ def error_of(code: int, message: str) -> Error:
     if kind is Timeout:
         return Timeout(message, outcome_unknown=True)
     return kind(message)
+
+
+if not TYPE_CHECKING:
+    __getattr__ = _old_names.old_names(__name__, "package.ERRORS")

@@ -4,14 +4,23 @@ import signal
 
 from cluster_fixtures import cluster, five, make_cluster, pytest_runtest_makereport
 from console import open_console
+from etcd_front import front, make_front
+from etcd_grpc import connect
+from etcd_stores import make_store, server, store
 
 # A runner in the background of a shell ignores Ctrl-C, and so would every process that it starts.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 __all__ = [
     "cluster",
+    "connect",
     "five",
+    "front",
     "make_cluster",
+    "make_front",
+    "make_store",
     "open_console",
     "pytest_runtest_makereport",
+    "server",
+    "store",
 ]

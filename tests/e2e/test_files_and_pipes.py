@@ -46,6 +46,11 @@ PIPES = [
         "cat pub | paxledger txn txn --receipt - --keys - | paxledger verify - --keys pub",
         "valid receipt",
     ),
+    (
+        {"etcd --file"},  # it reads the certificate after the credentials
+        "cat app | paxledger etcd -f - --cert-file none.crt --key-file none.key 2>&1 | cat; true",
+        "none.crt",
+    ),
     ({"txn from"}, "cat txn | paxledger txn - -o json", "revision"),
     ({"import from"}, "paxledger scan -o jsonl | paxledger import -", "1 key"),
     (

@@ -163,7 +163,7 @@ def test_a_bad_request_is_answered_and_does_not_spoil_its_neighbours(cluster: Cl
 @pytest.mark.parametrize(
     ("packet", "word"),
     [
-        (msgpack.packb([1, 0, [[GET, 5, 1000, 0, b"k"]]]), "version"),
+        (msgpack.packb([VERSION + 1, 0, [[GET, 5, 1000, 0, b"k"]]]), "version"),
         (msgpack.packb([VERSION, 4711, [[GET, 5, 1000, 0, b"k"]]]), "cluster"),
     ],
     ids=["version", "cluster"],

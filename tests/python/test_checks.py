@@ -66,6 +66,14 @@ def test_only_the_listed_hooks_may_include_compat(tmp_path: Path) -> None:
     assert faults == ["cpp/cli/keys/key_commands.cpp", "cpp/node/node.cpp"]
 
 
+def test_a_subfolder_compat_has_hooks_too(tmp_path: Path) -> None:
+    write(tmp_path / "cpp/cli/compat/old_names.hpp")
+    for file in ("cli/application.cpp", "cli/compat/old_names.cpp", "cli/keys/key_commands.cpp"):
+        write(tmp_path / "cpp" / file, '#include "cli/compat/old_names.hpp"\n')
+    (fault,) = check_includes.check(tmp_path)
+    assert fault.startswith("cpp/cli/keys/key_commands.cpp:")
+
+
 def test_a_module_that_the_table_does_not_know_is_found(tmp_path: Path) -> None:
     write(tmp_path / "cpp/helpers/things.hpp")
     (fault,) = check_includes.check(tmp_path)

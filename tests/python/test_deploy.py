@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 import subprocess
 from pathlib import Path
@@ -11,6 +12,8 @@ from outside_project import build_project, example_of_the_guide
 
 from cluster import ROOT
 from cluster_fixtures import MakeCluster
+from etcd_front import Server
+from ports import PortBlock
 
 DEPLOY = ROOT / "deploy"
 
@@ -55,3 +58,18 @@ def test_the_service_and_the_client_of_the_debian_package_run(
     example = build_project(example_of_the_guide(), tmp_path / "app", installed / "usr")
     subprocess.run([example], cwd=cluster.root, check=True)
     assert cluster.command("get", "visits").stdout == "1\n"
+
+    defaults = "/etc/default/paxledger-etcd"
+    assert "CREDENTIALS=" in (installed / defaults[1:]).read_text(encoding="utf-8")
+    kept = subprocess.check_output(["dpkg-deb", "--info", package, "conffiles"], text=True)
+    assert kept.split() == [defaults]
+    unit = (installed / "usr/lib/systemd/system/paxledger-etcd.service").read_text(encoding="utf-8")
+    (command,) = re.findall(r"^ExecStart=/(.+)$", unit, re.M)
+    with contextlib.closing(PortBlock()) as ports:
+        front = Server(ports.take(), tmp_path / "front.log")
+        command = command.replace("${CREDENTIALS}", str(cluster.config))
+        command = command.replace("$OPTIONS", f"--listen {front.address}")
+        front.arguments = [*f"{installed}/{command}".split()]
+        front.start()
+        assert front.call("kv/range", key=b"visits")["kvs"][0]["value"] == b"1"
+        front.stop()

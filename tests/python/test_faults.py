@@ -142,3 +142,8 @@ def test_faults_of_others_are_noted_once(make_cluster: MakeCluster) -> None:
             cluster.faults()
         starting.join()
         assert [fault.text for fault in cluster._fault_history] == ["kill 2", "delay 1 3"]
+
+
+def test_isolating_the_only_node_breaks_nothing() -> None:
+    with Cluster(nodes=1) as cluster, cluster.isolate(1) as fault:
+        assert not fault.active and cluster.faults() == [] and cluster.link_faults() == {}

@@ -112,7 +112,7 @@ def test_a_node_killed_by_hand_shows_in_the_result(lab_cluster: Cluster) -> None
     due = found.operations["start"]
     waited = found.operations[due.between(kill["start"], kill["start"] + gap / 2)]
     assert len(waited) == pytest.approx(300 * gap / 2, abs=3)
-    assert waited["latency"].min() > gap / 2 - 0.1
+    assert (waited["latency"] > gap / 2 - 0.1).all()  # none, after a quick failover
     found.plot().draw_without_rendering()
 
 

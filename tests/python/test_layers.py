@@ -11,11 +11,14 @@ from cluster import ROOT
 PACKAGE = ROOT / "python/paxledger"
 # From low to high.
 LAYERS = (
-    "_core errors _paths programs ports audit compat codecs display status chain _connection "
-    "_calls _waits entries holds leases locks watches block_reader op subscriptions topics "
-    "coordination commits many_keys transactions operations "
-    "futures client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__"
+    "_core _old_names _old_results errors _paths programs ports audit codecs display "
+    "status chain _connection _calls _waits entries holds leases locks watches block_reader op "
+    "subscriptions topics coordination commits many_keys transactions operations "
+    "futures client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__ "
+    "compat"
 ).split()
+# The only import statement that leads up to `compat`; all other hooks are in `_old_names`.
+READERS = {"lab/result.py": {"compat.lab_result"}}
 
 
 def imported(file: str) -> set[str]:
@@ -40,7 +43,7 @@ def test_modules_import_lower_layers_only() -> None:
     for path in PACKAGE.rglob("*.py"):
         file = str(path.relative_to(PACKAGE))
         module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-        graph[module] = imported(file)
+        graph[module] = imported(file) - READERS.get(file, set())
         package = module.partition(".")[0]
         lower = LAYERS[: LAYERS.index(package) + (PACKAGE / package).is_dir()]
         for other in graph[module]:
@@ -60,7 +63,18 @@ def naming(word: str) -> set[str]:
 
 
 def test_only_two_hooks_use_the_readers_of_old_formats() -> None:
-    assert naming("compat") == {"audit/formats.py", "lab/result.py"}
+    outside = {file for file in naming("compat") if not file.startswith("compat/")}
+    assert outside == {"audit/formats.py", "lab/result.py"}
+
+
+def test_only_the_listed_files_have_hooks_for_old_names() -> None:
+    hooked = naming("_old_names") | naming("old_names") | naming("_old_hooks")
+    assert {file.removesuffix(".py") for file in hooked if not file.startswith("compat/")} == set(
+        "__init__ _calls _old_results aio base_cluster chain client cluster errors faults status "
+        "audit/__init__ audit/block_files audit/blocks audit/nodes audit/program "
+        "lab/__init__ lab/_old lab/result lab/schedule lab/workload "
+        "sim/__init__ sim/_old sim/plan sim/runs sim/world".split()
+    )
 
 
 def test_plots_do_not_import_the_result() -> None:

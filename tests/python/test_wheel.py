@@ -155,7 +155,13 @@ def test_only_the_module_for_exercises_has_planted_bugs(install: Install, way: s
         for pattern in ("paxledger/bin/*", "paxledger*/**/*.so*")
         for file in packages.glob(pattern)
     }
-    assert {"paxledgerd", "paxledger", "paxledger-sim", "_core"} <= contents.keys()
+    assert {
+        "paxledgerd",
+        "paxledger",
+        "paxledger-sim",
+        "paxledger-etcd",
+        "_core",
+    } <= contents.keys()
     mark = b"compiled with planted bugs"  # of tests/planted/planted.hpp
     assert [name for name, content in contents.items() if mark in content] == ["_planted"]
     code = (

@@ -150,7 +150,7 @@ def http_facts(address: str) -> Facts:
     }
 
 
-def cluster_facts(folder: Folder) -> Facts:
+def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
     doors = ("peer", "client", "http")
     nodes = [
         {"id": node} | {door: f"127.0.0.1:{node}{at}" for at, door in enumerate(doors)}
@@ -161,7 +161,7 @@ def cluster_facts(folder: Folder) -> Facts:
     folder.use_free_ports()
     http = json.loads(file.read_text())["nodes"][0]["http"]
     facts: Facts = {"json": []}
-    for command in COMMANDS:
+    for command in commands:
         facts["json"] += fields(folder.json(*command.split()), f"{command}: ")
         if command == "scan":
             folder.json("fault", "heal")  # waits until all nodes are ready

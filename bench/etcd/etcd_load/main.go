@@ -13,9 +13,11 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -24,7 +26,7 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "addresses, separated by commas")
-	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn or range")
+	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range")
 	connections = flag.Int("connections", 16, "number of connections")
 	outstanding = flag.Int("outstanding", 64, "requests that are pending at any time")
 	valueBytes  = flag.Int("value-bytes", 256, "size of a value")
@@ -90,6 +92,41 @@ func many(client *clientv3.Client, number int, value string) error {
 	return err
 }
 
+// modRevisions returns the revision of each key, by its number.
+func modRevisions(client *clientv3.Client) (revisions []int64) {
+	found, err := client.Get(context.Background(), key(0), clientv3.WithRange(key(*keys)), clientv3.WithKeysOnly())
+	check(err)
+	for _, entry := range found.Kvs {
+		revisions = append(revisions, entry.ModRevision)
+	}
+	return revisions
+}
+
+// update writes a key as Kubernetes does: if it still has this revision, and otherwise reads it.
+func update(client *clientv3.Client, key, value string, revision *int64) error {
+	all, cancel := context.WithTimeout(context.Background(), *timeout)
+	defer cancel()
+	response, err := client.Txn(all).
+		If(clientv3.Compare(clientv3.ModRevision(key), "=", *revision)).
+		Then(clientv3.OpPut(key, value)).
+		Else(clientv3.OpGet(key)).
+		Commit()
+	if err != nil {
+		return err
+	}
+	if !response.Succeeded {
+		return fmt.Errorf("%s is no longer at revision %d, although it has one writer", key, *revision)
+	}
+	*revision = response.Header.Revision
+	return nil
+}
+
+func processorSeconds() float64 {
+	var usage syscall.Rusage
+	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
+}
+
 // inParallel calls work(0) to work(count-1) at the same time.
 func inParallel(count int, work func(number int)) {
 	var group sync.WaitGroup
@@ -122,9 +159,19 @@ func main() {
 		})
 	}
 
+	var revisions []int64
+	if *workload == "update" {
+		if *keys < *outstanding {
+			check(fmt.Errorf("update needs a key for each of the %d outstanding requests", *outstanding))
+		}
+		revisions = modRevisions(clients[0])
+	}
+
 	fmt.Fprintf(os.Stderr, "%6.1f s  the load begins\n", 0.0)
 	begin := time.Now().Add(*warmUp)
 	end := begin.Add(*duration)
+	processorAtBegin := make(chan float64, 1)
+	time.AfterFunc(*warmUp, func() { processorAtBegin <- processorSeconds() })
 	latencies := make([][]time.Duration, *outstanding) // of each worker, without the warm-up
 	warmUps := make([]int, *outstanding)
 	inParallel(*outstanding, func(number int) {
@@ -135,7 +182,10 @@ func main() {
 			if *workload == "get" || *workload == "mixed" && random.Intn(2) == 0 {
 				what = nil
 			}
-			if *workload == "txn" || *workload == "range" {
+			if *workload == "update" {
+				own := random.Intn(*keys / *outstanding)**outstanding + number
+				check(update(client, key(own), value, &revisions[own]))
+			} else if *workload == "txn" || *workload == "range" {
 				check(many(client, random.Intn(*keys), value))
 			} else {
 				check(request(client, key(random.Intn(*keys)), what))
@@ -151,6 +201,7 @@ func main() {
 	})
 
 	seconds := time.Since(begin).Seconds() // until the last request of each worker has ended
+	share := (processorSeconds() - <-processorAtBegin) / seconds / float64(runtime.NumCPU())
 	all := slices.Concat(latencies...)
 	slices.Sort(all)
 	at := func(fraction float64) float64 {
@@ -161,9 +212,10 @@ func main() {
 		before += count
 	}
 	check(json.NewEncoder(os.Stdout).Encode(map[string]any{
-		"completed":  len(all),
-		"per_second": float64(len(all)) / seconds,
-		"latency_ms": map[string]float64{"p50": at(0.5), "p99": at(0.99), "max": at(1)},
-		"warm_up":    map[string]int{"completed": before},
+		"completed":       len(all),
+		"generator_share": share, // of all processors
+		"per_second":      float64(len(all)) / seconds,
+		"latency_ms":      map[string]float64{"p50": at(0.5), "p99": at(0.99), "max": at(1)},
+		"warm_up":         map[string]int{"completed": before},
 	}))
 }

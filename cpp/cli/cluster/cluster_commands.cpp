@@ -1,5 +1,6 @@
 // up, down, restart, queue and fault.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
@@ -81,12 +82,17 @@ Result<ExitCode> up(const CommonOptions& options, Duration wait, bool is_new,
                      {"pid", process.pid},
                      {"client", entry->client.tcp()},
                      {"http", entry->http.http()}});
+    const std::string url = control::etcd_url(configuration, process.node);
+    if (!url.empty()) nodes.back()["etcd"] = url;
   }
+  const auto urls = control::etcd_urls(configuration);
+  const std::string fronts =
+      urls.empty() ? "" : fmt::format("\netcd endpoints: {}", fmt::join(urls, ","));
   return print(options, {{"nodes", nodes}},
-               fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}{}",
+               fmt::format("cluster {} is running: {} of {} nodes{}; data and logs are in {}{}{}",
                            escape(configuration.cluster), running, nodes.size(),
                            nodes.size() < configuration.nodes.size() ? " on this machine" : "",
-                           escape_message(configuration.data_dir.string()),
+                           escape_message(configuration.data_dir.string()), fronts,
                            *wrote ? what_to_try(options) : ""));
 }
 

@@ -163,7 +163,12 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
                        .ttl_ms = lease->ttl_ms};
     return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
   });
-  return done ? writes.wait_until_left(0) : done;
+  if (done) done = writes.wait_until_left(0);
+  if (!done) return done;
+  // Clients of etcd must read everything again. Cluster version 1 has no such clients.
+  const auto marked = connection->client->execute(kv::Compact{Revision(revision + keys)}).get();
+  if (marked.ok() || marked.code == ErrorCode::bad_request) return {};
+  return marked.error();
 }
 
 // Starts the new nodes, writes the data, and stops them, unless `still_runs` says otherwise.
@@ -171,6 +176,7 @@ Result<void> fill(const CommonOptions& options, const EarlierData& data, bool& s
   const auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
   (*cluster)->die_with_this_process(true);
+  (*cluster)->leave_out_fronts();
   auto done = control::mark_uninitialized((*cluster)->configuration());
   show_progress("starting the new cluster");
   if (done) done = (*cluster)->up(kFoundingTimeout);

@@ -66,7 +66,13 @@ ExitCode report(const CommonOptions& options, const Error& error, bool outcome_u
 ExitCode print(const CommonOptions& options, const Json& json, const std::string& text) {
   end_progress();
   std::ostream& out = options.is_output_taken ? std::cerr : std::cout;
-  out << (options.json() ? dump(json) : text);
+  if (options.json() && options.amend) {
+    Json amended = json;
+    options.amend(amended, text);
+    out << dump(amended);
+  } else {
+    out << (options.json() ? dump(json) : text);
+  }
   if (options.json() || !text.ends_with('\n')) out << "\n";
   return ExitCode::ok;
 }

@@ -1,6 +1,7 @@
 // Results, errors and exit codes of every command.
 #pragma once
 
+#include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
@@ -18,6 +19,8 @@ struct CommonOptions {
   std::string output = "table";        // -o
   Duration timeout{0};                 // --timeout; 0: the default of the command
   bool is_output_taken = false;        // by a file; the result goes to standard error
+  // If set, print() lets it add to a JSON object, with the text for people.
+  std::function<void(nlohmann::ordered_json&, const std::string&)> amend;
   [[nodiscard]] bool json() const { return output != "table"; }
 };
 

@@ -31,7 +31,7 @@ std::string AgreedHistory::append(const ledger::Block& block) {
     if (auto differs = compare(bytes, *command, applied); !differs.empty()) {
       complaint = describe_command(bytes) + " " + differs;
     }
-    for (const auto& [key, item, revision, previous, expired] :
+    for (const auto& [key, item, revision, previous, expired, order] :
          std::span(model_.changes()).subspan(known)) {
       versions_[key].push_back({block.header.height,
                                 item ? std::optional(item->value) : std::nullopt,

@@ -59,6 +59,11 @@ struct ModelTransaction {
   std::set<std::string> touched{};
   std::vector<std::string> puts{};
   std::vector<NamedKeys> deletes{};
+  std::map<std::string, std::uint16_t> orders{};  // of the write that changed a key
+
+  [[nodiscard]] std::uint16_t writes() const {
+    return static_cast<std::uint16_t>(puts.size() + deletes.size());
+  }
 
   bool holds(ByteReader& in) {
     const unsigned target = in.number<std::uint8_t>();
@@ -109,6 +114,7 @@ struct ModelTransaction {
     if ((flags & 16) != 0) used_leases.insert(lease = in.number<std::uint64_t>());
     if ((flags & 32) != 0) granted[lease = next_lease++] = in.number<std::uint64_t>();
     put_item(after, key, value, revision, lease);
+    orders[key] = writes();
     puts.push_back(key);
     touched.insert(key);
   }
@@ -124,7 +130,10 @@ struct ModelTransaction {
     touched.insert(keys.begin(), keys.end());
     if (kind == 2) {
       add_result(all, false, flags == 1 ? keys : std::vector<std::string>(), true);
-      for (const std::string& key : keys) after.erase(key);
+      for (const std::string& key : keys) {
+        after.erase(key);
+        orders[key] = writes();
+      }
       deletes.push_back(named);
       return;
     }
@@ -169,7 +178,9 @@ Model::Answer Model::run(std::string_view command) {
     compare_and_put,
     raise_revision = 10,
     transaction = 12,
-    expire_leases = 16
+    expire_leases = 16,
+    compact
+
   };
   const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
   const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
@@ -187,6 +198,11 @@ Model::Answer Model::run(std::string_view command) {
     answer = {.revision = revision_ = std::max(revision_, argument)};
   } else if (kind == transaction) {
     answer = run_transaction(value);
+  } else if (kind == compact) {
+    answer = {.revision = revision_};
+    if (argument <= compacted_) answer.code = ErrorCode::compare_failed;
+    if (argument > revision_) answer.code = ErrorCode::not_found;
+    if (answer.code == ErrorCode::ok) compacted_ = argument;
   } else if (kind > transaction) {
     answer = run_for_leases(kind, argument, value);
   } else if (kind == remove && found == ErrorCode::not_found) {
@@ -203,7 +219,9 @@ Model::Answer Model::run(std::string_view command) {
 }
 
 Model::Answer Model::run_transaction(std::string_view bytes) {
-  ModelTransaction running{state_, state_, revision_ + 1, std::max(last_lease_, revision_) + 1};
+  ModelTransaction trial{state_, state_, revision_ + 1, 1};
+  trial.run(bytes);
+  ModelTransaction running{state_, state_, revision_ + 1, free_leases(trial.granted.size())};
   running.run(bytes);
   for (const std::uint64_t lease : running.used_leases) {
     if (!leases_.contains(lease)) return {ErrorCode::not_found};
@@ -213,17 +231,26 @@ Model::Answer Model::run_transaction(std::string_view bytes) {
   for (const auto& [lease, ttl_ms] : running.granted) {
     leases_[last_lease_ = lease] = {ttl_ms * 1000, now_ + ttl_ms * 1000, true};
   }
-  commit(std::move(running.after));
+  commit(std::move(running.after), false, running.orders);
   return {ErrorCode::ok, revision_, running.value(), running.touched};
+}
+
+std::uint64_t Model::free_leases(std::size_t count) const {
+  std::uint64_t first = std::max(last_lease_, revision_) + 1;
+  while (leases_.lower_bound(first) != leases_.lower_bound(first + count)) ++first;
+  return first;
 }
 
 Model::Answer Model::run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids) {
   enum Kind : std::uint8_t { grant = 13, renew, revoke, expire };
   Answer answer;
   if (kind == grant) {
-    last_lease_ = std::max(last_lease_, revision_) + 1;
-    leases_[last_lease_] = {argument * 1000, now_ + argument * 1000};
-    append_le(answer.value, last_lease_);
+    const auto id = ids.empty() ? last_lease_ = free_leases(1) : read_le<std::uint64_t>(ids, 0);
+    if (leases_.contains(id)) return {ErrorCode::compare_failed};
+    leases_[id] = {argument * 1000, now_ + argument * 1000};
+    append_le(answer.value, id);
+    answer.revision = revision_;
+    return answer;
   }
   if (kind == revoke && leases_.erase(argument) == 0) return {ErrorCode::not_found};
   for (ByteReader in(ids); !in.empty();) {
@@ -242,7 +269,7 @@ Model::Answer Model::run_for_leases(unsigned kind, std::uint64_t argument, std::
   return answer;
 }
 
-void Model::commit(State next, bool expires) {
+void Model::commit(State next, bool expires, const std::map<std::string, std::uint16_t>& orders) {
   if (next == state_) return;
   ++revision_;
   const auto item_in = [](const State& state, const std::string& key) {
@@ -253,7 +280,8 @@ void Model::commit(State next, bool expires) {
   for (const auto& [key, any] : all) {
     if (next.contains(key) && next.at(key).revision != revision_) continue;
     const Change& change = changes_.emplace_back(
-        Change{key, item_in(next, key), revision_, item_in(state_, key), expires});
+        Change{key, item_in(next, key), revision_, item_in(state_, key), expires,
+               orders.contains(key) ? orders.at(key) : std::uint16_t{0}});
     const auto lease = leases_.find(change.previous ? change.previous->lease : 0);
     if (lease != leases_.end() && lease->second.is_of_one_key) leases_.erase(lease);
   }

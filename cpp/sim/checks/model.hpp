@@ -33,6 +33,7 @@ class Model {
     std::uint64_t revision = 0;
     std::optional<Item> previous;
     bool expired = false;
+    std::uint16_t order = 0;  // puts and deletes that its transaction ran before
   };
 
   struct Lease {
@@ -65,13 +66,16 @@ class Model {
  private:
   Answer run_transaction(std::string_view bytes);
   Answer run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids);
-  void commit(State next, bool expires = false);
+  [[nodiscard]] std::uint64_t free_leases(std::size_t count) const;
+  void commit(State next, bool expires = false,
+              const std::map<std::string, std::uint16_t>& orders = {});
 
   State state_;
   std::uint64_t revision_ = 0;
   std::vector<Change> changes_;
   Leases leases_;
   std::uint64_t last_lease_ = 0;
+  std::uint64_t compacted_ = 0;
   std::vector<std::uint64_t> expired_;
   std::uint64_t now_ = 0;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Answer> answers_;  // by session and sequence

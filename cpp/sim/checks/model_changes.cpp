@@ -35,7 +35,9 @@ std::string compare_page(const Model& model, const kv::ChangeQuery& query,
     kv::WatchedChange& wanted = expected.emplace_back(
         kv::WatchedChange{{.key = change->key, .revision = Revision(change->revision)},
                           !change->item,
-                          change->expired});
+                          change->expired,
+                          {},
+                          change->order});
     if (change->item) wanted.entry = entry_from(change->key, *change->item);
     if (query.previous && change->previous)
       wanted.previous = entry_from(change->key, *change->previous);

@@ -12,6 +12,9 @@ This is a second implementation of docs/reference/chain-format.md and proof-form
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.
 """
 
+from typing import TYPE_CHECKING
+
+from . import _old_hooks
 from .block_files import crc32c
 from .blocks import (
     FORMAT_VERSION,
@@ -64,3 +67,6 @@ __all__ = [
     "verify_inclusion",
     "verify_receipt",
 ]
+
+if not TYPE_CHECKING:
+    __getattr__ = _old_hooks.old_name

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import hashlib
 import struct
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
+from ._old_hooks import old_keyword, old_member
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
 from .transactions import TTL_MS, check_transaction
@@ -30,10 +32,11 @@ FIELDS = {
     "raise_revision": ("sequence", "argument"),
     "raise_version": ("argument",),
     "transaction": ("sequence", "value", "receipt"),
-    "grant_lease": ("sequence", "argument"),
+    "grant_lease": ("sequence", "argument", "value"),
     "renew_leases": ("sequence", "value"),
     "revoke_lease": ("sequence", "argument"),
     "expire_leases": ("value",),
+    "compact": ("sequence", "argument"),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
@@ -106,6 +109,7 @@ def split_ops(ops: bytes, op_count: int) -> tuple[bytes, ...]:
     return tuple(commands)
 
 
+@old_keyword("octets", "data")
 def decode_block(data: bytes) -> Block:
     """Reads a block and checks all that can be checked from it alone. Raises Damage."""
     if len(data) < HEADER.size:
@@ -153,6 +157,10 @@ class Head:
 
     height: int
     hash: bytes
+    _timestamp: int = field(default=0, repr=False, compare=False)  # for `old_names`
+
+    if not TYPE_CHECKING:
+        __getattr__ = old_member
 
     def then(self, block: Block) -> Head:
         """The head after `block`. Raises Damage if it does not link to this one."""
@@ -164,7 +172,7 @@ class Head:
                 52,
                 block.height,
             )
-        return Head(block.height, block.hash)
+        return Head(block.height, block.hash, block.timestamp)
 
 
 # ---- commands
@@ -181,9 +189,10 @@ class Command:
     argument: int
     key: bytes
     value: bytes
-    receipt: bool
+    receipt: bool = False
 
 
+@old_keyword("octets", "data")
 def parse_command(data: bytes) -> Command:
     """Reads a command. Raises ValueError: "bad request" or "too large", as the database says."""
     if len(data) < COMMAND.size:
@@ -212,6 +221,7 @@ def parse_command(data: bytes) -> Command:
         or (name == "raise_revision" and argument > 2**56)
         or (name == "raise_version" and argument >= 2**32)
         or (name == "grant_lease" and argument not in TTL_MS)
+        or (name == "grant_lease" and value and (value_length != 8 or not any(value)))
         or (name.endswith("_leases") and value_length not in range(8, 8 * 4096 + 1, 8))
     ):
         raise ValueError("bad request")

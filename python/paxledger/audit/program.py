@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from ._old_hooks import adapters
 from .blocks import Block, Head, cluster_id
 from .checkpoints import Checkpoint, ClusterKeys
 from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
@@ -136,7 +137,8 @@ def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> i
         print(f"{options.path}: no blocks/ and no node-*/blocks/ in it", file=sys.stderr)
         return 2
     cluster = None if options.cluster is None else cluster_id(options.cluster)
-    kept = options.checkpoint and Checkpoint.parse(read_note(options.checkpoint))
+    is_text = str(options.checkpoint).lstrip().startswith("paxledger/checkpoint/1 ")
+    kept = not is_text and options.checkpoint and Checkpoint.parse(read_note(options.checkpoint))
     audits = []
     for node in nodes:
         shown = _Shown(node)
@@ -154,6 +156,11 @@ def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> i
             complaints.append(f"no node has an intact block with the hash {wanted}")
     if kept and (complaint := check_checkpoint(audits, kept)):
         complaints.append(complaint)
+    if is_text:
+        print("warning: --checkpoint TEXT is deprecated; use --head HEX", file=sys.stderr)
+        complaints.extend(
+            filter(None, [adapters().check_checkpoint(audits, str(options.checkpoint))])
+        )
     if keys:
         complaints.extend(_check_signatures(audits, keys))
     for complaint in complaints:

@@ -18,6 +18,7 @@ from paxledger.lab.load import PENDING_MAX, Load
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.lab.workload import Workload
+from paxledger.status import NodeStatus
 
 _FILL_BATCH = 256
 
@@ -163,9 +164,12 @@ class Run:
 
     def _connect(self, workload: Workload) -> AsyncClient:
         options: dict[str, Any] = {"timeout": workload.timeout, "pending_max": PENDING_MAX}
-        if workload.nodes is None:
+        return self._client(workload.nodes, options)
+
+    def _client(self, ids: Sequence[int] | None, options: dict[str, Any]) -> AsyncClient:
+        if ids is None:
             return self._cluster.async_client(**options)
-        nodes = {node: self._cluster.node(node).endpoint for node in workload.nodes}
+        nodes = {node: self._cluster.node(node).endpoint for node in ids}
         return AsyncClient(nodes, cluster=self._cluster.name, **options)
 
     def _fill(self, workload: Workload) -> None:
@@ -191,13 +195,14 @@ class Run:
                 self._cluster.faults()  # notes those of the console and the command line
             except ClosedError:
                 break
-            for each in statuses:
-                role, leader = each.role or "unreachable", each.leader or 0
-                row = (time, each.id, role, each.height, leader, each.ballot or "")
-                self._states.append(row)
+            self._states += [self._sample(time, each) for each in statuses]
             number = max(number + 1, int(self._now() / self._interval))
         self._stopped.set()
         self._duration = self._duration or self._now()
+
+    def _sample(self, time: float, node: NodeStatus) -> tuple[Any, ...]:
+        role, leader = node.role or "unreachable", node.leader or 0
+        return time, node.id, role, node.height, leader, node.ballot or ""
 
     def _play(self) -> None:
         while not self._stopped.wait(min(1.0, max(0.0, self._player.due() - self._now()))):

@@ -60,7 +60,9 @@ class SvgFigure(Figure):
         return file.getvalue()
 
 
-def plot(result: Recording, *panels: str, title: str = "", by: str | None = None) -> Figure:
+def plot(
+    result: Recording, *panels: str, title: str = "", by: str | None = None, bins: int = _BINS
+) -> Figure:
     """Draw panels over one time axis; see `Result.plot`."""
     panels = panels or ("throughput", "latency", "roles")
     for panel in panels:
@@ -80,9 +82,9 @@ def plot(result: Recording, *panels: str, title: str = "", by: str | None = None
     for panel, ax in zip(panels, axes[:, 0], strict=True):
         _shade_gaps(ax, result, named=ax is axes[0, 0])
         if panel == "throughput":
-            _draw_throughput(ax, result, by)
+            _draw_throughput(ax, result, by, bins)
         elif panel == "latency":
-            _draw_latency(ax, result, by)
+            _draw_latency(ax, result, by, bins)
         elif panel == "roles":
             _draw_roles(ax, result)
         else:
@@ -159,8 +161,8 @@ def _groups(result: Recording, by: str | None) -> Iterator[tuple[str, str, pd.Da
             yield label, colour, table[(keys == name) & (table["outcome"] == "ok")]
 
 
-def _draw_throughput(ax: Axes, result: Recording, by: str | None) -> None:
-    edges = np.linspace(0, result.duration, _BINS + 1)
+def _draw_throughput(ax: Axes, result: Recording, by: str | None, bins: int) -> None:
+    edges = np.linspace(0, result.duration, bins + 1)
 
     def rate(rows: pd.DataFrame) -> Any:
         return np.histogram(rows["end"], edges)[0] / edges[1]
@@ -176,13 +178,13 @@ def _draw_throughput(ax: Axes, result: Recording, by: str | None) -> None:
     ax.set_ylabel("requests / s")
 
 
-def _draw_latency(ax: Axes, result: Recording, by: str | None) -> None:
-    width = result.duration / _BINS
-    middles = (np.arange(_BINS) + 0.5) * width
+def _draw_latency(ax: Axes, result: Recording, by: str | None, bins: int) -> None:
+    width = result.duration / bins
+    middles = (np.arange(bins) + 0.5) * width
 
     def median(rows: pd.DataFrame) -> pd.Series[float]:
-        bins = rows["latency"].mul(1000).groupby(rows["start"] // width)
-        return bins.median().reindex(range(_BINS))
+        binned = rows["latency"].mul(1000).groupby(rows["start"] // width)
+        return binned.median().reindex(range(bins))
 
     for name, colour, rows in _groups(result, by):
         ax.plot(middles, median(rows), ".-", color=colour, lw=2.2, ms=5, label=name)

@@ -13,9 +13,10 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from paxledger import display
+from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger._paths import typed_path
-from paxledger.compat import lab_result
 from paxledger.lab import plots
+from paxledger.lab._old import has_many_kinds, has_old_tables, with_old_columns
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -67,7 +68,8 @@ _VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # also that of files withou
 _STOPPING = ("kill", "stop", "crash", "lose_disk", "pause")  # kinds of faults
 
 
-class Result:
+@old_members("lab_results.RESULT")
+class Result(metaclass=OldClassMembers):
     """What happened in an experiment, with a live or a simulated cluster.
 
     All times are seconds since the start.
@@ -87,6 +89,7 @@ class Result:
         (True, ['kill'])
     """
 
+    @old_calls("lab_results.initialize", when=has_old_tables)
     def __init__(
         self,
         *,
@@ -134,6 +137,7 @@ class Result:
         leaders: pd.DataFrame = leading.agg(start=("time", "min"), end=("end", "max"))
         return leaders.reset_index()
 
+    @old_calls("lab_results.gaps", "actions", when=has_many_kinds)
     def gaps(self, kind: str | None = None) -> pd.DataFrame:
         """Return how long each fault interrupted the writes.
 
@@ -161,7 +165,7 @@ class Result:
             elected = np.nan if np.isnan(start) else np.fmin(start - time, gap)
             rows.append((time, text, gap, leader, elected))
         frame = pd.DataFrame(rows, columns=["time", "text", "gap", "leader", "elected"])
-        return frame.astype({"gap": float, "elected": float})
+        return with_old_columns(frame.astype({"gap": float, "elected": float}), self)
 
     def summary(self) -> pd.DataFrame:
         """Return throughput and latency of reads and writes.
@@ -177,7 +181,8 @@ class Result:
             count = len(latency)
             rows[kind] = [len(requests), count, round(count / self.duration), *quantiles]
         columns = ["requests", "answered", "per second", "p50 ms", "p99 ms", "max ms"]
-        return pd.DataFrame.from_dict(rows, orient="index", columns=columns).round(2)
+        frame = pd.DataFrame.from_dict(rows, orient="index", columns=columns)
+        return with_old_columns(frame.round(2), self)
 
     def _headline(self) -> str:
         faults, leaders = _count(self.faults, "fault"), _count(self.leaders, "leader")
@@ -215,6 +220,7 @@ class Result:
 
     # --- files
 
+    @old_calls("lab_results.save", "path", "overwrite")
     def save(self, directory: str | os.PathLike[str]) -> None:
         """Save each data frame as a Parquet file. Replaces an earlier result.
 
@@ -232,6 +238,7 @@ class Result:
             parquet.write_table(table.replace_schema_metadata(metadata), path / f"{name}.parquet")
 
     @classmethod
+    @old_keywords(path="directory")
     def load(cls, directory: str | os.PathLike[str]) -> Result:
         """Return a saved result, also one of an older release.
 
@@ -261,6 +268,8 @@ class Result:
     @classmethod
     def _load_old(cls, path: Path) -> Result:
         """Load version 1, and keep the columns that only it has."""
+        from paxledger.compat import lab_result
+
         metadata, frames = lab_result.read(path)
         result = cls(metadata=metadata, **frames)
         for name, frame in frames.items():
@@ -271,6 +280,7 @@ class Result:
 
     # --- plots
 
+    @old_calls("lab_results.plot", "bin", "figsize")
     def plot(self, *panels: str, title: str = "", by: str | None = None) -> Figure:
         """Draw what happened over time. Faults are named above, and times without writes shaded.
 
@@ -286,6 +296,7 @@ class Result:
         """
         return plots.plot(self, *panels, title=title, by=by)
 
+    @old_calls("lab_results.plot_gaps", "actions")
     def plot_gaps(self, ax: Axes | None = None, kind: str | None = None) -> Axes:
         """Draw the distribution of `gaps`.
 
@@ -339,5 +350,4 @@ def _frame(name: str, rows: Any) -> pd.DataFrame:
         frame["latency"] = frame["end"] - frame["start"]
     frame = frame.sort_values(schema.names[0], kind="stable")
     table = pa.Table.from_pandas(frame, schema, preserve_index=False)
-    typed: pd.DataFrame = table.to_pandas()
-    return typed
+    return with_old_columns(table.to_pandas())

@@ -13,6 +13,7 @@ from urllib.parse import quote
 import pandas as pd
 
 from paxledger import _core
+from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger.base_cluster import BaseCluster, NodeName
 from paxledger.chain import Block, Chain
 from paxledger.codecs import Codec, find_codec
@@ -21,6 +22,7 @@ from paxledger.faults import Fault, Link, LinkEffect
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
+from paxledger.sim._old import Values, WorldStatus, is_old_play
 from paxledger.sim.plan import Clients, Network, Timing, make_plan
 from paxledger.sim.planted import planted_simulation
 from paxledger.sim.records import Event, Request
@@ -33,7 +35,8 @@ _TIME_MAX = 80_000.0
 _PIECE_S = 0.05  # C++ runs for about so long at once; Ctrl-C is noticed between two pieces
 
 
-class World(BaseCluster):
+@old_members("sim_world.WORLD")
+class World(BaseCluster, metaclass=OldClassMembers):
     """A cluster in one thread and in virtual time. Equal arguments and calls give equal runs.
 
     The nodes run the production code; network, disks, clocks and clients are simulated. Time
@@ -56,6 +59,7 @@ class World(BaseCluster):
         True
     """
 
+    @old_calls("sim_world.initialize", "workload")
     def __init__(
         self,
         nodes: int = 3,
@@ -136,6 +140,7 @@ class World(BaseCluster):
         """The simulated time in seconds."""
         return self._simulation.now()
 
+    @old_calls("sim_world.run", "for_")
     def run(self, duration: float | None = None, *, until: float | None = None) -> None:
         """Let time pass. Ctrl-C interrupts it; another call continues.
 
@@ -186,6 +191,7 @@ class World(BaseCluster):
             self._perform_due()
         return self._all_events()[before:]
 
+    @old_calls("sim_world.play", "duration", when=is_old_play)
     def play(self, schedule: Action | Iterable[Action]) -> None:
         """Schedule faults and requests, as `paxledger.lab.run` does with a live cluster.
 
@@ -261,6 +267,7 @@ class World(BaseCluster):
 
     # ---- requests
 
+    @old_keywords(patience="timeout")
     def put(
         self, node: NodeName, key: str | bytes, value: str | bytes, timeout: float = 5.0
     ) -> Request:
@@ -283,12 +290,14 @@ class World(BaseCluster):
         """
         return self._request(node, "put", key, value, timeout)
 
+    @old_keywords(patience="timeout")
     def get(
         self, node: NodeName, key: str | bytes, *, local: bool = False, timeout: float = 5.0
     ) -> Request:
         """Send a read to a node; with `local` it returns what this node has, possibly old."""
         return self._request(node, "get_local" if local else "get", key, b"", timeout)
 
+    @old_keywords(patience="timeout")
     def delete(self, node: NodeName, key: str | bytes, timeout: float = 5.0) -> Request:
         """Ask a node to delete a key."""
         return self._request(node, "delete", key, b"", timeout)
@@ -364,6 +373,7 @@ class World(BaseCluster):
 
     # ---- for BaseCluster
 
+    @old_calls("sim_world.start", "rejoin", when=lambda *args, **_: len(args) > 2)
     def start(self, node: NodeName | None = None) -> World:
         """Start a node, by default all that are stopped or paused."""
         states = self._states()
@@ -374,6 +384,7 @@ class World(BaseCluster):
         self.faults()
         return self
 
+    @old_keywords(patience="timeout")
     def heal(self, timeout: float = 30.0) -> None:
         """Undo all faults. It does not wait; `timeout` has no effect."""
         self._apply("heal")
@@ -459,7 +470,7 @@ class World(BaseCluster):
             >>> [node.state for node in world.status()]
             ['running', 'running', 'running']
         """
-        return ClusterStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
+        return WorldStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
 
     def chain(self, node: NodeName | None = None) -> Chain:
         """Return the blocks that the nodes agreed on, or only those that one node has.
@@ -483,7 +494,7 @@ class World(BaseCluster):
         found: Mapping[Any, bytes] = self._simulation.keys_of(self._id(node))
         values = {key.decode("utf-8", "surrogateescape"): value for key, value in found.items()}
         decode = find_codec(codec).decode
-        return {key: decode(value) for key, value in values.items() if key.startswith(prefix)}
+        return Values((key, decode(each)) for key, each in values.items() if key.startswith(prefix))
 
     @property
     def failure(self) -> str:
@@ -537,26 +548,29 @@ class World(BaseCluster):
 
         `metadata` has the plan, and after `finish` also `verdict`, `failure` and `trace_hash`.
         """
-        duration = self.now if math.isnan(self._duration) else self._duration
-        if duration <= 0:
-            raise ValueError("nothing has happened yet; run the world first")
-        outcome = self._outcome or {"verdict": "unfinished", "trace_hash": self.trace_hash}
         return Result(
+            metadata=self._metadata(),
             operations=records.operations_of(self._simulation.operations(), self.now),
             faults=records.faults_of(self._simulation.faults()),
             heights=records.heights_of(self._simulation.heights()),
             leaders=self.leaderships(),
-            metadata={
-                **outcome,
-                "failure": self.failure or outcome.get("failure", ""),
-                "duration": duration,
-                "seed": self.seed,
-                "interval": self._interval,
-                "plan": self.plan,
-                "schedule": [each.model_dump(mode="json") for each in self._schedule],
-                "notes": self._player.failures,
-            },
         )
+
+    def _metadata(self) -> dict[str, Any]:
+        duration = self.now if math.isnan(self._duration) else self._duration
+        if duration <= 0:
+            raise ValueError("nothing has happened yet; run the world first")
+        outcome = self._outcome or {"verdict": "unfinished", "trace_hash": self.trace_hash}
+        return {
+            **outcome,
+            "failure": self.failure or outcome.get("failure", ""),
+            "duration": duration,
+            "seed": self.seed,
+            "interval": self._interval,
+            "plan": self.plan,
+            "schedule": [each.model_dump(mode="json") for each in self._schedule],
+            "notes": self._player.failures,
+        }
 
     def diagram(
         self,
@@ -579,7 +593,7 @@ class World(BaseCluster):
         Example:
             >>> axes = world.diagram(0.15, 0.25)
         """
-        return diagram.draw(self, begin, self.now if end is None else end, kinds, ax, title)
+        return diagram.draw(self, begin or 0.0, self.now if end is None else end, kinds, ax, title)
 
     def _repr_html_(self) -> str:
         return self._to_html(f"{self!r} {self.failure}")

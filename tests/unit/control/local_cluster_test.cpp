@@ -31,7 +31,7 @@ constexpr const char* kStopsSlowly =
 class LocalClusterTest : public ScriptedClusterTest {
  protected:
   void TearDown() override {
-    EXPECT_TRUE(cluster(kRuns).end({NodeId(1), NodeId(2), NodeId(3)}, true).ok());
+    EXPECT_TRUE(cluster(kRuns).end_all(true).ok());
     while (::waitpid(-1, nullptr, WNOHANG) > 0) {
     }
     fakes_.clear();

@@ -27,7 +27,7 @@ class ProcessTest : public testing::Test {
     const auto file = directory_ / "paxledgerd";
     std::ofstream(file) << "#!/bin/sh\n" << script << "\n";
     std::filesystem::permissions(file, std::filesystem::perms::owner_all);
-    const auto pid = spawn({file, "/c.yaml", NodeId(1), {}}, directory_ / "log");
+    const auto pid = spawn({file, {}}, directory_ / "log");
     EXPECT_TRUE(pid.ok());
     return Process::find(*pid);
   }
@@ -46,7 +46,7 @@ TEST_F(ProcessTest, TellsHowItEndedAndWhatItWroteLast) {
   EXPECT_EQ(wait_for_end(start("echo one; echo two; echo three >&2; exit 3")), "exit code 3");
   EXPECT_EQ(last_lines(directory_ / "log", 2), "two\nthree\n");
   EXPECT_TRUE(wait_for_end(start("kill -9 $$")).starts_with("signal 9"));
-  EXPECT_FALSE(spawn({directory_ / "missing", "/c.yaml", NodeId(1), {}}, directory_ / "log").ok());
+  EXPECT_FALSE(spawn({directory_ / "missing", {}}, directory_ / "log").ok());
 }
 
 TEST_F(ProcessTest, IsFoundByItsPidFile) {

@@ -136,6 +136,12 @@ class RandomLedger {
     if (what >= 31 && what < 35)
       operation = kv::RenewLeases(bytes = kv::encode_lease_ids(std::array{lease(), lease()}));
     if (what == 35) operation = kv::RevokeLease(lease());
+    if (what == 36) {
+      const LeaseId id(prng.chance(1, 4) ? UINT64_MAX - prng.below(2)
+                                         : 1 + near.value() + prng.below(6));
+      operation = kv::GrantLease(ttl_ms(), bytes = kv::encode_lease_ids({&id, 1}));
+    }
+    if (what == 37) operation = kv::Compact{near.plus(prng.below(3))};
     sequence_ = sequence_.next();
     std::string encoded = kv::encode_command({operation, SessionId(1), sequence_});
     if (!kv::only_reads(operation)) sent_.push_back(encoded);

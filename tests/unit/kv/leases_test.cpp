@@ -51,6 +51,28 @@ TEST_F(LeasedKeys, GoInOneRevisionAndNotBeforeTheirTime) {
   EXPECT_EQ(machine.leases().index_bytes(), 0U);
 }
 
+TEST_F(LeasedKeys, ChosenIdsAreNotGivenOutAgain) {
+  const auto grant = [this](LeaseId id) {
+    return run(GrantLease(100, encode_lease_ids({&id, 1})));
+  };
+  EXPECT_EQ(grant(lease).code, ErrorCode::compare_failed);
+  for (const LeaseId id : {lease.plus(1), lease.plus(3), LeaseId(UINT64_MAX)}) {
+    EXPECT_EQ(decode_lease_ids(grant(id).value.view()), std::vector{id});
+  }
+  TransactionWriter puts;
+  for (const char* key : {"a", "b"})
+    puts.then({.kind = Step::Kind::put, .keys = {key}, .ttl_ms = 100});
+  ASSERT_EQ(run(Transaction{puts.encode()}).code, ErrorCode::ok);
+  EXPECT_EQ(machine.find("a")->lease, lease.plus(4));
+  EXPECT_EQ(machine.find("b")->lease, lease.plus(5));
+
+  machine.save();
+  const auto loaded = StateMachine::load(machine.tree());
+  ASSERT_TRUE(loaded);
+  EXPECT_EQ(loaded->leases().size(), 6U);
+  EXPECT_EQ(loaded->leases().last(), lease.plus(5));
+}
+
 TEST_F(LeasedKeys, OutliveAnExpiryThatARenewalOvertook) {
   attach("k/", 1);
   now = ClusterTime(150'000);
@@ -79,7 +101,7 @@ TEST_F(LeasedKeys, AreFoundAgainInTheTreeAlone) {
   ASSERT_TRUE(loaded.load(tree));
   EXPECT_EQ(loaded.keys_of(tree, lease), machine.leases().keys_of(tree, lease));
   EXPECT_EQ(loaded.due(ClusterTime(100'001)), std::vector{lease});
-  EXPECT_GT(loaded.next_id(Revision(0)), lease);
+  EXPECT_GT(loaded.next_ids(machine.tree(), Revision(0), 1), lease);
 }
 
 TEST(TimeToLive, IsATenthOfASecondToAYear) {

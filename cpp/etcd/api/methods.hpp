@@ -1,0 +1,55 @@
+// The methods of etcd's API that the front serves.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "etcd/api/messages.hpp"
+
+namespace paxledger::etcd {
+
+enum class Method : std::uint8_t {
+  range,
+  range_stream,
+  put,
+  delete_range,
+  txn,
+  compact,
+  watch,
+  lease_grant,
+  lease_revoke,
+  lease_keep_alive,
+  lease_time_to_live,
+  lease_leases,
+  status,
+  alarm,
+  defragment,
+  member_list,
+  auth_status,
+  authenticate,
+};
+inline constexpr std::size_t kMethodCount = static_cast<std::size_t>(Method::authenticate) + 1;
+
+[[nodiscard]] constexpr bool streams_requests(Method method) {
+  return method == Method::watch || method == Method::lease_keep_alive;
+}
+[[nodiscard]] constexpr bool streams_responses(Method method) {
+  return streams_requests(method) || method == Method::range_stream;
+}
+
+// "/etcdserverpb.KV/Range"
+[[nodiscard]] std::string_view grpc_path(Method method);
+
+// The method's request, with all fields at their defaults.
+[[nodiscard]] Request empty_request(Method method);
+
+// The tables of the codecs as text, to compare them with etcd's descriptors:
+//
+//   rpc /etcdserverpb.KV/Range etcdserverpb.RangeRequest etcdserverpb.RangeResponse
+//   etcdserverpb.RangeRequest 5 sort_order enum
+//   etcdserverpb.RangeResponse 2 kvs mvccpb.KeyValue repeated
+[[nodiscard]] std::string describe_api();
+
+}  // namespace paxledger::etcd

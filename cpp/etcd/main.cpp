@@ -1,0 +1,144 @@
+// paxledger-etcd, which `paxledger etcd` starts: serves etcd's API for a cluster.
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <thread>
+
+#include "cli/commands.hpp"
+#include "cli/connection.hpp"
+#include "cli/terminal/end_signals.hpp"
+#include "cli/terminal/streams.hpp"
+#include "config/argument_checks.hpp"
+#include "etcd/server/server.hpp"
+#include "etcd/service/front.hpp"
+#include "net/curve.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+constexpr std::uint16_t kEtcdPort = 2379;
+constexpr Duration kRequestTime = std::chrono::seconds(7);  // as etcd's
+constexpr Duration kDrainTime = std::chrono::seconds(3);
+
+struct Flags {
+  cli::CommonOptions common;
+  std::string listen = "127.0.0.1:2379";
+  std::vector<std::string> advertised;
+  TlsOptions tls;
+  Duration progress_interval = std::chrono::minutes(10);
+  bool describes = false;
+  int parent = 0;
+};
+
+void add_flags(CLI::App& app, Flags& flags) {
+  cli::add_connection_options(app, flags.common);
+  app.add_option("--listen", flags.listen,
+                 "Address for clients of etcd; off loopback it needs TLS and client certificates")
+      ->type_name("HOST:PORT")
+      ->capture_default_str();
+  app.add_option("--advertise-client-urls", flags.advertised,
+                 "The URLs of all fronts, for the member list; by default its own")
+      ->type_name("URL,…")
+      ->delimiter(',');
+  cli::add_path(app, "--cert-file", flags.tls.cert_file, "Certificate of the front");
+  cli::add_path(app, "--key-file", flags.tls.key_file, "Its private key");
+  cli::add_path(app, "--trusted-ca-file", flags.tls.trusted_ca_file,
+                "Authorities that sign the certificates of clients");
+  app.add_flag("--client-cert-auth", flags.tls.client_cert_auth,
+               "Demand a certificate of each client");
+  cli::add_path(app, "--client-crl-file", flags.tls.client_crl_file,
+                "Revoked certificates of clients");
+  cli::add_duration(
+      app, "--watch-progress-notify-interval", flags.progress_interval,
+      "How often a quiet watch hears of the revision, if it asks for that; default 10min");
+  app.add_flag("--describe-api", flags.describes)->group("");
+  app.add_option("--die-with-parent", flags.parent)->group("");
+}
+
+void log_line(const std::string& line) {
+  std::fprintf(stderr, "paxledger etcd: %s\n", printable(line, 1024).c_str());
+}
+
+Error bad_flag(std::string_view flag, const std::string& reason) {
+  return {ErrorCode::configuration, std::string(flag) + ": " + reason};
+}
+
+Result<FrontOptions> front_options(const Flags& flags, const net::Address& address,
+                                   const client::Options& cluster) {
+  if (flags.progress_interval < std::chrono::milliseconds(100)) {
+    return bad_flag("--watch-progress-notify-interval", "it must be at least 100ms");
+  }
+  for (const std::string& url : flags.advertised) {
+    const std::size_t scheme = url.starts_with("https://") ? 8 : url.starts_with("http://") ? 7 : 0;
+    if (scheme == 0 || !net::parse_address(url.substr(scheme))) {
+      return bad_flag("--advertise-client-urls",
+                      "expected a URL such as https://db1:2379, found \"" + printable(url) + "\"");
+    }
+  }
+  const auto keys =
+      cluster.secret_key.empty() ? net::KeyPair() : net::key_pair_of(cluster.secret_key);
+  if (!keys) return keys.error();
+  return FrontOptions{keys->public_key,
+                      (flags.tls.cert_file.empty() ? "http://" : "https://") + address.text(),
+                      flags.advertised, flags.progress_interval, log_line};
+}
+
+// Returns only an error.
+Error run_front(const Flags& flags) {
+  const auto address = net::parse_address(flags.listen, kEtcdPort);
+  if (!address) return bad_flag("--listen", address.error().message);
+  auto cluster = cli::client_options(flags.common);
+  if (!cluster) return cluster.error();
+  if (flags.common.timeout == Duration::zero()) cluster->deadline = kRequestTime;
+  // The server limits the calls, and is fair about it.
+  const ServerLimits limits;
+  cluster->outstanding_max = 2 * (limits.calls + limits.connections * limits.reserved_calls);
+  const auto options = front_options(flags, *address, *cluster);
+  if (!options) return options.error();
+
+  const cli::EndSignals signals;
+  Loop loop;
+  const auto client = client::Client::connect(*cluster);
+  if (!client) return client.error();
+  Front front(loop, **client, *options);
+  const auto server =
+      Server::listen(loop, front, {.address = *address, .tls = flags.tls, .log = log_line});
+  if (!server) return server.error();
+  log_line("serves " + options->own_url);
+
+  std::thread([&] {
+    signals.wait();
+    loop.post([&] { (*server)->drain(kDrainTime, [&] { loop.stop(); }); });
+  }).detach();
+  loop.run();
+  (*client)->close();
+  // Coroutines still wait for the loop, and hold parts of the front.
+  std::_Exit(EXIT_SUCCESS);
+}
+
+}  // namespace
+}  // namespace paxledger::etcd
+
+int main(int argc, char** argv) {
+  using namespace paxledger;
+  cli::occupy_standard_descriptors();
+  CLI::App app("Serve etcd's API, for programs that were written for etcd", "paxledger etcd");
+  etcd::Flags flags;
+  etcd::add_flags(app, flags);
+  config::check_arguments(app, {});
+  try {
+    app.parse(config::parser_input({argv + 1, argv + argc}, {}));
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? 0 : static_cast<int>(cli::ExitCode::usage);
+  }
+  if (flags.describes) return std::fputs(etcd::describe_api().c_str(), stdout) < 0 ? 1 : 0;
+  if (flags.parent != 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() != flags.parent) return 0;  // it has ended already
+  }
+  return static_cast<int>(cli::report(flags.common, etcd::run_front(flags)));
+}

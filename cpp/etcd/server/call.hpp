@@ -1,0 +1,77 @@
+// What the server and the service behind it see of each other. All of it runs on the loop's thread.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "etcd/api/messages.hpp"
+#include "etcd/api/methods.hpp"
+#include "etcd/api/status.hpp"
+
+namespace paxledger::etcd {
+
+// One call, over gRPC or JSON.
+//
+// 1. A call closes when it is finished or cancelled, when its deadline passes, or with its
+//    connection. From then on, send(), finish() and pause_requests() do nothing.
+// 2. No member function calls the service or a handler.
+// 3. A call and its request count against the server's limits until the last reference is dropped,
+//    even if it is closed. That may happen on any thread.
+class Call {
+ public:
+  virtual ~Call() = default;
+
+  [[nodiscard]] virtual Method method() const = 0;
+  // Whether the client sent `hasleader: true`.
+  [[nodiscard]] virtual bool requires_leader() const = 0;
+  // The header `Host` or `:authority`.
+  [[nodiscard]] virtual std::string_view authority() const = 0;
+  [[nodiscard]] virtual bool is_open() const = 0;
+
+  // Encodes and queues one message, whether or not there is room.
+  virtual void send(const Response& response) = 0;
+  // Ends the call. A unary call is answered by send() and finish(), or by finish() with an error.
+  virtual void finish(Status status = {}) = 0;
+
+  // False while the call, its connection or the server has too many unread bytes; on_room() follows
+  // each time. False for a closed call.
+  [[nodiscard]] virtual bool has_room() const = 0;
+  // Holds back on_request() and on_requests_end(). They also wait while there is no room.
+  virtual void pause_requests(bool paused) = 0;
+
+  // Counts what the service keeps for a stream against the limits of its connection. False beyond
+  // them, and for a closed call.
+  [[nodiscard]] virtual bool keep_bytes(std::size_t count) = 0;
+  virtual void drop_bytes(std::size_t count) = 0;
+};
+
+// The service's side of a streaming call.
+class StreamHandler {
+ public:
+  virtual ~StreamHandler() = default;
+
+  virtual void on_request(Request request) = 0;
+  // The client sends no more requests. The call stays open.
+  virtual void on_requests_end() = 0;
+  virtual void on_room() = 0;
+  // Called once, soon after the call has closed, also after finish(). Then the handler is
+  // destroyed.
+  virtual void on_close() = 0;
+};
+
+class Service {
+ public:
+  virtual ~Service() = default;
+
+  // A unary call. `request_bytes` is the size of the request in protobuf form.
+  virtual void on_call(std::shared_ptr<Call> call, Request request, std::size_t request_bytes) = 0;
+  // Watch, LeaseKeepAlive or RangeStream. May finish the call at once, and then return null.
+  virtual std::unique_ptr<StreamHandler> on_stream(std::shared_ptr<Call> call) = 0;
+  // For /health and /readyz. An empty `problem` means healthy.
+  virtual void check_health(std::function<void(std::string problem)> done) = 0;
+};
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,101 @@
+// One request with its reply, whichever version of HTTP carries them.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "etcd/server/account.hpp"
+#include "etcd/server/call.hpp"
+#include "etcd/server/loop.hpp"
+#include "etcd/server/message_reader.hpp"
+#include "etcd/server/reply.hpp"
+#include "etcd/server/routes.hpp"
+
+namespace paxledger::etcd {
+
+class Connection;
+
+// 1. It is open until its reply has ended, and attached until the protocol has sent that reply or
+//    given up on it. An open exchange is attached.
+// 2. Only start(), receive(), end_request() and resume() call the service.
+class Exchange final : public Call, public std::enable_shared_from_this<Exchange> {
+ public:
+  Exchange(Connection& connection, const RequestHead& head, const Route& route);
+  ~Exchange() override;
+
+  // For the service.
+  [[nodiscard]] Method method() const override { return method_; }
+  [[nodiscard]] bool requires_leader() const override { return requires_leader_; }
+  [[nodiscard]] std::string_view authority() const override { return authority_; }
+  [[nodiscard]] bool is_open() const override { return is_open_; }
+  void send(const Response& response) override;
+  void finish(Status status = {}) override;
+  [[nodiscard]] bool has_room() const override;
+  void pause_requests(bool paused) override;
+  [[nodiscard]] bool keep_bytes(std::size_t count) override {
+    return is_open_ && account_->add_kept_bytes(count);
+  }
+  void drop_bytes(std::size_t count) override { account_->drop_kept_bytes(count); }
+
+  // For the protocol.
+  void receive(std::string_view bytes);
+  void end_request();
+  // Whether the client should send no more for now.
+  [[nodiscard]] bool is_holding() const { return is_holding_ && is_open_; }
+  [[nodiscard]] const Reply& reply() const { return reply_; }
+  void take_reply(std::size_t count);
+
+  // For the connection.
+  void start(Route route, std::optional<Duration> timeout);
+  // Delivers what waited for room or for the end of a pause.
+  void resume();
+  [[nodiscard]] bool waits_for_room() const { return wants_room_ && is_open_; }
+  // Since when a message is incomplete.
+  [[nodiscard]] Instant incomplete_since() const { return incomplete_since_; }
+  [[nodiscard]] bool is_attached() const { return connection_ != nullptr; }
+  void detach();
+
+  // Kept here for the connection and the protocol.
+  struct Slot {
+    std::size_t index = 0;
+    std::size_t uncredited_bytes = 0;  // received, and not yet given back to the window
+    std::int32_t stream = 0;
+    bool is_woken = false;
+    bool has_sent_head = false;
+    bool omits_body = false;  // the method is HEAD
+  } slot;
+
+ private:
+  void check_health(Route::Kind page);
+  void answer(int code, std::string_view type, std::string_view bytes);
+  void deliver_requests();
+  void deliver(std::string_view message);
+  bool charge_requests();
+  void charge_reply();
+  void close();
+
+  Connection* connection_;
+  std::shared_ptr<Account> account_;
+  std::string authority_;
+  MessageReader reader_;
+  Reply reply_;
+  std::unique_ptr<StreamHandler> handler_;
+  Timer deadline_;
+  Instant incomplete_since_ = Instant::never();
+
+  std::size_t delivered_bytes_ = 0;  // memory of the unary request that the service has
+  std::size_t charged_request_bytes_ = 0;
+  std::size_t charged_unread_bytes_ = 0;
+
+  Method method_;
+  bool requires_leader_;
+  bool is_open_ = true;
+  bool is_counted_ = false;
+  bool expects_requests_ = false;
+  bool has_all_bytes_ = false;
+  bool is_paused_ = false;
+  bool is_holding_ = false;
+  mutable bool wants_room_ = false;
+};
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,64 @@
+// How the server is set up. docs/decisions/0044 gives the reasons for the limits.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <string>
+
+#include "base/time.hpp"
+#include "net/address.hpp"
+
+namespace paxledger::etcd {
+
+// As etcd's flags of the same names. Files are read again when they have changed.
+struct TlsOptions {
+  std::string cert_file;  // empty: no TLS
+  std::string key_file;
+  std::string trusted_ca_file;  // implies client_cert_auth, as in etcd
+  std::string client_crl_file;
+  bool client_cert_auth = false;
+};
+
+struct ServerLimits {
+  static constexpr std::size_t kKiB = 1024;
+  static constexpr std::size_t kMiB = 1024 * kKiB;
+
+  std::size_t connections = 4096;  // fewer if the process lacks descriptors
+  std::size_t streams_per_connection = 2048;
+  std::size_t header_bytes = 16 * kKiB;
+  std::size_t message_bytes = 2 * kMiB;  // in protobuf form; as JSON, half as much again
+
+  // Calls that are open, or that the service still holds.
+  std::size_t calls_per_connection = 4096;
+  std::size_t calls = 32'768;
+  // Requests that are incomplete, wait, or belong to a unary call that the service still holds.
+  std::size_t request_bytes_per_connection = 96 * kMiB;
+  std::size_t request_bytes = 256 * kMiB;
+  // Watches: about 80,000 and 320,000 with short keys.
+  std::size_t kept_bytes_per_connection = 64 * kMiB;
+  std::size_t kept_bytes = 256 * kMiB;
+  // Above these, and above half of `unread_bytes`, a call has no room.
+  std::size_t unread_bytes_per_call = 256 * kKiB;
+  std::size_t unread_bytes_per_connection = 16 * kMiB;
+  // Above this, connections that lag are closed. A single message may have half of it.
+  std::size_t unread_bytes = 512 * kMiB;
+  // What a connection may use even if others have used up the totals.
+  std::size_t reserved_calls = 16;
+  std::size_t reserved_bytes = 32 * kKiB;
+
+  Duration handshake_time = std::chrono::seconds(10);  // until HTTP/2's preface or a first request
+  Duration request_time = std::chrono::seconds(30);    // to complete a message
+  Duration idle_time = std::chrono::minutes(10);       // without a call
+};
+
+struct ServerOptions {
+  net::Address address;  // port 0: any free one
+  TlsOptions tls;
+  ServerLimits limits;
+  // Gets a line when certificates are renewed or broken, and when a connection is refused or
+  // dropped; of the latter at most one per second.
+  std::function<void(const std::string& line)> log;
+};
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,169 @@
+#include "etcd/server/routes.hpp"
+
+#include <string_view>
+
+#include "base/bytes.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+// JSON paths follow /v3/ or /v3beta/.
+struct JsonRoute {
+  std::string_view path;
+  Method method;
+};
+constexpr JsonRoute kJsonRoutes[] = {
+    {"kv/range", Method::range},
+    {"kv/put", Method::put},
+    {"kv/deleterange", Method::delete_range},
+    {"kv/txn", Method::txn},
+    {"kv/compaction", Method::compact},
+    {"watch", Method::watch},
+    {"lease/grant", Method::lease_grant},
+    {"lease/revoke", Method::lease_revoke},
+    {"kv/lease/revoke", Method::lease_revoke},
+    {"lease/keepalive", Method::lease_keep_alive},
+    {"lease/timetolive", Method::lease_time_to_live},
+    {"kv/lease/timetolive", Method::lease_time_to_live},
+    {"lease/leases", Method::lease_leases},
+    {"kv/lease/leases", Method::lease_leases},
+    {"maintenance/status", Method::status},
+    {"maintenance/alarm", Method::alarm},
+    {"maintenance/defragment", Method::defragment},
+    {"cluster/member/list", Method::member_list},
+    {"auth/status", Method::auth_status},
+    {"auth/authenticate", Method::authenticate},
+};
+
+struct Unserved {
+  std::string_view grpc_path;
+  std::string_view json_path;
+  std::string_view advice;
+};
+constexpr std::string_view kAuthAdvice =
+    "a front acts as one user (`paxledger user add`), and knows its clients by their certificates";
+constexpr std::string_view kRoleAdvice = "`paxledger user add` gives a user a role and a prefix";
+constexpr Unserved kUnserved[] = {
+    {"/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", "use `paxledger member add`"},
+    {"/etcdserverpb.Cluster/MemberPromote", "cluster/member/promote", "use `paxledger member add`"},
+    {"/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove",
+     "use `paxledger member remove`"},
+    {"/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", "use `paxledger member move`"},
+    {"/etcdserverpb.Maintenance/Hash", "maintenance/hash", "use `paxledger verify`"},
+    {"/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", "use `paxledger verify`"},
+    {"/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", "use `paxledger backup`"},
+    {"/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership",
+     "the nodes choose their leader; see `paxledger status`"},
+    {"/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade",
+     "`paxledger status` shows the versions of the nodes"},
+    {"/etcdserverpb.Auth/AuthEnable", "auth/enable", kAuthAdvice},
+    {"/etcdserverpb.Auth/AuthDisable", "auth/disable", kAuthAdvice},
+    {"/etcdserverpb.Auth/UserAdd", "auth/user/add", "use `paxledger user add`"},
+    {"/etcdserverpb.Auth/UserGet", "auth/user/get", "use `paxledger user list`"},
+    {"/etcdserverpb.Auth/UserList", "auth/user/list", "use `paxledger user list`"},
+    {"/etcdserverpb.Auth/UserDelete", "auth/user/delete", "use `paxledger user remove`"},
+    {"/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", kAuthAdvice},
+    {"/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", kRoleAdvice},
+    {"/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", kRoleAdvice},
+    {"/etcdserverpb.Auth/RoleAdd", "auth/role/add", kRoleAdvice},
+    {"/etcdserverpb.Auth/RoleGet", "auth/role/get", kRoleAdvice},
+    {"/etcdserverpb.Auth/RoleList", "auth/role/list", kRoleAdvice},
+    {"/etcdserverpb.Auth/RoleDelete", "auth/role/delete", kRoleAdvice},
+    {"/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", kRoleAdvice},
+    {"/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", kRoleAdvice},
+    {"/v3lockpb.Lock/Lock", "lock/lock", "use `paxledger lock` or `etcdctl lock`"},
+    {"/v3lockpb.Lock/Unlock", "lock/unlock", "use `paxledger lock` or `etcdctl lock`"},
+    {"/v3electionpb.Election/Campaign", "election/campaign",
+     "use `paxledger elect` or `etcdctl elect`"},
+    {"/v3electionpb.Election/Proclaim", "election/proclaim",
+     "use `paxledger elect` or `etcdctl elect`"},
+    {"/v3electionpb.Election/Resign", "election/resign",
+     "use `paxledger elect` or `etcdctl elect`"},
+    {"/v3electionpb.Election/Leader", "election/leader",
+     "use `paxledger leader` or `etcdctl elect --listen`"},
+    {"/v3electionpb.Election/Observe", "election/observe",
+     "use `paxledger leader` or `etcdctl elect --listen`"},
+};
+
+Route refusal(Code code, std::string message) {
+  return {.status = {code, std::move(message)}};
+}
+
+Route unserved(const Unserved& rpc) {
+  const std::string name(rpc.grpc_path.substr(rpc.grpc_path.rfind('/') + 1));
+  return refusal(Code::unimplemented,
+                 "paxledger: " + name + " is not supported: " + std::string(rpc.advice));
+}
+
+Route grpc_route(std::string_view path) {
+  for (std::size_t i = 0; i < kMethodCount; ++i) {
+    const auto method = static_cast<Method>(i);
+    if (path == grpc_path(method)) return {Route::Kind::call, method};
+  }
+  if (path == "/grpc.health.v1.Health/Check") return {Route::Kind::serving};
+  for (const Unserved& rpc : kUnserved) {
+    if (path == rpc.grpc_path) return unserved(rpc);
+  }
+
+  const std::size_t slash = path.rfind('/');
+  if (slash == 0 || slash == std::string_view::npos) {
+    return refusal(Code::unimplemented, "malformed method name: \"" + printable(path) + '"');
+  }
+  const std::string service = printable(path.substr(1, slash - 1));
+  for (std::size_t i = 0; i < kMethodCount; ++i) {
+    if (grpc_path(static_cast<Method>(i)).starts_with(path.substr(0, slash + 1))) {
+      return refusal(Code::unimplemented, "unknown method " + printable(path.substr(slash + 1)) +
+                                              " for service " + service);
+    }
+  }
+  return refusal(Code::unimplemented, "unknown service " + service);
+}
+
+Route json_route(std::string_view path, bool is_post) {
+  for (const JsonRoute& each : kJsonRoutes) {
+    if (path != each.path) continue;
+    if (!is_post) return refusal(Code::unimplemented, "Method Not Allowed");
+    return {Route::Kind::call, each.method};
+  }
+  for (const Unserved& rpc : kUnserved) {
+    if (path == rpc.json_path) return unserved(rpc);
+  }
+  return refusal(Code::not_found, "Not Found");
+}
+
+Route http_route(std::string_view path, bool is_post) {
+  for (const std::string_view prefix : {"/v3/", "/v3beta/"}) {
+    if (path.starts_with(prefix)) return json_route(path.substr(prefix.size()), is_post);
+  }
+  if (path == "/version") return {Route::Kind::version};
+  if (path == "/health") return {Route::Kind::health};
+  if (path == "/livez") return {Route::Kind::livez};
+  if (path == "/readyz") return {Route::Kind::readyz};
+  return {Route::Kind::no_page};
+}
+
+}  // namespace
+
+Route route(const RequestHead& head, const ServerOptions& options) {
+  if (head.bytes > options.limits.header_bytes) {
+    return refusal(Code::resource_exhausted, "paxledger: the headers have more than " +
+                                                 std::to_string(options.limits.header_bytes) +
+                                                 " bytes");
+  }
+  // The front serves no pages, so every origin is another one.
+  if (head.has_origin) {
+    return refusal(Code::permission_denied, "paxledger: requests of web pages are refused");
+  }
+  if (head.has_bad_timeout) return refusal(Code::invalid_argument, "malformed grpc-timeout");
+  // Browsers speak HTTP/2 only over TLS, where the certificate must match the name.
+  if (head.is_grpc) return grpc_route(head.path);
+  if (options.tls.cert_file.empty() && is_foreign_host(head.authority, options.address.host)) {
+    return refusal(Code::permission_denied,
+                   "paxledger: the host name " + printable(head.authority) +
+                       " is refused without TLS; use localhost or an IP address");
+  }
+  const std::string_view target = head.path;
+  return http_route(target.substr(0, target.find('?')), head.method == "POST");
+}
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,31 @@
+// What answers a request, by its path.
+#pragma once
+
+#include <cstdint>
+
+#include "etcd/api/methods.hpp"
+#include "etcd/api/status.hpp"
+#include "etcd/server/options.hpp"
+#include "etcd/server/request_head.hpp"
+
+namespace paxledger::etcd {
+
+struct Route {
+  enum class Kind : std::uint8_t {
+    call,
+    refusal,
+    no_page,
+    version,
+    health,
+    livez,
+    readyz,
+    serving
+  };
+  Kind kind = Kind::refusal;
+  Method method = Method::range;  // of a call
+  Status status;                  // of a refusal
+};
+
+[[nodiscard]] Route route(const RequestHead& head, const ServerOptions& options);
+
+}  // namespace paxledger::etcd

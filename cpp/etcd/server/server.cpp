@@ -1,0 +1,143 @@
+#include "etcd/server/server.hpp"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <system_error>
+
+#include "etcd/server/connection_pool.hpp"
+#include "etcd/server/tls_context.hpp"
+#include "net/descriptors.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+constexpr int kAcceptsPerTurn = 32;
+constexpr Duration kAcceptPause = std::chrono::milliseconds(50);
+// For the connections to the cluster, and for files.
+constexpr int kSpareDescriptors = 96;
+
+void set_socket_option(int descriptor, int level, int name, int value) {
+  setsockopt(descriptor, level, name, &value, sizeof value);
+}
+
+// Accepted sockets inherit the options.
+Result<int> open_listener(const net::Address& address) {
+  const net::SocketAddress local = net::SocketAddress::of(address).value();
+  const int descriptor =
+      socket(local.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (descriptor >= 0) {
+    set_socket_option(descriptor, SOL_SOCKET, SO_REUSEADDR, 1);
+    if (address.is_ipv6()) set_socket_option(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, 0);
+    set_socket_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
+    // The watches of a machine that has vanished end after two minutes.
+    set_socket_option(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, 60);
+    set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, 15);
+    set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPCNT, 4);
+    if (bind(descriptor, local.raw(), local.length) == 0 && listen(descriptor, SOMAXCONN) == 0) {
+      return descriptor;
+    }
+  }
+  const std::string reason = std::generic_category().message(errno);
+  if (descriptor >= 0) close(descriptor);
+  return Error{ErrorCode::io, "cannot listen on " + address.text() + ": " + reason};
+}
+
+class Acceptor final : public Server, public Loop::Watcher {
+ public:
+  Acceptor(Loop& loop, Service& service, ServerOptions options, TlsContext tls, int descriptor)
+      : loop_(loop),
+        tls_(std::move(tls)),
+        pool_(loop, service, std::move(options)),
+        descriptor_(descriptor) {
+    net::SocketAddress local;
+    local.length = sizeof local.storage;
+    getsockname(descriptor_, local.raw(), &local.length);
+    port_ = local.address().port;
+  }
+  ~Acceptor() override { stop_accepting(); }
+
+  [[nodiscard]] std::uint16_t port() const override { return port_; }
+
+  void drain(Duration time_max, std::function<void()> done) override {
+    stop_accepting();
+    pool_.drain(time_max, std::move(done));
+  }
+
+  void on_ready(std::uint32_t) override {
+    for (int i = 0; i < kAcceptsPerTurn && descriptor_ >= 0; ++i) {
+      const int accepted = accept4(descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+      if (accepted >= 0) {
+        pool_.adopt(accepted, tls_.current());
+        continue;
+      }
+      const int error = errno;
+      const bool lacks_resources =
+          error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+      // accept() reports that even if nobody waits, which is known only at the first try.
+      if (lacks_resources && i == 0 && !pool_.close_idle()) pause(error);
+      return;
+    }
+  }
+
+ private:
+  // The socket stays ready, and would keep the loop spinning.
+  void pause(int error) {
+    pool_.note("cannot accept connections: " + std::generic_category().message(error));
+    loop_.change(descriptor_, 0, *this);
+    pause_ = loop_.after(kAcceptPause, [this] { loop_.change(descriptor_, EPOLLIN, *this); });
+  }
+
+  void stop_accepting() {
+    pause_.cancel();
+    if (descriptor_ >= 0) close(std::exchange(descriptor_, -1));
+  }
+
+  Loop& loop_;
+  TlsContext tls_;
+  ConnectionPool pool_;
+  int descriptor_;
+  std::uint16_t port_ = 0;
+  Timer pause_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Server>> Server::listen(Loop& loop, Service& service,
+                                               ServerOptions options) {
+  Result<TlsContext> tls = TlsContext::load(options);
+  if (!tls) return tls.error();
+  const Result<net::Address> address =
+      options.address.is_name() ? net::resolve_local(options.address) : options.address;
+  if (!address) return address.error();
+  if (!address->is_loopback() && options.tls.trusted_ca_file.empty()) {
+    return Error{ErrorCode::configuration,
+                 "refusing to listen on " + options.address.text() +
+                     " without client certificates, for anybody there could read and write: give "
+                     "--cert-file, --key-file, --trusted-ca-file and --client-cert-auth, or listen "
+                     "on 127.0.0.1"};
+  }
+  (void)net::raise_descriptor_limit();  // a low limit only means fewer connections
+  const auto available =
+      static_cast<std::size_t>(std::max(net::descriptor_limit() - kSpareDescriptors, 16));
+  options.limits.connections = std::min(options.limits.connections, available);
+
+  const Result<int> descriptor = open_listener(*address);
+  if (!descriptor) return descriptor.error();
+  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
+  auto server =
+      std::make_unique<Acceptor>(loop, service, std::move(options), *std::move(tls), *descriptor);
+  if (!loop.watch(*descriptor, EPOLLIN, *server)) {
+    return Error{ErrorCode::io,
+                 "cannot watch the socket: " + std::generic_category().message(errno)};
+  }
+  return std::unique_ptr<Server>(std::move(server));
+}
+
+}  // namespace paxledger::etcd

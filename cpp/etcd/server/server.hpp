@@ -1,0 +1,32 @@
+// Serves etcd's API on one port: gRPC, and JSON over HTTP/1.1 or HTTP/2.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "base/result.hpp"
+#include "etcd/server/call.hpp"
+#include "etcd/server/loop.hpp"
+#include "etcd/server/options.hpp"
+
+namespace paxledger::etcd {
+
+// Must be destroyed before its loop and its service, and not during a turn. That closes all calls.
+class Server {
+ public:
+  // Makes the process ignore SIGPIPE, and raises its limit of descriptors.
+  // Errors: configuration if the TLS files cannot be used, or if
+  // the address is not loopback and clients need no certificate; io if the address cannot be bound.
+  [[nodiscard]] static Result<std::unique_ptr<Server>> listen(Loop& loop, Service& service,
+                                                              ServerOptions options);
+  virtual ~Server() = default;
+
+  [[nodiscard]] virtual std::uint16_t port() const = 0;
+
+  // Stops accepting, ends watches and keep-alive streams with Unavailable, and lets other calls
+  // finish. Calls `done` when all connections are closed, which is enforced after `time_max`.
+  virtual void drain(Duration time_max, std::function<void()> done) = 0;
+};
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,154 @@
+#include "etcd/server/tls_context.hpp"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <sys/stat.h>
+
+#include <string_view>
+#include <system_error>
+
+namespace paxledger::etcd {
+namespace {
+
+// Changes when a file is written or replaced, also behind a symbolic link.
+std::string stamp_of(const TlsOptions& files) {
+  std::string stamp;
+  for (const std::string* path :
+       {&files.cert_file, &files.key_file, &files.trusted_ca_file, &files.client_crl_file}) {
+    struct stat status {};
+    if (!path->empty()) stat(path->c_str(), &status);
+    stamp += std::to_string(status.st_ino) + ' ' + std::to_string(status.st_size) + ' ' +
+             std::to_string(status.st_ctim.tv_sec) + ' ' + std::to_string(status.st_ctim.tv_nsec) +
+             '\n';
+  }
+  return stamp;
+}
+
+int select_protocol(SSL*, const unsigned char** chosen, unsigned char* chosen_size,
+                    const unsigned char* offered, unsigned offered_size, void*) {
+  static constexpr unsigned char kOurs[] = "\x02h2\x08http/1.1";
+  const int outcome = SSL_select_next_proto(const_cast<unsigned char**>(chosen), chosen_size, kOurs,
+                                            sizeof kOurs - 1, offered, offered_size);
+  return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+Error unusable(std::string_view flag, const std::string& path) {
+  return {ErrorCode::configuration,
+          "cannot use " + std::string(flag) + ' ' + path + ": " + take_tls_error()};
+}
+
+Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
+  const char* authorities = files.trusted_ca_file.c_str();
+  if (SSL_CTX_load_verify_file(context, authorities) != 1) {
+    return unusable("--trusted-ca-file", files.trusted_ca_file);
+  }
+  SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authorities));
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  X509_STORE* store = SSL_CTX_get_cert_store(context);
+  // As in etcd, any certificate of the file is trusted, not only a root.
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  if (files.client_crl_file.empty()) return {};
+
+  X509_LOOKUP* lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+  const char* revoked = files.client_crl_file.c_str();
+  if (X509_load_crl_file(lookup, revoked, X509_FILETYPE_PEM) <= 0 &&
+      X509_load_crl_file(lookup, revoked, X509_FILETYPE_ASN1) <= 0) {
+    return unusable("--client-crl-file", files.client_crl_file);
+  }
+  X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+  return {};
+}
+
+Result<std::shared_ptr<SSL_CTX>> read_context(const TlsOptions& files) {
+  ERR_clear_error();
+  const std::shared_ptr<SSL_CTX> owner(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  SSL_CTX* context = owner.get();
+  if (context == nullptr) return unusable("--cert-file", files.cert_file);
+  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+  SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");  // RFC 9113 §9.2.2
+  // No session is resumed, so that each connection is checked against today's files.
+  SSL_CTX_set_options(context,
+                      SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                                SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_read_ahead(context, 1);
+  SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
+  // OpenSSL would ask the terminal for the password of an encrypted key.
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
+
+  if (SSL_CTX_use_certificate_chain_file(context, files.cert_file.c_str()) != 1) {
+    return unusable("--cert-file", files.cert_file);
+  }
+  if (SSL_CTX_use_PrivateKey_file(context, files.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_check_private_key(context) != 1) {
+    Error error = unusable("--key-file", files.key_file);
+    error.message += "; it must hold the key of " + files.cert_file + " as PEM, without a password";
+    return error;
+  }
+  if (!files.trusted_ca_file.empty()) {
+    if (Result<void> trusted = trust_clients(context, files); !trusted) return trusted.error();
+  }
+  ERR_clear_error();
+  return owner;
+}
+
+std::string_view missing_flag(const TlsOptions& files) {
+  if (files.cert_file.empty() != files.key_file.empty()) {
+    return "--cert-file and --key-file need each other";
+  }
+  if (files.trusted_ca_file.empty()) {
+    if (files.client_cert_auth) return "--client-cert-auth needs --trusted-ca-file";
+    if (!files.client_crl_file.empty()) return "--client-crl-file needs --trusted-ca-file";
+  } else if (files.cert_file.empty()) {
+    return "--trusted-ca-file needs --cert-file and --key-file";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string take_tls_error() {
+  const unsigned long error = ERR_get_error();
+  ERR_clear_error();
+  if (ERR_SYSTEM_ERROR(error)) return std::generic_category().message(ERR_GET_REASON(error));
+  const char* reason = ERR_reason_error_string(error);
+  return reason != nullptr ? reason : "unknown error";
+}
+
+Result<TlsContext> TlsContext::load(const ServerOptions& options) {
+  if (const std::string_view problem = missing_flag(options.tls); !problem.empty()) {
+    return Error{ErrorCode::configuration, std::string(problem)};
+  }
+  TlsContext tls;
+  if (options.tls.cert_file.empty()) return tls;
+  tls.files_ = options.tls;
+  tls.log_ = options.log;
+  tls.stamp_ = stamp_of(tls.files_);
+  Result<std::shared_ptr<SSL_CTX>> context = read_context(tls.files_);
+  if (!context) return context.error();
+  tls.context_ = *std::move(context);
+  return tls;
+}
+
+ssl_ctx_st* TlsContext::current() {
+  if (!context_) return nullptr;
+  std::string stamp = stamp_of(files_);
+  if (stamp == stamp_) return context_.get();
+  Result<std::shared_ptr<SSL_CTX>> context = read_context(files_);
+  // Without a free descriptor, good files fail too; the next connection tries again.
+  const bool lacks_descriptors =
+      !context &&
+      context.error().message.find(std::generic_category().message(EMFILE)) != std::string::npos;
+  if (lacks_descriptors) return context_.get();
+  stamp_ = std::move(stamp);
+  if (context) context_ = *context;
+  if (log_) {
+    log_(context ? "read the changed TLS files"
+                 : "keeping the previous TLS files: " + context.error().message);
+  }
+  return context_.get();
+}
+
+}  // namespace paxledger::etcd

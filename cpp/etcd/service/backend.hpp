@@ -1,0 +1,70 @@
+// The cluster behind the front, as calls that a coroutine can await.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "client/client.hpp"
+#include "etcd/api/messages.hpp"
+#include "etcd/service/async.hpp"
+#include "etcd/service/memory.hpp"
+
+namespace paxledger::etcd {
+
+struct ViewOptions {
+  bool is_local = false;
+  std::optional<Revision> revision;
+  bool is_page = false;
+};
+
+// The state of the cluster at one moment.
+struct Present {
+  Revision revision;
+  Revision compacted;  // kv/compaction.hpp
+
+  // Whether a client may read at this revision.
+  [[nodiscard]] Result<void> check(Revision wanted) const;
+};
+
+// Invariant: no read sees an older state than an earlier reply, whichever node answers.
+class Backend {
+ public:
+  // `own_key`: the public key of the client, or empty.
+  Backend(Loop& loop, client::Client& client, std::string_view own_key);
+
+  [[nodiscard]] Loop& loop() const { return *loop_; }
+  [[nodiscard]] Memory& memory() { return memory_; }
+  [[nodiscard]] bool has_keys() const { return !client_->options().secret_key.empty(); }
+
+  // An empty etcd has the revision 1, and an empty Paxledger 0. This raises that.
+  Async<Result<void>> begin();
+  [[nodiscard]] bool has_begun() const { return newest_ != Revision(0); }
+
+  Async<client::Outcome> execute(const kv::Operation& operation);
+  Async<client::Outcome> commit(std::string_view transaction);
+  Async<client::Outcome> view(const SharedBytes& transaction, const ViewOptions& options);
+  // Fails also if the user may not read `keys`.
+  Async<Result<Present>> present(bool is_local = false, const kv::KeyRange* keys = nullptr);
+  Async<Result<kv::ChangePage>> changes(const kv::ChangeQuery& query, Duration wait);
+  Async<Result<kv::LeasePage>> leases(const kv::LeaseQuery& query);
+  // The JSON of this node, or of any.
+  Async<client::Outcome> status(std::optional<std::size_t> endpoint);
+  [[nodiscard]] std::size_t endpoints() const { return client_->options().endpoints.size(); }
+  void prefer(std::size_t endpoint) { client_->prefer(endpoint); }
+
+  // The highest revision of any reply so far.
+  [[nodiscard]] Revision newest() const { return newest_; }
+  [[nodiscard]] ResponseHeader header(Revision revision) const;
+  ResponseHeader identity;  // all but the revision
+
+ private:
+  Loop* loop_;
+  client::Client* client_;
+  std::string own_mark_;
+  Memory memory_;
+  Revision newest_;
+};
+
+}  // namespace paxledger::etcd

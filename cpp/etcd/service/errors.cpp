@@ -1,0 +1,85 @@
+#include "etcd/service/errors.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+
+namespace paxledger::etcd {
+namespace {
+
+struct KnownError {
+  Code code;
+  std::string_view text;
+};
+
+// In the order of Refusal.
+constexpr std::array<KnownError, static_cast<std::size_t>(Refusal::no_memory) + 1> kKnownErrors{{
+    {Code::invalid_argument, "etcdserver: key is not provided"},
+    {Code::invalid_argument, "etcdserver: key not found"},
+    {Code::invalid_argument, "etcdserver: value is provided"},
+    {Code::invalid_argument, "etcdserver: lease is provided"},
+    {Code::invalid_argument, "etcdserver: duplicate key given in txn request"},
+    {Code::invalid_argument, "etcdserver: too many operations in txn request"},
+    {Code::invalid_argument, "etcdserver: request is too large"},
+    {Code::invalid_argument, "etcdserver: invalid sort option"},
+    {Code::out_of_range, "etcdserver: mvcc: required revision has been compacted"},
+    {Code::out_of_range, "etcdserver: mvcc: required revision is a future revision"},
+    {Code::out_of_range, "etcdserver: too large lease TTL"},
+    {Code::not_found, "etcdserver: requested lease not found"},
+    {Code::failed_precondition, "etcdserver: lease already exists"},
+    {Code::failed_precondition, "etcdserver: authentication is not enabled"},
+    {Code::unavailable, "etcdserver: no leader"},
+    {Code::unavailable, "etcdserver: request timed out"},
+    {Code::resource_exhausted, "etcdserver: too many requests"},
+    {Code::resource_exhausted, "etcdserver: mvcc: database space exceeded"},
+    {Code::permission_denied, "etcdserver: permission denied"},
+    {Code::unimplemented, "RangeStream does not support custom sort orders"},
+    {Code::unimplemented, "RangeStream does not support revision filters"},
+    {Code::unimplemented,
+     "paxledger: nodes raise and clear alarms by themselves; see `paxledger status`"},
+    {Code::resource_exhausted,
+     "paxledger: the front has no memory left for this reply; use a limit, or RangeStream"},
+}};
+
+std::optional<Refusal> refusal_for(const Error& error) {
+  const auto says = [&error](std::string_view words) {
+    return error.message.find(words) != std::string::npos;
+  };
+  if (error.code == ErrorCode::overloaded) return Refusal::too_many_requests;
+  if (is_refusal(error.code)) return Refusal::no_leader;
+  if (error.code == ErrorCode::timeout || error.code == ErrorCode::session_expired) {
+    return Refusal::timed_out;
+  }
+  if (error.code == ErrorCode::unauthorized) return Refusal::permission_denied;
+  if (error.code == ErrorCode::not_found) return Refusal::lease_not_found;
+  if (error.code == ErrorCode::pruned) return Refusal::compacted;
+  if (error.code == ErrorCode::too_large && says("the data has reached its limit")) {
+    return Refusal::no_space;
+  }
+  if (error.code == ErrorCode::bad_request && says("the transaction writes the key")) {
+    return Refusal::duplicate_key;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Error refuse(Refusal refusal) {
+  return {ErrorCode::bad_request,
+          std::string(kKnownErrors.at(static_cast<std::size_t>(refusal)).text)};
+}
+
+Status status_of(const Error& error) {
+  const auto refusal = refusal_for(error);
+  const auto* const known = refusal
+                                ? &kKnownErrors.at(static_cast<std::size_t>(*refusal))
+                                : std::ranges::find(kKnownErrors, error.message, &KnownError::text);
+  if (known != kKnownErrors.end()) return {known->code, std::string(known->text)};
+  const bool is_of_request =
+      error.code == ErrorCode::bad_request || error.code == ErrorCode::too_large;
+  return {is_of_request ? Code::invalid_argument : Code::unavailable,
+          "paxledger: " + error.message};
+}
+
+}  // namespace paxledger::etcd

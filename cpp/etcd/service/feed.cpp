@@ -1,0 +1,97 @@
+#include "etcd/service/feed.hpp"
+
+#include "client/watch.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+// The longest beginning of `prefix` that all keys of the range have.
+std::string_view shared_prefix(std::string_view prefix, const kv::KeyRange& range) {
+  while (!prefix.empty() && !range.is_within(prefix)) prefix.remove_suffix(1);
+
+  return prefix;
+}
+
+}  // namespace
+
+Feed::Handle Feed::join(Follower& follower, const kv::KeyRange& range, const kv::PastPlace& from) {
+  const Handle handle = index_.insert(range);
+  if (handle >= members_.size()) members_.resize(handle + 1);
+  members_[handle].follower = &follower;
+
+  const std::string prefix(shared_prefix(place_ ? prefix_ : range.from, range));
+  if (place_ && prefix == prefix_) return handle;
+  prefix_ = prefix;
+  if (!place_) place_ = from;
+  poll(++generation_);
+  return handle;
+}
+
+void Feed::leave(Handle handle) {
+  index_.erase(handle);
+  members_[handle].follower = nullptr;
+}
+
+// A poll cannot be withdrawn. So it goes on without followers until it is answered, and watches
+// that come and go do not pile up polls.
+Detached Feed::poll(std::uint64_t generation) {
+  while (generation == generation_ && !index_.empty()) {
+    const auto asked = co_await ask(client::poll_wait(this));
+    if (asked || generation != generation_) continue;
+    if (client::is_passing(asked.error().code)) {
+      co_await pause_for(backend_->loop(), std::chrono::milliseconds(100));
+      continue;
+    }
+    for (const Member& member : members_) {
+      if (member.follower != nullptr) member.follower->fall_behind();
+    }
+  }
+  if (generation != generation_) co_return;
+  ++generation_;
+  place_.reset();
+}
+
+Async<bool> Feed::advance() {
+  if (!place_) co_return false;
+  const auto asked = co_await ask(Duration::zero());
+  co_return asked.ok();
+}
+
+Async<Result<void>> Feed::ask(Duration wait) {
+  const std::uint64_t generation = generation_;
+  const kv::ChangeQuery query{kv::KeyRange::of_prefix(prefix_), place_, true};
+  const auto page = co_await backend_->changes(query, wait);
+  if (!page) co_return page.error();
+  if (generation != generation_ || !(*place_ < page->next)) co_return {};
+  const auto changes = kv::decode_changes(page->changes.view());
+  if (!changes) co_return changes.error();
+  hand_out(*changes, page->next);
+  place_ = page->next;
+  co_return {};
+}
+
+void Feed::mark_due(Handle handle) {
+  if (!std::exchange(members_[handle].is_due, true)) due_.push_back(handle);
+}
+
+void Feed::hand_out(const std::vector<kv::WatchedChange>& changes, const kv::PastPlace& next) {
+  std::vector<Handle> found;
+  for (const kv::WatchedChange& change : changes) {
+    if (is_before(change, *place_)) continue;  // another answer had it
+    found.clear();
+    index_.find(change.entry.key, change.entry.key, found);
+    for (const Handle handle : found) {
+      members_[handle].changes.push_back(&change);
+      mark_due(handle);
+    }
+  }
+  for (const Handle handle : std::exchange(due_, {})) {
+    Member& member = members_[handle];
+    member.is_due = false;
+    const auto its_changes = std::exchange(member.changes, {});
+    if (member.follower != nullptr) member.follower->take(its_changes, next);
+    if (member.follower != nullptr && !next.key.empty()) mark_due(handle);
+  }
+}
+
+}  // namespace paxledger::etcd

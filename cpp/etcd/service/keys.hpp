@@ -1,0 +1,38 @@
+// Keys, ranges and entries in etcd's form and in Paxledger's.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/result.hpp"
+#include "etcd/api/messages.hpp"
+#include "kv/entry.hpp"
+#include "kv/key_range.hpp"
+
+namespace paxledger::etcd {
+
+// Errors: an empty key, a long one, or one of the system.
+[[nodiscard]] Result<void> check_keys(std::string_view key, std::string_view range_end);
+// Views of the arguments.
+[[nodiscard]] kv::Keys keys_of(std::string_view key, std::string_view range_end);
+
+[[nodiscard]] KeyValue key_value_of(const kv::Entry& entry);
+// What it takes in memory.
+[[nodiscard]] inline std::size_t bytes_of(const KeyValue& entry) {
+  return 2 * sizeof(KeyValue) + entry.key.size() + entry.value.size();
+}
+
+// Lease ids keep their bits, so a negative one is a large one.
+template <class Id>
+[[nodiscard]] std::int64_t signed_of(Id id) {
+  return static_cast<std::int64_t>(id.value());
+}
+[[nodiscard]] inline LeaseId lease_of(std::int64_t id) {
+  return LeaseId(static_cast<std::uint64_t>(id));
+}
+// Precondition: it is not negative.
+[[nodiscard]] inline Revision revision_of(std::int64_t revision) {
+  return Revision(static_cast<std::uint64_t>(revision));
+}
+
+}  // namespace paxledger::etcd

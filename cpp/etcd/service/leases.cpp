@@ -1,0 +1,139 @@
+#include "etcd/service/leases.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "etcd/service/errors.hpp"
+#include "etcd/service/keys.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+constexpr std::int64_t kTtlMin = 2;
+constexpr std::int64_t kTtlAskedMax = 9'000'000'000;
+
+// A time to live of 0 would say that the lease has ended.
+std::int64_t ttl_of(const kv::LeaseInfo& lease) {
+  return static_cast<std::int64_t>(std::max<std::uint64_t>(lease.ttl_ms / 1000, 1));
+}
+
+// Nodes tell a user only the times of another user's lease.
+bool is_usable(const Backend& backend, const kv::LeaseInfo& lease) {
+  return !backend.has_keys() || !lease.owner.empty();
+}
+
+using Ttls = std::map<LeaseId, std::int64_t>;
+
+// Of those that exist, and that the user may renew.
+Async<Result<Ttls>> find_ttls(Backend& backend, const std::set<LeaseId>& ids) {
+  Ttls ttls;
+  for (auto next = ids.begin(); next != ids.end();) {
+    const kv::LeaseQuery query{*next, static_cast<std::uint32_t>(std::distance(next, ids.end())),
+                               0};
+    const auto page = co_await backend.leases(query);
+    if (!page) co_return page.error();
+    for (const kv::LeaseInfo& lease : page->leases) {
+      if (ids.contains(lease.id) && is_usable(backend, lease)) ttls[lease.id] = ttl_of(lease);
+    }
+    next = page->next == kNoLease ? ids.end() : ids.lower_bound(page->next);
+  }
+  co_return ttls;
+}
+
+// Returns the times to live of those that it renewed.
+Async<Result<Ttls>> renew(Backend& backend, std::set<LeaseId>& ids) {
+  for (bool is_first = true; !ids.empty(); is_first = false) {
+    const std::string encoded = kv::encode_lease_ids(std::vector(ids.begin(), ids.end()));
+    const kv::Operation renewal = kv::RenewLeases(encoded);
+    const client::Outcome outcome = co_await backend.execute(renewal);
+    if (!outcome.ok() && (!is_first || outcome.code != ErrorCode::unauthorized))
+      co_return outcome.error();
+    for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : ""))
+      ids.erase(id);
+    auto ttls = co_await find_ttls(backend, ids);
+    if (!ttls || outcome.ok()) co_return ttls;
+    // Another user has the id of one.
+    std::erase_if(ids, [&ttls](LeaseId id) { return !ttls->contains(id); });
+  }
+  co_return Ttls();
+}
+
+}  // namespace
+
+Async<Result<LeaseGrantResponse>> serve(Context& context, const LeaseGrantRequest& request) {
+  if (request.ttl > kTtlAskedMax) co_return refuse(Refusal::lease_ttl);
+  const std::int64_t ttl =
+      std::clamp<std::int64_t>(request.ttl, kTtlMin, kv::kLeaseMillisecondsMax / 1000);
+  const LeaseId id = lease_of(request.id);
+  const std::string chosen = id == kNoLease ? std::string() : kv::encode_lease_ids({&id, 1});
+  const kv::Operation grant = kv::GrantLease(static_cast<std::uint64_t>(ttl) * 1000, chosen);
+  const client::Outcome outcome = co_await context.backend.execute(grant);
+  if (outcome.code == ErrorCode::compare_failed) co_return refuse(Refusal::lease_exists);
+  if (!outcome.ok()) co_return outcome.error();
+  co_return LeaseGrantResponse{context.backend.header(outcome.revision),
+                               signed_of(ByteReader(outcome.value.view()).id<LeaseId>()), ttl};
+}
+
+Async<Result<LeaseRevokeResponse>> serve(Context& context, const LeaseRevokeRequest& request) {
+  const kv::Operation revoke = kv::RevokeLease(lease_of(request.id));
+  const client::Outcome outcome = co_await context.backend.execute(revoke);
+  if (!outcome.ok()) co_return outcome.error();
+  co_return LeaseRevokeResponse{context.backend.header(outcome.revision)};
+}
+
+Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
+                                             const LeaseTimeToLiveRequest& request) {
+  const kv::LeaseQuery query{lease_of(request.id), 1,
+                             request.keys ? std::uint32_t{kv::kLeaseKeysMax} : 0};
+  auto page = co_await context.backend.leases(query);
+  if (!page) co_return page.error();
+  LeaseTimeToLiveResponse response{context.backend.header(page->revision), request.id, -1};
+  if (page->leases.empty() || page->leases[0].id != query.first ||
+      !is_usable(context.backend, page->leases[0]))
+    co_return response;
+  kv::LeaseInfo& lease = page->leases[0];
+  if (request.keys && lease.keys.size() < lease.key_count) {
+    co_return Error{ErrorCode::too_large, "the keys of the lease have more than 2 MiB"};
+  }
+  response.ttl = static_cast<std::int64_t>(lease.left_ms / 1000);
+  response.granted_ttl = ttl_of(lease);
+  response.keys = std::move(lease.keys);
+  co_return response;
+}
+
+Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequest& /*request*/) {
+  LeaseLeasesResponse response;
+  kv::LeaseQuery query{kNoLease, kv::kLeasesPerCommandMax, 0};
+  do {
+    const auto page = co_await context.backend.leases(query);
+    if (!page) co_return page.error();
+    if (!context.share.grow(2 * sizeof(LeaseStatus) * page->leases.size()))
+      co_return refuse(Refusal::no_memory);
+    for (const kv::LeaseInfo& lease : page->leases)
+      response.leases.push_back({signed_of(lease.id)});
+    response.header = context.backend.header(page->revision);
+    query.first = page->next;
+  } while (query.first != kNoLease && context.call.is_open());
+  co_return response;
+}
+
+Async<Result<void>> serve_keep_alives(Backend& backend, Stream& stream) {
+  for (;;) {
+    const bool is_asked = co_await stream.await_request();
+    if (!is_asked) co_return {};
+    std::vector<LeaseId> ids;
+    while (stream.has_request() && ids.size() < kv::kLeasesPerCommandMax) {
+      ids.push_back(lease_of(stream.take<LeaseKeepAliveRequest>().id));
+    }
+    std::set<LeaseId> distinct(ids.begin(), ids.end());
+    auto ttls = co_await renew(backend, distinct);
+    if (!ttls) co_return ttls.error();
+    for (const LeaseId id : ids) {
+      stream.call().send(
+          LeaseKeepAliveResponse{backend.header(backend.newest()), signed_of(id), (*ttls)[id]});
+    }
+  }
+}
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,16 @@
+// The service Lease.
+#pragma once
+
+#include "etcd/service/ranges.hpp"
+
+namespace paxledger::etcd {
+
+Async<Result<LeaseGrantResponse>> serve(Context& context, const LeaseGrantRequest& request);
+Async<Result<LeaseRevokeResponse>> serve(Context& context, const LeaseRevokeRequest& request);
+Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
+                                             const LeaseTimeToLiveRequest& request);
+Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequest& request);
+// The requests that wait on the stream share one command.
+Async<Result<void>> serve_keep_alives(Backend& backend, Stream& stream);
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,67 @@
+#include "etcd/service/monitor.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <sstream>
+
+#include "client/background.hpp"
+#include "ledger/block.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+// A ballot is "epoch.round.node". Rounds begin anew in each epoch, and a term must never fall.
+std::uint64_t term_of(const std::string& ballot) {
+  std::uint64_t epoch = 0;
+  std::uint64_t round = 0;
+  char dot = 0;
+  std::istringstream(ballot) >> epoch >> dot >> round;
+  return ((std::max<std::uint64_t>(epoch, 1) - 1) << 32) + round;
+}
+
+}  // namespace
+
+Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
+    : backend_(&backend), on_failure_(std::move(on_failure)) {
+  backend.loop().post([this] { run(); });
+}
+
+Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
+  const client::Outcome outcome = co_await backend_->status(endpoint);
+  const auto status = nlohmann::json::parse(outcome.value.view(), nullptr, false);
+  if (!outcome.ok() || !status.is_object()) co_return false;
+  facts_ = {std::max(facts_.height, status.value("height", std::uint64_t{0})),
+            status.value("data_bytes", std::int64_t{0}),
+            status.value("data_bytes_max", std::int64_t{0}),
+            status.value("data_full", false) || status.value("disk_full", false)};
+  std::uint64_t& term = backend_->identity.raft_term;
+  term = std::max(term, term_of(status.value("ballot", "")));
+  backend_->identity.cluster_id = ledger::cluster_id(status.value("cluster", "")).value();
+  co_return status.value("role", "") == "leader" && status.value("ready", false);
+}
+
+Async<bool> Monitor::find_leader() {
+  for (std::size_t asked = 0; asked < backend_->endpoints(); ++asked) {
+    const bool leads = co_await ask(leader_);
+    if (leads) {
+      backend_->prefer(leader_);
+      co_return true;
+    }
+    leader_ = (leader_ + 1) % backend_->endpoints();
+  }
+  co_return false;
+}
+
+Detached Monitor::run() {
+  for (;;) {
+    const auto begun = co_await backend_->begin();
+    has_leader_ = begun || begun.error().code == ErrorCode::overloaded ||
+                  !client::is_passing(begun.error().code);
+    if (!begun) on_failure_(begun.error());
+    if (begun) co_await find_leader();
+    const Duration pause = std::chrono::milliseconds(has_leader_ ? 1000 : 100);
+    co_await pause_for(backend_->loop(), pause);
+  }
+}
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,59 @@
+// Range and RangeStream.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "etcd/service/backend.hpp"
+#include "etcd/service/stream.hpp"
+#include "kv/transaction.hpp"
+
+namespace paxledger::etcd {
+
+// What a unary call works with.
+struct Context {
+  Backend& backend;
+  const Call& call;
+  Memory::Share share{backend.memory()};
+};
+
+// Nodes read in the order of the keys. This applies the other orders, the filters and the limit.
+class Selection {
+ public:
+  explicit Selection(const RangeRequest& request);
+
+  // What to ask the nodes for.
+  [[nodiscard]] kv::Step step() const;
+  // Takes entries in the order of that step.
+  void add(KeyValue entry);
+  [[nodiscard]] bool is_complete() const { return !sorts_ && limit_ != 0 && passed_ > limit_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  // `count`: of all keys in the range. Leaves out the header.
+  [[nodiscard]] RangeResponse finish(std::uint64_t count);
+
+  [[nodiscard]] bool filters() const { return filters_; }
+  [[nodiscard]] bool is_by_rising_keys() const { return !sorts_ && !descends_; }
+
+ private:
+  void sort_and_cut();
+
+  const RangeRequest* request_;
+  std::size_t limit_;  // 0: none
+  bool filters_;
+  bool sorts_;
+  bool descends_;
+  std::vector<KeyValue> entries_;
+  std::size_t bytes_ = 0;
+  std::size_t passed_ = 0;  // the filters
+};
+
+[[nodiscard]] Result<void> check(const RangeRequest& request);
+
+// Of the state that `options` names, whichever the request names.
+Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& request,
+                                        const ViewOptions& options);
+Async<Result<RangeResponse>> serve(Context& context, const RangeRequest& request);
+Async<Result<void>> serve_range_stream(Backend& backend, Stream& stream);
+
+}  // namespace paxledger::etcd

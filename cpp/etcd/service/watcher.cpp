@@ -1,0 +1,116 @@
+#include "etcd/service/watcher.hpp"
+
+#include <algorithm>
+
+#include "etcd/service/keys.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+constexpr std::size_t kFragmentBytes = std::size_t{3} << 19;
+
+bool is_filtered(const WatchCreateRequest& request, WatchCreateRequest::FilterType filter) {
+  return std::ranges::find(request.filters, filter) != request.filters.end();
+}
+
+}  // namespace
+
+Watcher::Watcher(const Home& home, std::int64_t id, const WatchCreateRequest& request,
+                 kv::KeyRange range, const Present& present)
+    : home_(&home),
+      id_(id),
+      range_(std::move(range)),
+      start_(revision_of(request.start_revision)),
+      compacted_(present.compacted),
+      wants_puts_(!is_filtered(request, WatchCreateRequest::FilterType::noput)),
+      wants_deletes_(!is_filtered(request, WatchCreateRequest::FilterType::nodelete)),
+      prev_kv_(request.prev_kv),
+      fragments_(request.fragment),
+      notifies_(request.progress_notify),
+      next_{start_ == Revision(0) ? present.revision.next() : start_, {}},
+      share_(home.backend.memory()) {}
+
+Watcher::~Watcher() {
+  if (handle_) home_->feed.leave(*handle_);
+}
+
+bool Watcher::try_to_follow(Revision known) {
+  const std::optional<kv::PastPlace>& place = home_->feed.place();
+  const kv::PastPlace earliest = place.value_or(kv::PastPlace{known.next(), {}});
+  if (has_overflowed_ || next_ < earliest || !next_.key.empty()) return false;
+  handle_ = home_->feed.join(*this, range_, earliest);
+  return true;
+}
+
+void Watcher::fall_behind() {
+  if (next_ < *home_->feed.place()) next_ = *home_->feed.place();
+  home_->feed.leave(*std::exchange(handle_, std::nullopt));
+  home_->on_behind(id_);
+}
+
+void Watcher::take(Feed::Changes changes, const kv::PastPlace& next) {
+  if (!home_->call.has_room()) return fall_behind();
+  take_own(changes, next);
+  if (has_overflowed_) fall_behind();
+}
+
+void Watcher::take_own(Feed::Changes changes, const kv::PastPlace& next) {
+  if (!(next_ < next)) return;
+  const bool is_whole = next.key.empty();
+  for (const kv::WatchedChange* const change : changes) {
+    if (is_before(*change, next_) || !(change->deleted ? wants_deletes_ : wants_puts_)) continue;
+    Event event{change->deleted ? Event::EventType::delete_ : Event::EventType::put,
+                key_value_of(change->entry)};
+    if (prev_kv_ && change->previous && change->entry.revision > compacted_) {
+      event.prev_kv = key_value_of(*change->previous);
+    }
+    if (!is_whole && !share_.grow(bytes_of(event.kv) + sizeof(Event) +
+                                  (event.prev_kv ? bytes_of(*event.prev_kv) : 0))) {
+      has_overflowed_ = true;
+      unsent_.clear();
+      unsent_.shrink_to_fit();
+      return share_.shrink_to(0);
+    }
+    unsent_.emplace_back(change->order, std::move(event));
+  }
+  next_ = next;
+  if (is_whole && !unsent_.empty()) send(Revision(next.revision.value() - 1));
+}
+
+void Watcher::send(Revision through) {
+  auto events = std::exchange(unsent_, {});
+  share_.shrink_to(0);
+  is_silent_ = false;
+  const auto position = [](const auto& each) {
+    return std::pair(each.second.kv.mod_revision, each.first);
+  };
+  if (!std::ranges::is_sorted(events, {}, position)) std::ranges::stable_sort(events, {}, position);
+
+  Response message = WatchResponse{home_->backend.header(through), id_};
+  auto& response = std::get<WatchResponse>(message);
+  response.events.reserve(events.size());
+  std::size_t bytes = 0;
+  for (auto& [order, event] : events) {
+    const std::size_t size = fragments_ ? encoded_size(event) + 8 : 0;
+    if (!response.events.empty() && bytes + size > kFragmentBytes) {
+      response.fragment = true;
+      home_->call.send(message);
+      response.events.clear();
+      bytes = 0;
+    }
+    bytes += size;
+    response.events.push_back(std::move(event));
+  }
+  response.fragment = false;
+  home_->call.send(message);
+}
+
+std::optional<Revision> Watcher::progress() const {
+  if (!handle_) return std::nullopt;
+  const kv::PastPlace& place = *home_->feed.place();
+  const Revision through(place.revision.value() - 1);
+  if (place < next_ || through < start_) return std::nullopt;
+  return through;
+}
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,253 @@
+#include "etcd/service/watches.hpp"
+
+#include <deque>
+#include <map>
+
+#include "client/background.hpp"
+#include "etcd/service/errors.hpp"
+#include "etcd/service/keys.hpp"
+#include "etcd/service/watcher.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+constexpr std::int64_t kNoWatch = -1;
+constexpr Duration kRetryPause = std::chrono::milliseconds(100);
+
+// The watches of one stream. Its coroutines keep it alive.
+class Watches : public std::enable_shared_from_this<Watches> {
+ public:
+  Watches(Backend& backend, Feed& feed, std::shared_ptr<Stream> stream, Duration progress_interval)
+      : stream_(std::move(stream)),
+        home_{backend, feed, stream_->call(), [this](std::int64_t id) { queue(id); }},
+        progress_interval_(progress_interval) {}
+
+  // One after the other: clients match `created` to their requests by order.
+  Async<Result<void>> serve_requests() {
+    for (;;) {
+      const bool is_asked = co_await stream_->await_request();
+      if (!is_asked) break;
+      auto request = stream_->take<WatchRequest>().request;
+      if (auto* const creation = std::get_if<WatchCreateRequest>(&request)) {
+        const auto created = co_await create(*creation);
+        if (!created) co_return created;
+      } else if (const auto* const cancellation = std::get_if<WatchCancelRequest>(&request)) {
+        cancel(response(cancellation->watch_id));
+      } else if (std::holds_alternative<WatchProgressRequest>(request) && !watches_.empty()) {
+        const bool has_advanced = co_await home_.feed.advance();
+        if (has_advanced) tell_progress();
+      }
+    }
+    co_await stream_->await_close();
+    co_return {};
+  }
+
+  void clear() {
+    watches_.clear();
+    ticker_.cancel();
+  }
+
+ private:
+  struct Watch {
+    // The call has counted the bytes.
+    Watch(Call& its_call, std::size_t its_bytes) : call(&its_call), bytes(its_bytes) {}
+    Watch(const Watch&) = delete;
+    Watch& operator=(const Watch&) = delete;
+    ~Watch() { call->drop_bytes(bytes); }
+
+    Call* call;
+    std::size_t bytes;
+    std::optional<Watcher> watcher;
+  };
+
+  [[nodiscard]] WatchResponse response(std::int64_t id) const {
+    return {home_.backend.header(home_.backend.newest()), id};
+  }
+
+  static std::string reason_of(const Error& error) {
+    const Status status = status_of(error);
+    const bool is_denied = status.code == Code::permission_denied;
+    return (is_denied ? "rpc error: code = PermissionDenied desc = " : "") + status.message;
+  }
+
+  void refuse_creation(std::string reason) {
+    WatchResponse refusal = response(kNoWatch);
+    refusal.created = refusal.canceled = true;
+    refusal.cancel_reason = std::move(reason);
+    home_.call.send(refusal);
+  }
+
+  void cancel(WatchResponse last) {
+    last.canceled = true;
+    if (watches_.erase(last.watch_id) != 0) home_.call.send(last);
+  }
+
+  // Why not; empty if the request is valid.
+  [[nodiscard]] std::string flaw_of(const WatchCreateRequest& request,
+                                    const kv::KeyRange& range) const {
+    if (request.start_revision < 0) return refuse(Refusal::compacted).message;
+    if (const auto keys = check_keys(request.key, request.range_end); !keys)
+      return reason_of(keys.error());
+    if (range.is_empty()) return "mvcc: watcher range is empty";
+    if (request.watch_id != 0 && watches_.contains(request.watch_id)) {
+      return "mvcc: duplicate watch ID provided on the WatchStream";
+    }
+    return {};
+  }
+
+  Async<Result<void>> create(WatchCreateRequest& request) {
+    constexpr std::size_t kWatchBytes = 768;
+    if (request.key.empty()) request.key.assign(1, '\0');
+    const kv::KeyRange range = keys_of(request.key, request.range_end).range();
+    const std::size_t bytes = kWatchBytes + 3 * (range.from.size() + range.to.size());
+    std::string flaw = flaw_of(request, range);
+    if (flaw.empty() && !home_.call.keep_bytes(bytes)) {
+      flaw = "paxledger: too many watches";
+    }
+    if (!flaw.empty()) {
+      refuse_creation(std::move(flaw));
+      co_return {};
+    }
+    const auto watch = std::make_shared<Watch>(home_.call, bytes);
+    auto present = co_await home_.backend.present(false, &range);
+    // An error would end the other watches of the stream, too.
+    while (!present && client::is_passing(present.error().code) && home_.call.is_open()) {
+      co_await pause_for(home_.backend.loop(), kRetryPause);
+      present = co_await home_.backend.present(false, &range);
+    }
+    if (!present && present.error().code != ErrorCode::unauthorized) co_return present.error();
+    present ? begin(request, range, watch, *present) : refuse_creation(reason_of(present.error()));
+    co_return {};
+  }
+
+  void begin(const WatchCreateRequest& request, const kv::KeyRange& range,
+             const std::shared_ptr<Watch>& watch, const Present& present) {
+    while (request.watch_id == 0 && watches_.contains(next_id_)) ++next_id_;
+    const std::int64_t id = request.watch_id == 0 ? next_id_++ : request.watch_id;
+    watches_.emplace(id, watch);
+    home_.call.send(WatchResponse{home_.backend.header(present.revision), id, true});
+    if (request.start_revision != 0 && revision_of(request.start_revision) < present.compacted) {
+      return cancel({.header = home_.backend.header(Revision(0)),
+                     .watch_id = id,
+                     .compact_revision = signed_of(present.compacted)});
+    }
+    watch->watcher.emplace(home_, id, request, range, present);
+    if (!watch->watcher->try_to_follow(present.revision)) queue(id);
+    if (request.progress_notify && !ticker_.is_pending()) tick_later();
+  }
+
+  // --- watches that are behind ---
+
+  void queue(std::int64_t id) {
+    if (behind_.size() > 2 * watches_.size()) {
+      std::erase_if(behind_, [](const auto& each) { return each.second.expired(); });
+    }
+    behind_.emplace_back(id, watches_.at(id));
+    if (std::exchange(is_catching_up_, true)) return;
+    home_.backend.loop().defer([self = shared_from_this()] { catch_up(self); });
+  }
+
+  // They take turns, a page each, while the client reads.
+  static Detached catch_up(std::shared_ptr<Watches> self) {  // NOLINT: the coroutine owns it
+    while (!self->behind_.empty()) {
+      const bool is_open = co_await self->stream_->await_room();
+      if (!is_open) break;
+      const auto first = self->behind_.front();
+      self->behind_.pop_front();
+      const bool is_behind = co_await self->take_page(first.first, first.second);
+      if (is_behind) self->behind_.push_back(first);
+    }
+    self->is_catching_up_ = false;
+  }
+
+  // Returns whether the watch is still behind.
+  Async<bool> take_page(std::int64_t id, const std::weak_ptr<Watch>& weak) {
+    if (weak.expired()) co_return false;
+    Backend& backend = home_.backend;
+    const Revision known = backend.newest();
+    if (weak.lock()->watcher->has_overflowed())
+      co_return give_up(id, {ErrorCode::pruned, "too large"});
+    kv::ChangeQuery query = weak.lock()->watcher->query();
+    // A node refuses a future revision. Without one, it says where the present is.
+    const bool may_be_future = query.from->revision > known.next();
+    if (may_be_future) query.from.reset();
+    const auto page = co_await backend.changes(query, Duration::zero());
+    const auto changes = page ? kv::decode_changes(page->changes.view()) : page.error();
+    if (weak.expired()) co_return false;
+    if (!changes && !client::is_passing(changes.error().code))
+      co_return give_up(id, changes.error());
+    if (!changes) co_return co_await pause_for(backend.loop(), kRetryPause);
+    std::vector<const kv::WatchedChange*> all;
+    all.reserve(changes->size());
+    for (const kv::WatchedChange& change : *changes) all.push_back(&change);
+    Watcher& watcher = *weak.lock()->watcher;
+    if (!may_be_future) watcher.take_own(all, page->next);
+    co_return !watcher.try_to_follow(
+        may_be_future ? std::min(known, Revision(page->next.revision.value() - 1)) : known);
+  }
+
+  // After `pruned`, the client must read the keys again, as after a compaction.
+  bool give_up(std::int64_t id, const Error& error) {
+    WatchResponse last = response(id);
+    if (error.code == ErrorCode::pruned) {
+      last.compact_revision = last.header.revision + 1;
+    } else {
+      last.cancel_reason = reason_of(error);
+    }
+    cancel(std::move(last));
+    return false;
+  }
+
+  // --- progress ---
+
+  void tell_progress() {
+    std::optional<Revision> through;
+    for (const auto& [id, watch] : watches_) {
+      through = watch->watcher->progress();
+      if (!through) return;
+    }
+    if (through) home_.call.send(WatchResponse{home_.backend.header(*through), kNoWatch});
+  }
+
+  void tick_later() {
+    ticker_ = home_.backend.loop().after(progress_interval_, [this] {
+      if (!std::exchange(is_notifying_, true)) notify(shared_from_this());
+      tick_later();
+    });
+  }
+
+  static Detached notify(std::shared_ptr<Watches> self) {  // NOLINT: the coroutine owns it
+    const Watcher::Home& home = self->home_;
+    const bool has_advanced = co_await home.feed.advance();
+    self->is_notifying_ = false;
+    if (!has_advanced || !home.call.has_room()) co_return;
+    for (const auto& [id, watch] : self->watches_) {
+      const auto through =
+          watch->watcher->take_silence() ? watch->watcher->progress() : std::nullopt;
+      if (through) home.call.send(WatchResponse{home.backend.header(*through), id});
+    }
+  }
+
+  std::shared_ptr<Stream> stream_;
+  Watcher::Home home_;
+  Duration progress_interval_;
+  std::map<std::int64_t, std::shared_ptr<Watch>> watches_;
+  std::int64_t next_id_ = 0;
+  std::deque<std::pair<std::int64_t, std::weak_ptr<Watch>>> behind_;
+  bool is_catching_up_ = false;
+  Timer ticker_;
+  bool is_notifying_ = false;
+};
+
+}  // namespace
+
+Async<Result<void>> serve_watches(Backend& backend, Feed& feed,
+                                  const std::shared_ptr<Stream>& stream,
+                                  Duration progress_interval) {
+  const auto watches = std::make_shared<Watches>(backend, feed, stream, progress_interval);
+  auto served = co_await watches->serve_requests();
+  watches->clear();
+  co_return served;
+}
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,17 @@
+// Put, DeleteRange, Txn and Compact.
+#pragma once
+
+#include "etcd/service/ranges.hpp"
+
+namespace paxledger::etcd {
+
+// Whether some branch has a put or a delete.
+[[nodiscard]] bool may_write(const TxnRequest& request);
+
+// These two take the bytes of their requests.
+Async<Result<PutResponse>> serve(Context& context, PutRequest& request);
+Async<Result<DeleteRangeResponse>> serve(Context& context, DeleteRangeRequest& request);
+Async<Result<TxnResponse>> serve(Context& context, const TxnRequest& request);
+Async<Result<CompactionResponse>> serve(Context& context, const CompactionRequest& request);
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,26 @@
+// What a program may add to the ports of a node. Each part is optional.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "kv/tree.hpp"
+#include "net/translator.hpp"
+
+namespace paxledger::node {
+
+// Change the text of a page. Called by the thread of the HTTP server.
+struct PageFilters {
+  std::function<std::string(std::string)> status;
+  std::function<std::string(std::string)> metrics;
+};
+
+struct Extensions {
+  // Gives the state that the node has applied. Only for the event loop, while it runs.
+  using AppliedTree = std::function<const kv::Tree&()>;
+  std::function<std::unique_ptr<net::Translator>(AppliedTree)> make_translator;
+  PageFilters pages;
+};
+
+}  // namespace paxledger::node

@@ -1,0 +1,108 @@
+"""The hooks through which the names of the first release reach their adapters in `compat`.
+
+A hook names its adapter as "module.attribute" below `paxledger.compat`, and imports it when a
+program first uses an old name. Old names are not in `dir()`, and type checkers do not see them.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import importlib.util
+import sys
+from abc import ABCMeta
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+C = TypeVar("C", bound=type)
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+def adapter(path: str) -> Any:
+    """Import and return an adapter, such as "cluster.CLUSTER"."""
+    module, _, name = path.rpartition(".")
+    return getattr(importlib.import_module(f"paxledger.compat.{module}"), name)
+
+
+def old_names(module: str, table: str) -> Callable[[str], Any]:
+    """Return the `__getattr__` of a module. Assign it under `if not TYPE_CHECKING`."""
+
+    def find(name: str) -> Any:
+        owner = sys.modules[module]
+        # `from package import submodule` asks for the attribute first.
+        if name.isidentifier() and not name.startswith("_"):
+            is_module = hasattr(owner, "__path__") and importlib.util.find_spec(f"{module}.{name}")
+            if not is_module and name in adapter(table):
+                return adapter(table).of_module(owner, name)
+        raise AttributeError(f"module {module!r} has no attribute {name!r}", name=name, obj=owner)
+
+    return find
+
+
+def old_members(table: str, *special: str) -> Callable[[C], C]:
+    """Give the instances of a class the members of a table, and special methods of these names."""
+
+    def find(self: Any, name: str) -> Any:
+        if not name.startswith("_") and name in adapter(table):
+            return adapter(table).of_instance(self, name)
+        return object.__getattribute__(self, name)  # raises the usual error, also of a property
+
+    def forward(name: str) -> Callable[..., Any]:
+        return lambda self, *args: adapter(table).of_instance(self, name)(*args)
+
+    def decorate(cls: C) -> C:
+        hooks = {"_old_members": table, "__getattr__": find, **{n: forward(n) for n in special}}
+        for name, hook in hooks.items():
+            setattr(cls, name, hook)
+        return cls
+
+    return decorate
+
+
+class OldClassMembers(ABCMeta):
+    """The metaclass of a class with `old_members` that has old class methods."""
+
+    if not TYPE_CHECKING:
+
+        def __getattr__(cls, name: str) -> Any:
+            if not name.startswith("_") and name in (table := adapter(cls._old_members)):
+                return table.of_class(cls, name)
+            return type.__getattribute__(cls, name)
+
+
+def old_keywords(**successors: str | None) -> Callable[[F], F]:
+    """Let a function take old keywords, as `old="new"`; `old=None` is accepted and ignored."""
+
+    def decorate(function: F) -> F:
+        @functools.wraps(function)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            if not successors.keys().isdisjoint(kwargs):
+                kwargs = adapter("renamed.keywords")(function.__qualname__, kwargs, successors)
+            return function(*args, **kwargs)
+
+        vars(call)["_old_keywords"] = (*getattr(function, "_old_keywords", ()), *successors)
+        return cast(F, call)
+
+    return decorate
+
+
+def old_calls(
+    path: str, *keywords: str, when: Callable[..., bool] | None = None
+) -> Callable[[F], F]:
+    """Pass the calls that only the first release took to `adapter(function, *args, **kwargs)`.
+
+    Those are calls with one of `keywords`, and calls for whose arguments `when` is true.
+    """
+
+    def decorate(function: F) -> F:
+        @functools.wraps(function)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            if not kwargs.keys().isdisjoint(keywords) or (when and when(*args, **kwargs)):
+                return adapter(path)(function, *args, **kwargs)
+            return function(*args, **kwargs)
+
+        vars(call)["_old_keywords"] = (*getattr(function, "_old_keywords", ()), *keywords)
+        vars(call)["_old_calls"] = path  # both for the test of the surface
+        return cast(F, call)
+
+    return decorate

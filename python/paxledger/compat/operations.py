@@ -1,0 +1,73 @@
+"""The operations that only the first release had, each written once for every kind of client."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any
+
+from paxledger._calls import Call, Caller, Key, Outcome, operation
+from paxledger.compat.renamed import OldNames
+from paxledger.entries import Entry
+from paxledger.operations import Operations
+
+# These return the call instead of running it.
+_put, _get, _scan = map(inspect.unwrap, (Operations.put, Operations.get, Operations._scan))
+
+
+def _listing(
+    client: Caller, prefix: Key, options: dict[str, Any], pick: Callable[[Entry], Any]
+) -> Call[list[Any]]:
+    call = _scan(client, prefix, streams=False, **options)
+
+    def finish(outcome: Outcome) -> list[Any]:
+        pages = call.result(outcome)
+        return [
+            pick(entry) for page in iter(pages.spool.pop, None) for entry in pages.entries(page)
+        ]
+
+    return Call(call.start, finish)
+
+
+@operation
+def compare_and_put(self: Any, /, key: Key, value: Any, revision: int, **options: Any) -> Call[int]:
+    """Store a value if the key has this revision."""
+    if revision is None:  # would be a put without a condition
+        raise TypeError("revision must be a whole number, not None")
+    call: Call[int] = _put(self, key, value, if_revision=revision, **options)
+    return call
+
+
+@operation
+def contains(self: Any, /, key: Key, **options: Any) -> Call[bool]:
+    """Return whether a key exists."""
+    call = _get(self, key, codec="bytes", **options)
+    return Call(call.start, lambda outcome: call.result(outcome) is not None)
+
+
+@operation
+def scan(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Entry]]:
+    """Return all entries whose keys begin with `prefix`."""
+    return _listing(self, prefix, options, lambda entry: entry)
+
+
+@operation
+def keys(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Any]]:
+    """Return all keys that begin with `prefix`."""
+    return _listing(self, prefix, {"keys_only": True, **options}, lambda entry: entry.key)
+
+
+@operation
+def items(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Any]]:
+    """Return all (key, value) whose keys begin with `prefix`."""
+    return _listing(self, prefix, options, lambda entry: (entry.key, entry.value))
+
+
+def old_operations(owner: str) -> OldNames:
+    """Return a table with those that have lost their name."""
+    table = OldNames(owner)
+    table.add("put(if_revision=)")(compare_and_put)
+    table.add("get()")(contains)
+    table.add("scan(keys_only=True)")(keys)
+    table.add("scan()")(items)
+    return table

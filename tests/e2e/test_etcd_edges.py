@@ -1,0 +1,175 @@
+"""The etcd front where users, restores, failures and other clients get in its way."""
+
+from __future__ import annotations
+
+import shutil
+
+import grpc
+import pytest
+
+from etcd_grpc import error_text
+from test_backup import back_up
+from test_etcd_database import credentials_of
+
+COMPACTED = "OUT_OF_RANGE: etcdserver: mvcc: required revision has been compacted"
+NO_LEADER = "UNAVAILABLE: etcdserver: no leader"
+
+
+@pytest.fixture
+def keyed(make_cluster):
+    return make_cluster(1, with_keys=True).start()
+
+
+@pytest.fixture
+def connect_as(keyed, make_front, connect):
+    """Connects to a front of a new writer, whose prefix is its name and a slash."""
+
+    def make(name):
+        user = credentials_of(keyed, name, "--role", "write", "--prefix", f"{name}/")
+        return connect(make_front(keyed, credentials=user))
+
+    return make
+
+
+def wait_until_taken(etcd):
+    """The front answers this without the cluster, after the earlier calls of the connection."""
+    etcd.call("Cluster/MemberList")
+
+
+def test_a_removed_user_loses_its_watch(keyed, connect_as):
+    alice = connect_as("alice")
+    watch = alice.watch(key=b"alice/a")
+    assert keyed.command("user", "remove", "alice").returncode == 0
+    assert keyed.command("put", "alice/a", "secret").returncode == 0
+    last = next(watch)
+    assert last.canceled and not last.events and "permission denied" in last.cancel_reason
+    assert "PERMISSION_DENIED" in alice.refusal("KV/Range", key=b"alice/a")
+
+
+def test_a_user_with_a_prefix_compacts_only_for_itself(keyed, connect_as, make_front, connect):
+    alice, bob, admin = connect_as("alice"), connect_as("bob"), connect(make_front(keyed))
+    old = bob.call("KV/Put", key=b"bob/a", value=b"1").header.revision
+    new = bob.call("KV/Put", key=b"bob/a", value=b"2").header.revision
+    alice.call("KV/Compact", revision=new)
+    assert alice.refusal("KV/Range", key=b"alice/a", revision=old) == COMPACTED
+    assert next(alice.watch(key=b"alice/a", start_revision=old)).compact_revision == new
+    for other in (bob, admin):
+        assert other.call("KV/Range", key=b"bob/a", revision=old).kvs[0].value == b"1"
+
+    admin.call("KV/Compact", revision=new)
+    assert bob.refusal("KV/Range", key=b"bob/a", revision=old) == COMPACTED
+    assert bob.refusal("KV/Compact", revision=new) == COMPACTED
+
+
+def test_a_restore_counts_as_a_compaction(make_cluster, make_front, connect):
+    old = make_cluster(1).start()
+    revision = old.json("put", "a", "1")["revision"]
+    new = make_cluster(1)
+    new.json("restore", back_up(old))
+    etcd = connect(make_front(new))
+    assert etcd.call("KV/Range", key=b"a").kvs[0].value == b"1"
+    assert etcd.refusal("KV/Range", key=b"a", revision=revision) == COMPACTED
+    last = next(etcd.watch(key=b"a", start_revision=revision + 1))
+    assert last.canceled and last.compact_revision > revision and not last.events
+
+
+def test_without_a_majority_only_local_reads_are_answered(cluster, make_front, connect):
+    etcd = connect(make_front(cluster, "--timeout", "1s"))
+    etcd.call("KV/Put", key=b"a", value=b"1")
+    strict = etcd.open("Watch/Watch", hasleader="true")
+    strict.send(create_request={"key": b"a"})
+    assert next(strict).created
+    cluster.wait_same_heads()
+    cluster.kill(cluster.nodes[1:])
+    with pytest.raises(grpc.RpcError) as raised:
+        next(strict)
+    assert error_text(raised.value) == NO_LEADER
+    assert etcd.call("KV/Range", key=b"a", serializable=True).kvs[0].value == b"1"
+    assert etcd.call("Maintenance/Status").leader == 0
+    assert etcd.refusal("KV/Range", key=b"a").startswith("UNAVAILABLE")
+
+
+def test_a_new_watch_ends_no_other_while_the_cluster_is_away(make_cluster, make_front, connect):
+    cluster = make_cluster(1).start()
+    etcd = connect(make_front(cluster, "--timeout", "1s"))
+    stream = etcd.watch(key=b"a", prev_kv=True)
+    etcd.call("KV/Put", key=b"a", value=b"1")
+    stream.events(1)
+    cluster.kill()
+    stream.send(create_request={"key": b"b"})
+    for _ in range(2):
+        assert etcd.refusal("KV/Range", key=b"a").startswith("UNAVAILABLE")
+    cluster.start()
+    assert next(stream).created
+    cluster.json("put", "a", "2")
+    assert stream.events(1)[0].prev_kv.value == b"1"
+
+
+def test_a_front_keeps_no_revision_of_a_wiped_cluster(make_cluster, make_front, connect):
+    cluster = make_cluster(1).start()
+    front = make_front(cluster)
+    etcd = connect(front)
+    etcd.call("KV/Put", key=b"a")
+    cluster.kill()
+    shutil.rmtree(cluster.data_dir)
+    cluster.start()
+    front.wait_healthy()
+    assert etcd.call("KV/Range", key=b"a").header.revision == 1
+
+
+def test_a_renewal_tells_the_time_of_the_lease_that_has_the_id_now(front, connect):
+    etcd = connect(front)
+    renewals = etcd.open("Lease/LeaseKeepAlive")
+    for ttl in (600, 60):
+        etcd.call("Lease/LeaseGrant", ID=77, TTL=ttl)
+        renewals.send(ID=77)
+        assert ttl == next(renewals).TTL
+        etcd.call("Lease/LeaseRevoke", ID=77)
+
+
+def test_a_user_who_takes_the_id_of_an_ended_lease_stops_no_renewals(connect_as):
+    alice, bob = connect_as("alice"), connect_as("bob")
+    ended, kept = (alice.call("Lease/LeaseGrant", TTL=600).ID for _ in range(2))
+    alice.call("Lease/LeaseRevoke", ID=ended)
+    try:
+        bob.call("Lease/LeaseGrant", ID=ended, TTL=600)
+    except grpc.RpcError as error:
+        assert "lease already exists" in error_text(error)
+    renewals = alice.open("Lease/LeaseKeepAlive")
+    renewals.send(ID=ended)
+    renewals.send(ID=kept)
+    assert [next(renewals).TTL for _ in range(2)] == [0, 600]
+
+
+def test_a_client_with_all_the_watches_it_gets_leaves_room_for_others(front, connect):
+    greedy, other = connect(front), connect(front)
+    other.call("KV/Put", key=b"a", value=b"v" * 30_000)
+    streams = [greedy.open("Watch/Watch") for _ in range(8)] * 25
+    answers = []
+    while not any(answer.canceled for answer in answers):
+        for stream in streams:
+            stream.send(create_request={"key": b"w" * 4096})
+        answers = [next(stream) for stream in streams]
+    assert other.call("KV/Range", key=b"a").count == 1
+    other.watch(key=b"w" * 4096)
+
+
+def test_many_waiting_calls_fail_no_call_of_another_client(make_cluster, make_front, connect):
+    cluster = make_cluster(1).start()
+    front = make_front(cluster, "--timeout", "60s")
+    other = connect(front)
+    watches = other.watch(key=b"a")
+    cluster.node(1).pause()
+    waiting = []
+    for _ in range(5):
+        busy = connect(front)
+        waiting += [busy.begin("KV/Range", key=b"a") for _ in range(1700)]
+        wait_until_taken(busy)
+    put = other.begin("KV/Put", key=b"b")
+    watches.send(create_request={"key": b"c"})
+    wait_until_taken(other)
+    cluster.node(1).resume()
+    for call in waiting:
+        call.exception()
+    assert put.result().header.revision == 2
+    assert next(watches).created

@@ -1,0 +1,14 @@
+"""Gives the tests with outside programs their stores. `scripts/test-etcd` runs them."""
+
+from cluster_fixtures import make_cluster, pytest_runtest_makereport
+from etcd_front import front, make_front
+from etcd_stores import make_store, store
+
+__all__ = [
+    "front",
+    "make_cluster",
+    "make_front",
+    "make_store",
+    "pytest_runtest_makereport",
+    "store",
+]
