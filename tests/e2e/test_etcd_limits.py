@@ -161,6 +161,9 @@ def test_requests_that_never_end_hold_a_bounded_amount(front, connect, keep):
 def test_without_free_descriptors_silent_connections_make_way(front, connect, keep):
     client = connect(front)
     watch = client.watch(key=b"a")
+    # UBSan needs descriptors to check the first virtual call on each type.
+    front.call("kv/put", key=b"a", value=b"0")
+    assert watch.events(1)[0].kv.value == b"0"
     used = max(int(entry.name) for entry in Path(f"/proc/{front.pid}/fd").iterdir())
     resource.prlimit(front.pid, resource.RLIMIT_NOFILE, (used + 20, used + 20))
     for _ in range(100):
