@@ -239,6 +239,7 @@ Report Node::report() const {
   if (storage_) {
     report.log = storage_->log_report();
     report.block_bytes = storage_->block_bytes();
+    report.derives_history = storage_->derives_history();
     report.first_block = storage_->snapshots().first_block();
     report.history_bytes = storage_->snapshots().history_bytes();
   }

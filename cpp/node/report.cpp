@@ -160,6 +160,7 @@ std::string status_json(const Report& report) {
   json["repairing"] = status.repairing;
   json["repair_reason"] = status.repair_reason;
   json["damage"] = report.damage;
+  json["derives_history"] = report.derives_history;
   json["disk_full"] = status.disk_full;
   json["lost_writes"] = nullptr;
   if (const Height through = report.lost_writes.through; through > Height(0)) {

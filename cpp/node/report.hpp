@@ -46,6 +46,7 @@ struct Report {
   engine::Status status;
   std::string damage;  // found on disk and not repaired yet
   LostWrites lost_writes;
+  bool derives_history = false;
   Counters counters;
   LogReport log;
   Height first_block;                              // on disk; 0 while the directory is read again

@@ -454,6 +454,15 @@ class Cluster:
             self._ports.close()
 
 
+def strace(node: Node, fault: str, log: Path, file: str = "") -> list[str]:
+    """A wrapper that makes system calls of the daemon fail or wait; see strace(1), -e inject.
+
+    Only those on one `file` of its directory, if given.
+    """
+    only = ["-P", str(node.directory / file)] if file else []
+    return ["strace", "-D", "-f", "-qq", "-o", str(log), *only, "-e", f"inject={fault}"]
+
+
 def wait_log(node: Node, pattern: str, timeout: float = 15.0) -> re.Match[str]:
     """Waits until the node has written something that matches."""
     return wait_until(

@@ -1,14 +1,20 @@
 """Outcomes and the history of keys, also after everything that can happen to a node."""
 
+import contextlib
+import os
 import random
+import re
 import shutil
+import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from pathlib import Path
 
 import pytest
 
 import paxledger
+from cluster import strace
 from paxledger import op
 from waiting import scaled, wait_until
 
@@ -106,7 +112,14 @@ class Writer:
         return found, True
 
     def check(self, node):
-        assert self.history(node) == (self.changes, True)
+        """A node that derives its history may refuse for a while, but gives no wrong answer."""
+
+        def answer():
+            with contextlib.suppress(paxledger.Repairing):
+                return self.history(node)
+            return None
+
+        assert wait_until("the node tells its history", answer) == (self.changes, True)
         assert self.history(node, key="b/2") == ([c for c in self.changes if c[1] == "b/2"], True)
 
 
@@ -144,6 +157,33 @@ def test_history_survives_crashes_and_is_derived_again_after_damage(make_cluster
             writer.check(2)
             wait_snapshot(writer, node)
     assert cluster.json("verify", "--outcomes")["ok"]
+
+
+def test_other_nodes_answer_while_one_derives_its_history(make_cluster, tmp_path):
+    cluster = make_cluster(settings=SNAPSHOTS).start()
+    writer, node = Writer(cluster), cluster.node(1)
+    with writer.db as db:
+        wait_snapshot(writer, node)
+        node.kill()
+        shutil.rmtree(node.directory / "history")
+        first = f"history/{1:020}.history.new"
+        node.start(wrapper=strace(node, "openat:delay_enter=600s", tmp_path / "strace.log", first))
+        node.wait_ready()
+        process = Path(f"/proc/{node.process.pid}/status").read_text()
+        tracer = int(re.search(r"TracerPid:\s*([1-9]\d*)", process)[1])
+        try:
+            node.wait_status("derives its history", lambda status: status["derives_history"])
+            assert node.metric("derives_history") == 1
+            writer.write(3)
+            with pytest.raises(paxledger.Repairing):
+                writer.history(1)
+            assert next(db.history(prefix="", node=1, after=writer.changes[0][0] - 1))
+            with paxledger.Client([each.endpoint for each in cluster.nodes]) as other:
+                assert len(list(other.history(prefix=""))) == len(writer.changes)
+        finally:
+            os.kill(tracer, signal.SIGKILL)  # which ends the delay
+        node.wait_status("has its history", lambda status: not status["derives_history"])
+        assert writer.history(1) == (writer.changes, True)
 
 
 def test_what_is_pruned_is_never_left_out_silently(make_cluster):
