@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import COMMAND, Cluster, Node, wait_log
+from cluster import COMMAND, Cluster, Node, strace, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, check_kept
 from namespaces import require_namespaces
@@ -21,15 +21,6 @@ from waiting import scaled, wait_until
 REFUSED = 65
 UNAVAILABLE = 69
 DISK_FAILED = 74
-
-
-def strace(node: Node, fault: str, log: Path, file: str = "") -> list[str]:
-    """A wrapper that makes system calls of the daemon fail; see strace(1), -e inject.
-
-    Only those on one `file` of its directory, if given.
-    """
-    only = ["-P", str(node.directory / file)] if file else []
-    return ["strace", "-D", "-f", "-qq", "-o", str(log), *only, "-e", f"inject={fault}"]
 
 
 def test_a_failing_disk_ends_the_node_with_clear_words_and_not_the_cluster(
@@ -158,7 +149,7 @@ def small_disk(tmp_path: Path) -> Iterator[SmallDisk]:
 
 
 def test_a_node_with_a_full_disk_serves_on_and_recovers_by_itself(
-    make_cluster: MakeCluster, small_disk: SmallDisk
+    make_cluster: MakeCluster, small_disk: SmallDisk, make_front
 ) -> None:
     cluster = make_cluster()
     node = cluster.node(3)
@@ -178,6 +169,10 @@ def test_a_node_with_a_full_disk_serves_on_and_recovers_by_itself(
         load.wait_progress(50)
         cluster.wait_serving([node])
         assert cluster.leader() is not node, "a node with room leads"
+        node.wait_status("has no room", lambda status: status["disk_full"])
+        front = make_front(cluster, "--endpoints", node.endpoint, wait=False)
+        said = wait_until("the front answers", lambda: front.call("maintenance/status"))
+        assert "errors" not in said, "a majority has room"
         node.kill()
         node.start(wrapper=small_disk.inside)
         cluster.wait_serving([node])
@@ -266,7 +261,7 @@ def test_commands_that_only_read_need_no_writable_disk(
 
 
 def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
-    make_cluster: MakeCluster, small_disk: SmallDisk
+    make_cluster: MakeCluster, small_disk: SmallDisk, make_front
 ) -> None:
     cluster = make_cluster()
     for node in cluster.nodes:
@@ -290,9 +285,12 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     wait_until("writes are refused after a restart, too", refused)
     assert client.get(b"k").value == b"v"
     assert "are full" in cluster.command("backup", cluster.root / "backup", "--timeout=2s").stderr
+    front = make_front(cluster, wait=False)
+    wait_until("a front tells", lambda: "NOSPACE" in front.http("/health")[1])
 
     small_disk.grow()
     wait_until("writes succeed once there is room", lambda: client.put(b"k", b"new").ok)
+    front.wait_healthy()
     cluster.wait_same_heads()
     cluster.stop()
 

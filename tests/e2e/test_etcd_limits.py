@@ -115,6 +115,18 @@ def test_a_client_that_asks_for_gigabytes_and_reads_nothing(front, connect, keep
     assert_peak_below(front, 1024 * MIB)
 
 
+def test_a_client_with_many_large_ranges_leaves_memory_for_those_of_others(front, connect, keep):
+    for number in range(8):
+        front.call("kv/put", key=b"k/%d" % number, value=bytes(MIB))
+    rude, client = Rude(front), connect(front)
+    everything = {"key": b"k/", "range_end": b"k0"}
+    request = rpc_pb2.RangeRequest(**everything)
+    keep(rude.socket).sendall(b"".join(rude.call("KV/Range", request) for _ in range(300)))
+    for _ in range(3):
+        assert len(client.call("KV/Range", **everything).kvs) == 8
+    assert_peak_below(front, 1024 * MIB)
+
+
 def test_watches_that_are_not_read_hold_little_and_delay_no_other(front, connect, keep):
     rude = Rude(front)
     request = rpc_pb2.WatchRequest(create_request={"key": b"a"})

@@ -77,7 +77,7 @@ def test_a_follower_with_little_memory_limits_the_data(make_cluster, value_bytes
     assert client.put(b"new", bytes(200_000)).ok
 
 
-def test_data_above_the_limit_opens_and_shrinks(make_cluster):
+def test_data_above_the_limit_opens_and_shrinks(make_cluster, make_front):
     cluster = make_cluster(1).start()
     client = cluster.client()
     for key in (b"a", b"b", b"c"):
@@ -89,9 +89,12 @@ def test_data_above_the_limit_opens_and_shrinks(make_cluster):
     refused = cluster.command("put", "d", "1")
     assert refused.returncode != 0
     assert "the data has reached its limit" in refused.stderr
+    front = make_front(cluster, wait=False)
+    wait_until("a front tells", lambda: "NOSPACE" in front.http("/health")[1])
     assert client.put(b"a", b"smaller").ok
     assert client.remove(b"b").ok
     assert cluster.command("put", "d", "1").returncode == 0
+    front.wait_healthy()
 
 
 def loop_seconds(node):

@@ -42,6 +42,9 @@ class Account {
   void drop_call() { drop(&Usage::calls, 1); }
   void drop_request_bytes(std::size_t count) { drop(&Usage::request_bytes, count); }
 
+  // Also after the connection.
+  [[nodiscard]] std::size_t& collected_bytes() { return collected_bytes_; }
+
   // Replaces the amount `charged` by `wanted`.
   void set_unread(std::size_t& charged, std::size_t wanted, Instant now) {
     if (!is_lagging()) lagging_since_ = now;
@@ -77,6 +80,7 @@ class Account {
   std::shared_ptr<Usage> total_;
   const ServerLimits& limits_;
   Instant lagging_since_;
+  std::size_t collected_bytes_ = 0;
 };
 
 }  // namespace paxledger::etcd

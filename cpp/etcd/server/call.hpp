@@ -46,6 +46,8 @@ class Call {
   // them, and for a closed call.
   [[nodiscard]] virtual bool keep_bytes(std::size_t count) = 0;
   virtual void drop_bytes(std::size_t count) = 0;
+  // The service's count of what it collects for all calls of the connection. Lives as long as this.
+  [[nodiscard]] virtual std::size_t& collected_bytes() = 0;
 };
 
 // The service's side of a streaming call.

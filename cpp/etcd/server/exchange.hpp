@@ -36,6 +36,7 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
     return is_open_ && account_->add_kept_bytes(count);
   }
   void drop_bytes(std::size_t count) override { account_->drop_kept_bytes(count); }
+  [[nodiscard]] std::size_t& collected_bytes() override { return account_->collected_bytes(); }
 
   // For the protocol.
   void receive(std::string_view bytes);

@@ -4,18 +4,20 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "etcd/server/call.hpp"
+
 namespace paxledger::etcd {
 
 class Memory {
  public:
   static constexpr std::size_t kBytes = std::size_t{512} << 20;
-  // So that one reply leaves room for others.
-  static constexpr std::size_t kShareBytesMax = kBytes / 2;
+  // So that one client leaves room for others.
+  static constexpr std::size_t kConnectionBytesMax = kBytes / 2;
 
-  // What one call or watch holds.
+  // What one call or watch holds. The call must outlive it.
   class Share {
    public:
-    explicit Share(Memory& memory) : memory_(&memory) {}
+    Share(Memory& memory, Call& call) : memory_(&memory), connection_(&call.collected_bytes()) {}
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
     ~Share() { shrink_to(0); }
@@ -24,19 +26,23 @@ class Memory {
     [[nodiscard]] bool grow(std::size_t bytes) {
       constexpr std::size_t kSmall = std::size_t{1} << 20;
       const std::size_t total = bytes_ + bytes <= kSmall ? kBytes : kBytes - kBytes / 8;
-      if (bytes_ + bytes > kShareBytesMax || memory_->used_ + bytes > total) return false;
+      if (*connection_ + bytes > kConnectionBytesMax || memory_->used_ + bytes > total)
+        return false;
       bytes_ += bytes;
+      *connection_ += bytes;
       memory_->used_ += bytes;
       return true;
     }
     void shrink_to(std::size_t bytes) {
       const std::size_t freed = bytes_ - std::min(bytes, bytes_);
       bytes_ -= freed;
+      *connection_ -= freed;
       memory_->used_ -= freed;
     }
 
    private:
     Memory* memory_;
+    std::size_t* connection_;
     std::size_t bytes_ = 0;
   };
 

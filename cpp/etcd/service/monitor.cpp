@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <sstream>
+#include <vector>
 
 #include "client/background.hpp"
 #include "ledger/block.hpp"
@@ -19,6 +20,17 @@ std::uint64_t term_of(const std::string& ballot) {
   return ((std::max<std::uint64_t>(epoch, 1) - 1) << 32) + round;
 }
 
+// Whether the cluster refuses writes for lack of room. It does without a minority of the disks.
+bool is_full(const nlohmann::json& status) {
+  const auto voters = status.value("voters", std::vector<std::uint32_t>());
+  const auto is_full_voter = [&voters](const nlohmann::json& node) {
+    return node.value("disk_full", false) && std::ranges::count(voters, node.value("node", 0U)) > 0;
+  };
+  const auto peers = status.value("peers", nlohmann::json::array());
+  const auto full = std::ranges::count_if(peers, is_full_voter) + (is_full_voter(status) ? 1 : 0);
+  return status.value("data_full", false) || (full > 0 && 2 * full >= std::ssize(voters));
+}
+
 }  // namespace
 
 Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
@@ -32,8 +44,7 @@ Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
   if (!outcome.ok() || !status.is_object()) co_return false;
   facts_ = {std::max(facts_.height, status.value("height", std::uint64_t{0})),
             status.value("data_bytes", std::int64_t{0}),
-            status.value("data_bytes_max", std::int64_t{0}),
-            status.value("data_full", false) || status.value("disk_full", false)};
+            status.value("data_bytes_max", std::int64_t{0}), is_full(status)};
   std::uint64_t& term = backend_->identity.raft_term;
   term = std::max(term, term_of(status.value("ballot", "")));
   backend_->identity.cluster_id = ledger::cluster_id(status.value("cluster", "")).value();

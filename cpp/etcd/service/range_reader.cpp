@@ -8,14 +8,15 @@
 
 namespace paxledger::etcd {
 
-RangeReader::RangeReader(Backend& backend, const kv::Step& get, const ViewOptions& options)
+RangeReader::RangeReader(Backend& backend, Call& call, const kv::Step& get,
+                         const ViewOptions& options)
     : backend_(&backend),
       get_(get),
       rest_(get.keys.range()),
       is_one_key_(!get.keys.to),
       scanned_{options.is_local, options.revision, true},
       revision_(options.revision),
-      share_(backend.memory()) {
+      share_(backend.memory(), call) {
   get_.keys = {};
   if (is_one_key_) get_.limit = kv::kNoLimit;
 }

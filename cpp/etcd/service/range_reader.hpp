@@ -18,7 +18,7 @@ namespace paxledger::etcd {
 class RangeReader {
  public:
   // `get`: a step that counts. `options.revision` must not be in the future.
-  RangeReader(Backend& backend, const kv::Step& get, const ViewOptions& options);
+  RangeReader(Backend& backend, Call& call, const kv::Step& get, const ViewOptions& options);
 
   // Perhaps none. All pages together may have more than the limit. Precondition: !has_ended().
   Async<Result<std::vector<KeyValue>>> next();

@@ -14,8 +14,8 @@ namespace paxledger::etcd {
 // What a unary call works with.
 struct Context {
   Backend& backend;
-  const Call& call;
-  Memory::Share share{backend.memory()};
+  Call& call;
+  Memory::Share share{backend.memory(), call};
 };
 
 // Nodes read in the order of the keys. This applies the other orders, the filters and the limit.

@@ -28,7 +28,7 @@ Watcher::Watcher(const Home& home, std::int64_t id, const WatchCreateRequest& re
       fragments_(request.fragment),
       notifies_(request.progress_notify),
       next_{start_ == Revision(0) ? present.revision.next() : start_, {}},
-      share_(home.backend.memory()) {}
+      share_(home.backend.memory(), home.call) {}
 
 Watcher::~Watcher() {
   if (handle_) home_->feed.leave(*handle_);
