@@ -104,6 +104,8 @@ def test_old_commands_for_keys_do_what_they_did(make_cluster):
     assert not warnings_of(shell(cluster.root, "paxledger put del cas && paxledger put b chain"))
     for wrong in ("a 2", "a x 4", "a '' 4", "a 2 4 5", "a 2 4 --deadline soon"):
         shell(cluster.root, f"paxledger cas {wrong}", USAGE)
+    for words in ("get a --deadline", "up --rejoin"):
+        assert words.split()[-1] in shell(cluster.root, f"paxledger {words}", USAGE).stderr
     assert warnings_of(cluster.command("del", "del")) == [("del", "delete")]
     cluster.wait_same_heads()
     cluster.node(3).stop()

@@ -116,12 +116,19 @@ void rewrite_tampering(std::vector<std::string>& arguments, const Words& words) 
   kinds->replace(begin + at, kOld.size(), "forgery");
 }
 
+// The group that hides an option from the help also takes its name out of the error for a missing
+// value.
+std::string group_of(std::string_view option, const CommonOptions& common) {
+  return !common.arguments.empty() && common.arguments.back() == option ? "Options" : "";
+}
+
 // Commands that had --timeout too keep that apart from the deadline.
 std::shared_ptr<const Duration> add_old_deadline(CommandLine& line, CommonOptions& common,
                                                  const std::string& command) {
   const auto deadline = std::make_shared<Duration>(0);
   const bool is_apart = command == "status" || command == "queue" || command == "kv";
-  const CLI::Option* const option = add_duration(line.app, "--deadline", *deadline, "")->group("");
+  const CLI::Option* const option =
+      add_duration(line.app, "--deadline", *deadline, "")->group(group_of("--deadline", common));
   line.app.callback([&common, deadline, is_apart, option] {
     if (option->empty()) return;
     warn_of_old("--deadline", "--timeout");
@@ -131,13 +138,13 @@ std::shared_ptr<const Duration> add_old_deadline(CommandLine& line, CommonOption
 }
 
 // `up` lets a node without data fetch the history by itself.
-void add_old_rejoin(CommandLine& line) {
+void add_old_rejoin(CommandLine& line, const CommonOptions& common) {
   const auto warn = [](const std::vector<std::uint32_t>&) { warn_of_old("up --rejoin", "up"); };
   line.app.get_subcommand("up")
       ->add_option_function<std::vector<std::uint32_t>>("--rejoin", warn)
       ->delimiter(',')
       ->allow_extra_args(false)
-      ->group("");
+      ->group(group_of("--rejoin", common));
 }
 
 // Sizes such as 1.5KiB.
@@ -162,7 +169,7 @@ void accept_old_names(CommandLine& line, CommonOptions& common) {
     common.amend = add_old_done;
   }
   if (command == "up") {
-    add_old_rejoin(line);
+    add_old_rejoin(line, common);
   } else if (command == "status") {
     common.amend = add_old_status_fields;
   } else if (command == "del") {
