@@ -184,8 +184,9 @@ def resident_bytes(node: Node) -> int:
     """Without ThreadSanitizer's shadow, which takes four bytes for each one of the node."""
     shadow = range(0x0100_0000_0000, 0x4000_0000_0000)
     smaps = Path(f"/proc/{node.pid}/smaps").read_text(encoding="utf-8")
-    mappings = re.findall(r"^(\w+)-\w+ .*?^Rss: +(\d+) kB", smaps, re.MULTILINE | re.DOTALL)
-    return sum(int(size) << 10 for start, size in mappings if int(start, 16) not in shadow)
+    # The kernel lists a mapping again each time that it grows while it is read.
+    sizes = dict(re.findall(r"^(\w+)-\w+ .*?^Rss: +(\d+) kB", smaps, re.MULTILINE | re.DOTALL))
+    return sum(int(size) << 10 for start, size in sizes.items() if int(start, 16) not in shadow)
 
 
 @pytest.mark.parametrize("door", ["client", "peer"])
