@@ -75,7 +75,7 @@ def test_a_restore_counts_as_a_compaction(make_cluster, make_front, connect):
 
 
 def test_without_a_majority_only_local_reads_are_answered(cluster, make_front, connect):
-    etcd = connect(make_front(cluster, "--timeout", f"{scaled(2):g}s"))
+    etcd = connect(make_front(cluster, "--timeout", f"{scaled(1):g}s"))
     etcd.call("KV/Put", key=b"a", value=b"1")
     strict = etcd.open("Watch/Watch", hasleader="true")
     strict.send(create_request={"key": b"a"})
@@ -92,7 +92,7 @@ def test_without_a_majority_only_local_reads_are_answered(cluster, make_front, c
 
 def test_a_new_watch_ends_no_other_while_the_cluster_is_away(make_cluster, make_front, connect):
     cluster = make_cluster(1).start()
-    etcd = connect(make_front(cluster, "--timeout", f"{scaled(2):g}s"))
+    etcd = connect(make_front(cluster, "--timeout", f"{scaled(1):g}s"))
     stream = etcd.watch(key=b"a", prev_kv=True)
     etcd.call("KV/Put", key=b"a", value=b"1")
     stream.events(1)
