@@ -20,7 +20,7 @@ std::uint64_t term_of(const std::string& ballot) {
   return ((std::max<std::uint64_t>(epoch, 1) - 1) << 32) + round;
 }
 
-// Whether the cluster refuses writes for lack of room. It does without a minority of the disks.
+// Whether the cluster refuses writes for lack of room. Full disks of a minority do not count.
 bool is_full(const nlohmann::json& status) {
   const auto voters = status.value("voters", std::vector<std::uint32_t>());
   const auto is_full_voter = [&voters](const nlohmann::json& node) {
