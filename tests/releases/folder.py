@@ -22,7 +22,7 @@ class Folder:
         self._ports = PortBlock()
 
     def use_free_ports(self) -> None:
-        """Rewrites the ports in cluster.yaml and in the credentials."""
+        """Rewrites the ports in cluster.yaml, in its copies and in the credentials."""
         replaced: dict[str, str] = {}
 
         def replace(found: re.Match[str]) -> str:
@@ -30,7 +30,8 @@ class Folder:
                 replaced[found[0]] = f"127.0.0.1:{self._ports.take()}"
             return replaced[found[0]]
 
-        for file in [*self.path.glob("cluster.yaml"), *self.path.glob("*.credentials")]:
+        patterns = ("cluster.yaml", "data/*.yaml", "*.credentials")
+        for file in (file for pattern in patterns for file in self.path.glob(pattern)):
             file.write_text(re.sub(r"127\.0\.0\.1:\d+", replace, file.read_text()))
 
     def run(self, *arguments: object) -> subprocess.CompletedProcess[str]:
@@ -43,11 +44,14 @@ class Folder:
             timeout=scaled(120),
         )
 
-    def json(self, *arguments: object) -> Any:
-        """The output of a command that must succeed."""
+    def output(self, *arguments: object, code: int = 0) -> str:
+        """The JSON text of a command that must end with `code`."""
         done = self.run(*arguments, "-o", "json", "--timeout", f"{scaled(20):.0f}s")
-        assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
-        return json.loads(done.stdout)
+        assert done.returncode == code, f"{arguments}: {done.stdout}{done.stderr}"
+        return done.stdout
+
+    def json(self, *arguments: object, code: int = 0) -> Any:
+        return json.loads(self.output(*arguments, code=code))
 
     def close(self) -> None:
         if any(self.path.glob("data/*.pid")) and self.run("down").returncode != 0:

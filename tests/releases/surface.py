@@ -6,26 +6,61 @@ import inspect
 import json
 import re
 import subprocess
+import sys
 import tempfile
 import urllib.request
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+import cpp_surface
 from cluster import BIN_DIR
+from etcd_front import FRONT
 from folder import Folder
 from waiting import scaled
 
 Facts = dict[str, list[str]]
 
-MODULES = ["paxledger", "paxledger.aio", "paxledger.lab", "paxledger.sim", "paxledger.audit"]
+MODULES = ["paxledger", *(f"paxledger.{name}" for name in "aio audit errors lab op sim".split())]
+NOT_PROMISED = re.compile(
+    # Constructors that only the library calls, and other inner parts without an underscore.
+    r"paxledger\.(Async)?(Election|Lease|Lock|Message|Subscription|Topic|Transaction|Watch)[( ]"
+    r"|paxledger\.op\.(Condition|Operation)[.( ]|paxledger\.errors\.error_of"
+    r"|paxledger_(dropped|malformed)_messages_total\{"  # present only after such a message
+)
 SPECIAL_METHODS = "getitem setitem delitem contains iter len add enter aenter".split()
 # Their JSON is recorded, in this order.
 COMMANDS = [
     "up", "put k v", "get k", "scan", "status", "queue", "log", "verify", "export history",
-    "member list", "backup backup", "fault list", "delete k", "down",
+    "member list", "backup backup", "fault list", "delete k",
+    "lease grant 1h", "put t v --lease LEASE", "get t", "lease renew LEASE", "lease list",
+    "txn txn.json --receipt receipt", "member keys", "verify receipt --keys cluster.pub",
+    "verify backup --keys cluster.pub", "leader l", "import keys.jsonl",
+    "get k --revision REVISION", "history --prefix t",
+    "watch t --after WRITTEN --previous --limit 1",
+    "lease revoke LEASE", "delete --prefix t", "scan --count", "log --from 1 --to HEIGHT",
+    "publish o m", "subscribe o --group g --limit 1", "topic o --keep 9", "down",
 ]  # fmt: skip
+# Words of those commands that are replaced by a field of an earlier answer.
+PLACEHOLDERS = {
+    "LEASE": ("lease grant 1h", "lease"),
+    "REVISION": ("put k v", "revision"),
+    "WRITTEN": ("put t v --lease LEASE", "revision"),
+    "HEIGHT": ("scan --count", "height"),
+}
+TRANSACTION = {
+    "when": [{"key": "t", "value": "v"}],
+    "then": [
+        {"op": "put", "key": "t", "value": "w", "previous": True},
+        {"op": "put", "key": "l#lock/", "value": "holder", "numbered": True, "ttl_ms": 3_600_000},
+        {"op": "delete", "key": "k"},
+        {"op": "scan", "prefix": "t"},
+        {"op": "transaction", "then": [{"op": "get", "key": "t"}]},
+    ],
+}
 ROUTES = ["/livez", "/readyz", "/status", "/metrics"]
+FRONT_ROUTES = ["/version", "/health", "/livez", "/readyz"]
+OWN_PROGRAMS = [("etcd",), ("notebooks",)]  # commands without the common flags
 DEPENDS_ON_TRAFFIC = ("sent", "replies", "dropped", "malformed")
 
 # ---- Python
@@ -95,8 +130,10 @@ def help_facts(
 ) -> Iterator[str]:
     name = " ".join([program, *path])
     yield name
+    if path == ("etcd",) and not FRONT.exists():
+        return
     sections = help_sections(program, path)
-    flags = list(inherited)
+    flags = [] if path in OWN_PROGRAMS else list(inherited)
     for names, rest in re.findall(r"^  (-\S+)(.*)", sections.get("options", ""), re.M):
         choices = re.match(r" \S*:\{(.*?)\}", rest)
         for flag in re.sub(r"\{.*?\}", "", names).split(","):
@@ -109,11 +146,21 @@ def help_facts(
         yield from help_facts(program, (*path, command), [f for f in flags if f != "--version"])
 
 
+def command_facts() -> Iterator[str]:
+    yield from help_facts("paxledger")
+    yield from help_facts("paxledgerd")
+    if FRONT.exists():
+        yield from help_facts(FRONT.name)
+    notebooks = [sys.executable, "-m", "paxledger", "notebooks", "--help"]
+    usage = subprocess.check_output(notebooks, text=True)
+    yield from (f"paxledger notebooks {flag}" for flag in re.findall(r"--\w[\w-]*", usage))
+
+
 def yaml_facts(folder: Folder) -> Iterator[str]:
     """The error about an unknown key lists the known ones."""
     nodes = "nodes: [{id: 1, peer: 127.0.0.1:1, client: 127.0.0.1:2, http: 127.0.0.1:3%s}]"
     probes = {"": nodes % "" + "\nzzzzzz: 1", "nodes.": nodes % ", zzzzzz: 1"}
-    for section in ("timing", "limits", "ledger"):
+    for section in ("timing", "limits", "ledger", "etcd"):
         probes[f"{section}."] = nodes % "" + f"\n{section}: {{zzzzzz: 1}}"
     for prefix, text in probes.items():
         (folder.path / "probe.yaml").write_text(f"cluster: probe\n{text}\n")
@@ -133,13 +180,18 @@ def fields(value: Any, path: str) -> Iterator[str]:
             yield from fields(inner, f"{path}[]")
 
 
-def http_facts(address: str) -> Facts:
+def fetch(address: str, routes: Sequence[str]) -> dict[str, str]:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     pages = {}
-    for route in ROUTES:
+    for route in routes:
         url = f"http://{address}{route}"
         with contextlib.suppress(OSError), opener.open(url, timeout=scaled(10)) as answer:
             pages[route] = answer.read().decode()
+    return pages
+
+
+def http_facts(address: str) -> Facts:
+    pages = fetch(address, ROUTES)
     metrics = pages.get("/metrics", "")
     labels = re.findall(r"^(\w+)\{(.*)\}", metrics, re.M)
     return {
@@ -150,22 +202,44 @@ def http_facts(address: str) -> Facts:
     }
 
 
-def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
+def configure(folder: Folder) -> dict[str, Any]:
+    """Writes the files that the commands read. Returns the addresses of node 1."""
     doors = ("peer", "client", "http")
     nodes = [
         {"id": node} | {door: f"127.0.0.1:{node}{at}" for at, door in enumerate(doors)}
         for node in (1, 2, 3)
     ]
+    if FRONT.exists():
+        nodes[0]["etcd"] = "127.0.0.1:1"
     file = folder.path / "cluster.yaml"
     file.write_text(json.dumps({"cluster": "surface", "fault_injection": True, "nodes": nodes}))
     folder.use_free_ports()
-    http = json.loads(file.read_text())["nodes"][0]["http"]
+    (folder.path / "txn.json").write_text(json.dumps(TRANSACTION))
+    (folder.path / "keys.jsonl").write_text('{"key": "t2", "value": "v"}\n')
+    return json.loads(file.read_text())["nodes"][0]
+
+
+def words_of(command: str, answers: dict[str, Any]) -> list[object]:
+    if command == "log":  # which blocks are the last ten depends on elections
+        return ["log", "--from", 1, "--to", answers["scan"]["height"]]
+    known = {word: answers[of][name] for word, (of, name) in PLACEHOLDERS.items() if of in answers}
+    return [known.get(word, word) for word in command.split()]
+
+
+def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
+    node = configure(folder)
     facts: Facts = {"json": []}
+    answers: dict[str, Any] = {}
     for command in commands:
-        facts["json"] += fields(folder.json(*command.split()), f"{command}: ")
+        answers[command] = folder.json(*words_of(command, answers))
+        facts["json"] += fields(answers[command], f"{command}: ")
+        if command == "member keys":
+            (folder.path / "cluster.pub").write_text(folder.run("member", "keys").stdout)
         if command == "scan":
             folder.json("fault", "heal")  # waits until all nodes are ready
-            facts |= http_facts(http)
+            facts |= http_facts(node["http"])
+            if "etcd" in node:
+                facts["front routes"] = list(fetch(node["etcd"], FRONT_ROUTES))
     return facts
 
 
@@ -173,12 +247,16 @@ def record(path: Path) -> Facts:
     """The facts of the installed package and the built programs. Runs a cluster in `path`."""
     facts = {
         "python": list(python_facts()),
-        "commands": [*help_facts("paxledger"), *help_facts("paxledgerd")],
+        "commands": list(command_facts()),
+        "cpp": list(cpp_surface.facts()),
     }
     with contextlib.closing(Folder(path)) as folder:
         facts["yaml"] = list(yaml_facts(folder))
         facts |= cluster_facts(folder)
-    return {surface: sorted(set(found)) for surface, found in facts.items()}
+    return {
+        surface: sorted({fact for fact in found if not NOT_PROMISED.match(fact)})
+        for surface, found in facts.items()
+    }
 
 
 def holds(fact: str, facts: Sequence[str]) -> bool:

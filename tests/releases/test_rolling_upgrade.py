@@ -4,58 +4,32 @@ import base64
 import json
 import random
 import shutil
-import subprocess
-from pathlib import Path
 
 import pytest
 
 import paxledger
-from cluster import DAEMON, ROOT, wait_log
+from cluster import DAEMON, wait_log
 from load import Load, check_kept
 from plain_client import TOO_LARGE
+from rolling import (
+    directory_format,
+    newest_version,
+    old_cluster,
+    old_command,
+    programs_of,
+    restart,
+    wait_newest_version,
+)
 from waiting import scaled
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 LARGE = random.Random(1).randbytes(2 << 20)
-# Checkpoints compare the digests of old and new nodes, and a wiped node needs a snapshot.
-SHORT_HISTORY = (
-    "history: 1MiB\nlimits: {log_segment: 4MiB, block_file: 1MiB, checkpoint_bytes: 64KiB}\n"
-)
 
 
 @pytest.fixture(scope="module")
 def old():
-    built = subprocess.run(
-        [ROOT / "scripts/build-release", "a7a69db"], stdout=subprocess.PIPE, text=True, check=True
-    )
-    return Path(built.stdout.strip())
-
-
-def old_cluster(make_cluster, old, **options):
-    cluster = make_cluster(settings=SHORT_HISTORY, **options)
-    for node in cluster.nodes:
-        node.daemon = old / "paxledgerd"
-    return cluster.start()
-
-
-def restart(node, daemon, load, *, kill=False, wipe=False):
-    if kill:
-        node.kill()
-    else:
-        assert node.stop() == 0
-    if wipe:
-        node.wipe()
-    load.wait_progress()
-    node.daemon = daemon
-    node.start().wait_ready()
-    node.wait_status("votes", lambda status: not status["non_voting"])
-    load.wait_progress(500)
-
-
-def old_command(old, cluster, *arguments):
-    command = [old / "paxledger", *map(str, arguments), "-f", cluster.config]
-    return subprocess.run(command, capture_output=True, timeout=scaled(60), check=False)
+    return programs_of("a7a69db")
 
 
 @pytest.mark.parametrize("with_keys", [False, True], ids=["plain", "keys"])
@@ -69,7 +43,8 @@ def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
         assert refused.code == TOO_LARGE
         assert refused.message.endswith("the cluster has 1: node 3 runs an older program")
         status = cluster.command("status").stdout
-        assert "Cluster version 1 of 2: node 3 runs an older program." in status
+        newest = newest_version(one)
+        assert f"Cluster version 1 of {newest}: node 3 runs an older program." in status
         assert [line.split()[-2] for line in status.splitlines()[1:4]].count("0.1.0") == 1
         assert three.metric("malformed_messages_total") == 0
 
@@ -79,8 +54,7 @@ def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
         restart(one, old / "paxledgerd", load, wipe=True)
         restart(one, DAEMON, load)
         restart(two, DAEMON, load, kill=True)
-        for node in cluster.nodes:
-            node.wait_status("has version 2", lambda status: status["versions"]["cluster"] == 2)
+        wait_newest_version(cluster)
         restart(cluster.leader(), DAEMON, load, kill=True, wipe=True)
     assert cluster.client().put(b"large", LARGE).ok
     load.promise.values[b"large"] = LARGE
@@ -92,16 +66,18 @@ def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
 def test_the_old_program_cannot_come_back_once_the_version_has_risen(make_cluster, old):
     cluster = make_cluster().start()
     assert cluster.client().put(b"large", LARGE).ok
+    wait_newest_version(cluster)
     node = cluster.node(3)
+    protocol = f"protocol version {node.status()['peer_protocol']}"
     node.stop()
     node.daemon = old / "paxledgerd"
     assert node.start().wait_exit() == 65
-    assert "format 4" in node.log_text()
+    assert f"format {directory_format(node)}" in node.log_text()
 
     shutil.rmtree(node.directory)  # with an empty disk it starts, but hears nothing
     node.start()
-    wait_log(node, "protocol version 6")
-    wait_log(node, "(?s)protocol version 6.*protocol version 6")
+    wait_log(node, protocol)
+    wait_log(node, f"(?s){protocol}.*{protocol}")
     assert node.status()["height"] == 0
     assert "a program that is too old" in cluster.json("status")["summary"]
     node.stop()
@@ -152,8 +128,7 @@ def test_watches_leases_locks_and_topics_arrive_by_a_rolling_upgrade(make_cluste
         for node in cluster.nodes[:2]:
             revisions.append(db.put("k", "mixed"))
             upgrade(node)
-        for node in cluster.nodes:
-            node.wait_status("has version 2", lambda status: status["versions"]["cluster"] == 2)
+        wait_newest_version(cluster)
 
         with db.lock("l") as lock, db.topic("t").subscribe("group") as subscription:
             revisions.append(db.put("k", "new", ttl=0.1, guard=lock))

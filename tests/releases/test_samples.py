@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+import sample_content
 from folder import Folder
 from paxledger import audit
 
@@ -28,6 +29,15 @@ def check_items(found, expected):
     assert values(found) == values(expected["items"])
     revisions = {as_bytes(item, "key"): item["revision"] for item in expected["items"]}
     assert {as_bytes(item, "key"): item["revision"] for item in found} == revisions
+
+
+def check_scan(folder, expected, *options):
+    found = folder.json("scan", *options)["items"]
+    check_items(found, expected)
+    by_key = {as_bytes(item, "key"): item for item in found}
+    for item in expected["items"]:
+        for name in item.keys() & {"created", "version", "lease"}:
+            assert by_key[as_bytes(item, "key")].get(name) == item[name]
 
 
 def check_users(folder, users):
@@ -77,16 +87,25 @@ def check_cluster(folder, expected):
         expected["items"] = [after_the_upgrade(item) for item in expected["items"]]
     folder.json("up")
     folder.json("fault", "heal")  # waits until every node has every block
-    check_items(folder.json("scan")["items"], expected)
+    check_scan(folder, expected)
     for node in (1, 2, 3):
-        check_items(folder.json("scan", "--node", node)["items"], expected)
+        check_scan(folder, expected, "--node", node)
     (block,) = folder.json(*log)["blocks"]
     assert block["hash"] == expected["head"]
+    if "session" in expected:
+        sample_content.check_session(folder, expected["session"])
+        check_scan(folder, expected)  # nothing ran again
     if "trust_file" in expected:  # the history continues the checkpoint that was kept
         shutil.copy(folder.path / expected["trust_file"], folder.path / "data/client.trust")
-        check_items(folder.json("scan", "--verify")["items"], expected)
+        check_scan(folder, expected, "--verify")
         folder.json("get", "counter", "--verify", "--keys", expected["keys"])
     check_history(folder, expected)
+    if "history" in expected:
+        sample_content.check_changes(folder, expected["history"])
+        sample_content.check_outcomes(folder, expected["history"]["outcomes"])
+    if "leases" in expected:
+        sample_content.check_leases(folder, expected["leases"])
+    sample_content.check_locks_and_topics(folder, expected, restored=False)
     check_it_serves(folder, expected)
 
 
@@ -101,6 +120,11 @@ def check_backup(folder, expected):
         file.write_text(re.sub(r'key: ".{40}"', lambda _: f'key: "{next(keys)}"', file.read_text()))
     folder.json("restore", expected["file"], "--keys", expected["keys"])
     assert values(folder.json("scan")["items"]) == values(expected["items"])  # revisions are new
+    if "ttl_ms" in expected:  # keys with a time to live of their own get it again
+        leases = folder.json("lease", "list", "--full")["leases"]
+        found = {key["key"]: lease["ttl_ms"] for lease in leases for key in lease["keys"]}
+        assert found == expected["ttl_ms"]
+    sample_content.check_locks_and_topics(folder, expected, restored=True)
     check_it_serves(folder, expected)
 
 
@@ -111,7 +135,11 @@ def check_export(folder, expected):
 
 def check_receipt(folder, expected):
     report = folder.json("verify", expected["file"], "--keys", expected["keys"])
-    check_items([report], expected)
+    if "writes" in expected:  # of a transaction
+        for name in ("writes", "revision"):
+            sample_content.check_includes(report[name], expected[name], name)
+    else:
+        check_items([report], expected)
     assert report["height"] == expected["height"]
     file, keys = (str(folder.path / expected[name]) for name in ("file", "keys"))
     assert audit.main([file, "--keys", keys]) == 0

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import cpp_surface
 import old_program_surface
 import old_surface
 import surface
@@ -89,6 +90,18 @@ def test_additions_pass_and_removals_do_not():
         "python: f(a=)",
         "python: f requires [a b]",
         "routes: /livez",
+    ]
+
+
+def test_a_change_of_a_public_cpp_declaration_is_noticed():
+    def facts(members):
+        return {"cpp": list(cpp_surface.declarations(f"struct S {{ {members} }};"))}
+
+    before = facts("int a; void f(int x = 1); private: int b;")
+    assert surface.missing(before, facts("int a; int c; void f(int y = 2, int z = 3);")) == []
+    assert surface.missing(before, facts("int c; int a; void f(int x);")) == [
+        "cpp: S::a at 0",
+        "cpp: S::f(int at 0 is optional)",
     ]
 
 

@@ -1,0 +1,120 @@
+"""Checks the sessions, history, leases, locks and topics of samples from release 0.2.0 on."""
+
+import contextlib
+import json
+import re
+from typing import Any
+
+from folder import Folder
+from plain_client import EXECUTE, Keys, PlainClient
+from waiting import scaled
+
+Object = dict[str, Any]
+LOCK_LOST, TIMEOUT, REFUSED = 3, 5, 6  # exit codes
+HOUR_MS = 3_600_000
+
+
+def check_includes(found: Any, expected: Any, path: str) -> None:
+    """Both are equal, except that objects may have gained members."""
+    if isinstance(expected, dict) and isinstance(found, dict):
+        for name, value in expected.items():
+            check_includes(found.get(name), value, f"{path}.{name}")
+    elif isinstance(expected, list) and isinstance(found, list):
+        assert len(found) == len(expected), f"{path}: {len(found)} items, expected {len(expected)}"
+        for place, value in enumerate(expected):
+            check_includes(found[place], value, f"{path}[{place}]")
+    else:
+        assert found == expected, f"{path}: found {found!r:.200}, expected {expected!r:.200}"
+
+
+def without(item: Object, *names: str) -> Object:
+    return {name: value for name, value in item.items() if name not in names}
+
+
+def check_events(folder: Folder, expected: list[Object], *command: object) -> None:
+    lines = folder.output(*command, "--limit", len(expected)).split("\n")
+    check_includes([json.loads(line) for line in lines if line], expected, str(command))
+
+
+def check_session(folder: Folder, expected: Object) -> None:
+    """Commands that are repeated byte for byte get their first results."""
+    text = (folder.path / expected["file"]).read_text()
+    endpoints = [f"tcp://{each}" for each in re.findall(r"client: \D*(127\.0\.0\.1:\d+)", text)]
+    keys = None
+    if secret := re.search(r'secret: "(.{40})"', text):
+        servers = (key.encode() for key in re.findall(r'key: "(.{40})"', text))
+        keys = Keys(secret[1].encode(), dict(zip(endpoints, servers, strict=True)))
+    with contextlib.closing(PlainClient(endpoints, scaled(20), keys=keys)) as client:
+        for command in expected["commands"]:
+            reply = client.call(EXECUTE, bytes.fromhex(command["bytes"]))
+            result = {"code": reply.code, "revision": reply.revision, "value": reply.value.hex()}
+            check_includes(result, command["result"], command["what"])
+
+
+def check_changes(folder: Folder, expected: Object) -> None:
+    after, changes = expected["after"], expected["changes"]
+    newest = changes[0]["revision"]
+    found = folder.json("history", "--prefix", "", "--after", after, "--revision", newest)
+    check_includes(found["changes"], changes, "history")
+    rising = sorted(changes, key=lambda change: change["revision"])
+    events = [without(change, "time", "user", "height") for change in rising]
+    check_events(folder, events, "watch", "", "--after", after)
+    for change in (change for change in changes if change.get("key") == "user/setting"):
+        old = folder.json("get", change["key"], "--revision", change["revision"])
+        assert old["value"] == change["value"]
+    if after:
+        assert folder.json("history", "counter", code=REFUSED)["error"] == "pruned"
+
+
+def check_outcomes(folder: Folder, expected: list[Object]) -> None:
+    log = folder.json("log", "--from", expected[0]["height"], "--to", expected[-1]["height"])
+    found = [
+        {"height": block["height"], "kind": each["kind"], **each["outcome"]}
+        for block in log["blocks"]
+        for each in block["operations"]
+    ]
+    check_includes(found, expected, "outcomes")
+
+
+def check_leases(folder: Folder, expected: list[Object]) -> None:
+    found = folder.json("lease", "list", "--full")["leases"]
+    check_includes(found, expected, "leases")
+    assert all(lease["ttl_ms"] - lease["left_ms"] < HOUR_MS for lease in found)
+    shared = folder.json("get", "user/service/1")["lease"]
+    folder.json("lease", "renew", shared)
+    folder.json("lease", "revoke", shared)
+    assert folder.json("scan", "user/service/")["items"] == []
+    assert folder.json("lease", "grant", "1h")["lease"] not in [each["lease"] for each in found]
+
+
+def check_lock(folder: Folder, name: str, expected: Object, *, restored: bool) -> None:
+    status = without(expected, "token") if restored else expected  # tokens are revisions
+    check_includes(folder.json("leader", name), status, name)
+    folder.json("lock", name, "--wait", "100ms", code=TIMEOUT)
+    for holder in folder.json("scan", f"{name}#lock/")["items"][: 1 + expected["waiting"]]:
+        assert folder.json("leader", name)["value"] == holder["value"]
+        guarded = ("put", "guarded", "value", "--guard", holder["key"])
+        if not restored:
+            folder.json(*guarded)
+        folder.json("lease", "revoke", holder["lease"])
+        folder.json(*guarded, code=LOCK_LOST)
+    done = folder.run("lock", name, "--", "printenv", "PAXLEDGER_LOCK_TOKEN")
+    assert done.returncode == 0 and int(done.stdout) > expected["token"], done
+
+
+def check_topic(folder: Folder, name: str, expected: Object) -> None:
+    check_includes(folder.json("topic", name), expected["status"], name)
+    for item in folder.json("scan", f"{name}#topic/group/")["items"]:
+        if "#held/" in item["key"]:  # by a member that has crashed
+            folder.json("lease", "revoke", item["lease"])
+    new = {"revision": folder.json("publish", name, "new")["revision"], "value": "new"}
+    check_events(folder, [*expected["messages"], new], "subscribe", name)
+    for group, pending in expected["pending"].items():
+        check_events(folder, [*pending, new], "subscribe", name, "--group", group)
+
+
+def check_locks_and_topics(folder: Folder, expected: Object, *, restored: bool) -> None:
+    for name, lock in expected.get("locks", {}).items():
+        check_lock(folder, name, lock, restored=restored)
+    for name, topic in expected.get("topics", {}).items():
+        check_topic(folder, name, topic)

@@ -1,0 +1,118 @@
+"""Nodes and clients of 327ff43 (0.2.0), built from the history, work with those of today."""
+
+import json
+
+import pytest
+
+import paxledger
+from cluster import DAEMON
+from load import Load, check_kept
+from paxledger import op
+from rolling import (
+    directory_format,
+    newest_version,
+    old_cluster,
+    old_command,
+    programs_of,
+    restart,
+    wait_newest_version,
+)
+from waiting import scaled
+
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+
+RELEASED_VERSION = 2
+
+
+@pytest.fixture(scope="module")
+def old():
+    return programs_of("327ff43")
+
+
+def check_refusal(old, cluster):
+    """A refusal is kept in the signed state, and the released client can still read it."""
+    file = cluster.root / "twice.json"
+    file.write_text(json.dumps({"then": [{"op": "put", "key": "twice", "value": "v"}] * 2}))
+    done = old_command(old, cluster, "txn", file, "--timeout", f"{scaled(20):.0f}s")
+    assert b"the transaction writes the key" in done.stderr, done
+
+
+@pytest.mark.parametrize("with_keys", [False, True], ids=["plain", "keys"])
+def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
+    cluster = old_cluster(make_cluster, old, with_keys=with_keys)
+    wait_newest_version(cluster)
+    one, two, three = cluster.nodes
+    with Load(cluster) as load:
+        restart(one, DAEMON, load)
+        restart(two, DAEMON, load, kill=True, wipe=True)
+        assert cluster.json("status")["cluster_version"] == RELEASED_VERSION
+        assert three.metric("malformed_messages_total") == 0
+
+        restart(two, old / "paxledgerd", load, kill=True)
+        restart(three, DAEMON, load, kill=True)
+        restart(two, old / "paxledgerd", load, wipe=True)
+        restart(two, DAEMON, load)
+        wait_newest_version(cluster)
+        restart(cluster.leader(), DAEMON, load, kill=True, wipe=True)
+    check_kept(cluster, load.promise)
+    assert not any("another state" in node.log_text() for node in cluster.nodes)
+
+
+def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluster, old):
+    cluster = old_cluster(make_cluster, old)
+    wait_newest_version(cluster)
+    with (
+        paxledger.Client(cluster.config, timeout=scaled(20)) as db,
+        db.watch("k", after=0) as watch,
+        db.lock("l", ttl=scaled(60)) as lock,
+        db.topic("t").subscribe("group", ttl=scaled(60)) as subscription,
+    ):
+
+        def use_all():
+            assert db.put("k", "v", guard=lock) == watch.next(scaled(20)).revision
+            published = db.topic("t").publish("m")
+            message = subscription.next(scaled(20))
+            assert message.revision == published
+            message.ack()
+            with pytest.raises(paxledger.Error, match="writes the key"):  # in the signed state
+                db.commit(then=[op.put("twice", "v")] * 2)
+            assert cluster.json("get", "k", "--verify")["value"] == "v"
+
+        for node in cluster.nodes:
+            use_all()
+            assert node.stop() == 0
+            node.daemon = DAEMON
+            node.start().wait_ready()
+        wait_newest_version(cluster)
+        use_all()
+    cluster.verify()
+    assert not any("another state" in node.log_text() for node in cluster.nodes)
+
+
+def test_the_released_node_comes_back_only_to_a_version_that_it_knows(make_cluster, old):
+    cluster = make_cluster().start()
+    wait_newest_version(cluster)
+    node = cluster.node(3)
+    has_risen = newest_version(node) > RELEASED_VERSION
+    assert node.stop() == 0
+    node.daemon = old / "paxledgerd"
+    if has_risen:
+        assert node.start().wait_exit() == 65
+        assert f"format {directory_format(node)}" in node.log_text()
+        node.daemon = DAEMON
+    node.start().wait_ready()
+    cluster.wait_same_heads()
+
+
+def test_the_released_command_line_works_with_a_new_cluster(make_cluster, old):
+    cluster = make_cluster().start()
+    wait_newest_version(cluster)
+    check_refusal(old, cluster)
+    for command in (
+        "put k v --ttl 1h", "scan --verify", "history k", "watch k --after 0 --limit 1",
+        "lease list", "lock l -- true", "publish t m", "subscribe t --group g --limit 1",
+        "status", "log", "verify",
+    ):  # fmt: skip
+        done = old_command(old, cluster, *command.split())
+        assert done.returncode == 0, done
+    assert old_command(old, cluster, "backup", cluster.root / "backup").returncode == 0
