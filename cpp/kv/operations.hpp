@@ -35,7 +35,7 @@
 namespace paxledger::kv {
 
 // The highest cluster version that this program knows (docs/guide/upgrade.md).
-inline constexpr Version kVersionMax{2};
+inline constexpr Version kVersionMax{3};
 inline constexpr std::size_t kFirstVersionValueBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kOwnerBytesMax = 64;
 

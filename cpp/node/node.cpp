@@ -24,6 +24,7 @@ constexpr Duration kStopTimeout = milliseconds(500);
 constexpr Duration kReconnectTime = milliseconds(1000);
 constexpr Duration kSightingsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
+static_assert(wire::peer_protocol_of(kv::kVersionMax) == wire::kPeerProtocolVersion);
 
 spdlog::level::level_enum level_of(engine::Notice::Level level) {
   switch (level) {

@@ -21,13 +21,13 @@
 
 namespace paxledger::wire {
 
-// Nodes read both. They write the newer one once the cluster version has risen, so that programs
-// which know nothing of versions hear nothing more.
+// Nodes read all. They write that of their cluster version, so that programs which do not know this
+// version hear nothing more.
 inline constexpr std::uint64_t kFirstPeerProtocolVersion = 5;
-inline constexpr std::uint64_t kPeerProtocolVersion = 6;
+inline constexpr std::uint64_t kPeerProtocolVersion = 7;
 
 [[nodiscard]] constexpr std::uint64_t peer_protocol_of(Version cluster) {
-  return cluster > kFirstVersion ? kPeerProtocolVersion : kFirstPeerProtocolVersion;
+  return kFirstPeerProtocolVersion + cluster.value() - kFirstVersion.value();
 }
 [[nodiscard]] constexpr bool is_peer_protocol(std::uint64_t version) {
   return version >= kFirstPeerProtocolVersion && version <= kPeerProtocolVersion;

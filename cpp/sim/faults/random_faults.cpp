@@ -152,9 +152,10 @@ void RandomFaults::install(NodeId node, Version program) {
   act_({.kind = FaultKind::install, .node = node, .amount = program.value(), .draw = prng_.next()});
 }
 
-// Nodes go back to the old program at any time, also when that is too late, and with an empty disk.
+// Nodes go back to an old program at any time, also when that is too late, and with an empty disk.
 void RandomFaults::change_programs() {
   const NodeId node = choose_node();
+  const Version old(static_cast<Version::rep>(prng_.between(1, kv::kVersionMax.value() - 1)));
   switch (prng_.below(5)) {
     case 0:
       for (const NodeId each : world_.nodes()) {
@@ -168,17 +169,15 @@ void RandomFaults::change_programs() {
       break;
     case 2:
       if (profile_.faults.disks && prng_.chance(1, 2)) lose_disk(node);
-      install(node, kFirstVersion);
+      install(node, old);
       after_(milliseconds(prng_.between(1, 2000)),
              [this, node] { install(node, kv::kVersionMax); });
       break;
     case 3:
       // Just when the version is about to rise.
-      when(
-          [this, node] {
-            return world_.running(node) && world_.status(node).versions.directory > kFirstVersion;
-          },
-          [this] { install(choose_node(), kFirstVersion); });
+      when([this, node,
+            old] { return world_.running(node) && world_.status(node).versions.directory > old; },
+           [this, old] { install(choose_node(), old); });
       break;
     default:
       if (world_.versions().newest() == kFirstVersion || prng_.chance(1, 4))

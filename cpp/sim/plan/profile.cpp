@@ -224,6 +224,9 @@ Profile Profile::draw(Prng& prng) {
   if (prng.chance(1, 3)) profile.work.tellers = prng.between(2, 4);
   if (prng.chance(1, 3)) profile.work.watchers = prng.between(1, 3);
   if (prng.chance(1, 4)) profile.work.workers = prng.between(5, 8);
+  if (profile.faults.versions && prng.chance(1, 2)) {
+    profile.options.program_version = Version(kv::kVersionMax.value() - 1);
+  }
   return profile;
 }
 

@@ -203,7 +203,7 @@ void World::deliver_together(const std::vector<std::uint64_t>& ids) {
       note_message(Event::Kind::dropped, flight, running(flight.to) ? " (link cut)" : " (down)");
       continue;
     }
-    if (flight.cluster_version > kFirstVersion && program(to) == kFirstVersion) {
+    if (flight.cluster_version > program(to)) {
       note_message(Event::Kind::dropped, flight, " (unknown protocol)");
       continue;
     }

@@ -14,7 +14,7 @@ from .block_files import FILE_NAME, crc32c, read_file_header, read_frames
 from .blocks import FORMAT_VERSION, Block, Command, decode_block, parse_command
 from .reader import Damage, OtherFormat
 
-DIRECTORY_VERSIONS = (3, 4)  # they have the same chain
+DIRECTORY_VERSIONS = (3, 4, 5)  # they have the same chain
 
 
 @dataclass(frozen=True)
