@@ -65,12 +65,10 @@ class Evaluation {
     steps_.reserve(4);
     choose(transaction);
     if (has_leases_or_numbers_) {
-      if (const auto prepared = prepare_puts(); !prepared)
-        return CommandResult::of(prepared.error());
+      if (const auto refusal = prepare_puts()) return CommandResult::of(*refusal);
     }
     if (const auto key = find_conflict(steps_)) {
-      return failure(ErrorCode::bad_request,
-                     "the transaction writes the key \"" + printable(*key) + "\" twice");
+      return CommandResult::of({.reason = Refusal::Reason::key_written_twice, .key = *key});
     }
     if (choices_.find('\0') == std::string::npos) choices_.clear();
     if (!choices_.empty() || std::ranges::any_of(steps_, &Step::has_result)) {
@@ -86,19 +84,15 @@ class Evaluation {
     }
     work.bytes += results_.size();
     if (work.keys > kTransactionWorkMax.keys) {
-      return failure(ErrorCode::too_large, "the transaction reads more than 100000 keys");
+      return CommandResult::of({Refusal::Reason::too_many_keys_read});
     }
     if (work.bytes > kTransactionWorkMax.bytes) {
-      return failure(ErrorCode::too_large, "the transaction reads more than 4 MiB");
+      return CommandResult::of({Refusal::Reason::too_many_bytes_read});
     }
     for (const Step& step : has_leases_or_numbers_ ? std::span(steps_) : std::span<Step>()) {
       if (step.ttl_ms != 0) writes_->grant(step.lease, step.ttl_ms, true);
     }
     return {ErrorCode::ok, {}, results_.empty() ? SharedBytes() : SharedBytes(std::move(results_))};
-  }
-
-  static CommandResult failure(ErrorCode code, std::string reason) {
-    return {code, {}, SharedBytes(std::move(reason))};
   }
 
   ReadWork work;
@@ -128,7 +122,7 @@ class Evaluation {
   }
 
   // Gives the puts their whole keys and their leases.
-  Result<void> prepare_puts() {
+  std::optional<Refusal> prepare_puts() {
     std::map<LeaseId, std::size_t> further_keys;
     const auto granted = static_cast<std::size_t>(
         std::ranges::count_if(steps_, [](const Step& step) { return step.ttl_ms != 0; }));
@@ -145,7 +139,7 @@ class Evaluation {
       if (step.ttl_ms != 0) step.lease = std::exchange(next, next.next());
     }
     for (const auto& [lease, count] : further_keys) {
-      if (auto fits = writes_->check_attach(lease, count); !fits) return fits;
+      if (auto refusal = writes_->check_attach(lease, count)) return refusal;
     }
     return writes_->check_new_leases(granted);
   }
@@ -259,8 +253,7 @@ class Evaluation {
 CommandResult evaluate(std::string_view transaction, WriteTransaction& writes) {
   ReadWork& block = writes.block_work();
   if (block.keys > kBlockWorkMax.keys || block.bytes > kBlockWorkMax.bytes) {
-    return Evaluation::failure(ErrorCode::too_large,
-                               "earlier transactions of its block have read too much; try again");
+    return CommandResult::of({Refusal::Reason::block_read_too_much});
   }
   Evaluation evaluation(writes.tree(), &writes, 0);
   CommandResult result = evaluation.run(transaction);
@@ -275,7 +268,9 @@ CommandResult evaluate(std::string_view transaction, WriteTransaction& writes) {
 
 Viewed evaluate(std::string_view transaction, const Tree& tree, std::size_t page_bytes) {
   Evaluation evaluation(tree, nullptr, page_bytes);
-  return {evaluation.run(transaction), evaluation.work, evaluation.more};
+  CommandResult result = evaluation.run(transaction);
+  result.explain();
+  return {std::move(result), evaluation.work, evaluation.more};
 }
 
 }  // namespace paxledger::kv

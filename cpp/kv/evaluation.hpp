@@ -19,8 +19,8 @@ inline constexpr ReadWork kTransactionWorkMax{100'000, std::size_t{4} << 20};
 inline constexpr ReadWork kBlockWorkMax{8 * kTransactionWorkMax.keys,
                                         8 * kTransactionWorkMax.bytes};
 
-// The value of the result is that of kv/transaction_results.hpp, or after a failure the
-// reason for people. Precondition of both: check_transaction() accepts the bytes.
+// The value of the result is that of kv/transaction_results.hpp, or after a failure that of
+// kv/refusal.hpp. Precondition of both: check_transaction() accepts the bytes.
 [[nodiscard]] CommandResult evaluate(std::string_view transaction, WriteTransaction& writes);
 
 struct Viewed {

@@ -58,7 +58,7 @@ Fields GrantLease::fields() const {
 CommandResult GrantLease::run(WriteTransaction& transaction) const {
   const LeaseId id = chosen.empty() ? transaction.next_leases(1) : decode_lease_ids(chosen)[0];
   if (!transaction.is_free(id)) return {ErrorCode::compare_failed, {}, {}};
-  if (auto fits = transaction.check_new_leases(1); !fits) return CommandResult::of(fits.error());
+  if (const auto refusal = transaction.check_new_leases(1)) return CommandResult::of(*refusal);
   transaction.grant(id, ttl_ms, false, !chosen.empty());
   return {ErrorCode::ok, transaction.revision(), SharedBytes(encode_lease_ids({&id, 1}))};
 }
@@ -82,9 +82,9 @@ CommandResult RenewLeases::run(WriteTransaction& transaction) const {
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (i % kPrefetchedLeases == 0) prefetch_leases(transaction.tree(), std::span(all).subspan(i));
     const LeaseId id = all[i];
-    auto lease = transaction.use_lease(id);
-    if (!lease && lease.error().code != ErrorCode::not_found) {
-      return CommandResult::of(lease.error());
+    auto lease = Leases::find(transaction.tree(), id);
+    if (const auto refusal = transaction.check_use(id, lease); refusal && lease) {
+      return CommandResult::of(*refusal);
     }
     lease ? void(found.emplace_back(id, std::move(*lease))) : missing.push_back(id);
   }
@@ -102,8 +102,8 @@ std::string RevokeLease::text(const TextContext& /*context*/) const {
 }
 
 CommandResult RevokeLease::run(WriteTransaction& transaction) const {
-  const auto lease = transaction.use_lease(id);
-  if (!lease) return CommandResult::of(lease.error());
+  const auto lease = Leases::find(transaction.tree(), id);
+  if (const auto refusal = transaction.check_use(id, lease)) return CommandResult::of(*refusal);
   transaction.end_lease(id, *lease);
   return {ErrorCode::ok, transaction.revision(), {}};
 }

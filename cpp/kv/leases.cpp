@@ -1,6 +1,7 @@
 #include "kv/leases.hpp"
 
 #include "base/byte_reader.hpp"
+#include "kv/refusal.hpp"
 #include "kv/state_keys.hpp"
 
 namespace paxledger::kv {
@@ -41,8 +42,7 @@ Result<void> check_ttl(std::uint64_t milliseconds) {
 }
 
 Error unknown_lease(LeaseId id) {
-  return {ErrorCode::not_found, "lease " + std::to_string(id.value()) +
-                                    " does not exist; it may have expired or been revoked"};
+  return Refusal{Refusal::Reason::unknown_lease, id}.error();
 }
 
 std::string encode_lease_ids(std::span<const LeaseId> ids) {

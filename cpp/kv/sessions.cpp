@@ -128,8 +128,10 @@ std::optional<CommandResult> Sessions::result_of(SessionId id, const Session& se
   if (!kept->has_value) return CommandResult{kept->code, kept->revision, {}};
   const auto value = values_.find(id, sequence);
   const bool is_lost = !value && kept->code == ErrorCode::ok;
-  return CommandResult{is_lost ? ErrorCode::pruned : kept->code, kept->revision,
+  CommandResult result{is_lost ? ErrorCode::pruned : kept->code, kept->revision,
                        value.value_or(SharedBytes())};
+  result.explain();
+  return result;
 }
 
 const Session* Sessions::find(SessionId id) const {

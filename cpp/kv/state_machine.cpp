@@ -54,7 +54,7 @@ std::optional<StateMachine> StateMachine::load(Tree tree) {
   StateMachine machine;
   machine.space_.tree = std::move(tree);
   ByteReader counters(machine.find(kCountersKey).value_or(Entry()).value);
-  machine.version_ = std::max(
+  machine.space_.version = std::max(
       kFirstVersion, ByteReader(machine.find(kVersionKey).value_or(Entry()).value).id<Version>());
   machine.space_.revision = counters.id<Revision>();
   machine.space_.keys = counters.number<std::uint64_t>();
@@ -75,7 +75,7 @@ void StateMachine::advance_time(ClusterTime now, Height height, Timestamp timest
 
 template <class Kind>
 CommandResult StateMachine::run_in_session(const Command& command, const Kind& operation) {
-  if (const Need need = operation.need(); need.version > version_) return failure(need.code);
+  if (const Need need = operation.need(); need.version > space_.version) return failure(need.code);
   const auto execute = [&] {
     WriteTransaction transaction(space_, changes_, owner_);
     CommandResult result = operation.run(transaction);
@@ -93,7 +93,9 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
   repeated_ = false;
   if (!session.results.fits(command.sequence)) return failure(ErrorCode::overloaded);
   CommandResult result = execute();
+  if (space_.version < Version(3)) result.explain();
   if (!only_reads(command.operation)) sessions_.keep(session, command, result);
+  result.explain();
   return result;
 }
 
@@ -131,8 +133,8 @@ Effect StateMachine::apply(const Command& command) {
 }
 
 void StateMachine::raise_version(Version version) {
-  if (version <= version_) return;
-  version_ = version;
+  if (version <= space_.version) return;
+  space_.version = version;
   std::string value;
   append_le(value, version.value());
   put_state(kVersionKey, value);
@@ -166,9 +168,9 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 
 void StateMachine::hash_into(StateHasher& hasher) const {
   // The version is in the tree.
-  const auto& [space, sessions, version, changes, owner, repeated] = *this;
-  const auto& [tree, revision, keys, receipts, leases, height, timestamp, now, work, granted] =
-      space;
+  const auto& [space, sessions, changes, owner, repeated] = *this;
+  const auto& [tree, revision, keys, receipts, leases, version, height, timestamp, now, work,
+               granted] = space;
   hasher.add(tree.size(), sessions, revision, receipts, leases.last());
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version,

@@ -88,7 +88,7 @@ class StateMachine {
   [[nodiscard]] CommandResult read(std::string_view key) const { return space_.read(key); }
 
   [[nodiscard]] Revision revision() const { return space_.revision; }
-  [[nodiscard]] Version version() const { return version_; }
+  [[nodiscard]] Version version() const { return space_.version; }
   [[nodiscard]] std::size_t key_count() const { return space_.keys; }  // that commands wrote
   [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
   [[nodiscard]] std::size_t result_count() const { return sessions_.result_count(); }
@@ -104,7 +104,6 @@ class StateMachine {
 
   Keyspace space_;
   Sessions sessions_;
-  Version version_ = kFirstVersion;
   // Of the last command.
   std::vector<Change> changes_;
   std::string owner_;

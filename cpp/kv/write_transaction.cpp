@@ -107,29 +107,22 @@ void WriteTransaction::follow_changes() {
     space_->leases.follow(space_->tree, change.before, change.after);
 }
 
-Result<Lease> WriteTransaction::use_lease(LeaseId id) const {
-  auto lease = Leases::find(space_->tree, id);
-  if (!lease) return unknown_lease(id);
-  if (lease->owner == owner_) return std::move(*lease);
+std::optional<Refusal> WriteTransaction::check_use(LeaseId id,
+                                                   const std::optional<Lease>& lease) const {
+  if (!lease) return Refusal{Refusal::Reason::unknown_lease, id};
+  if (lease->owner == owner_) return std::nullopt;
   // Nodes are administrators. They are the only senders that are no users.
   const auto entry = find(std::string(kUserPrefix).append(owner_));
-  if (!entry || parse_user(entry->value).value_or(User()).role == Role::admin)
-    return std::move(*lease);
-  return Error{ErrorCode::unauthorized,
-               "lease " + std::to_string(id.value()) + " belongs to another user"};
+  if (!entry || parse_user(entry->value).value_or(User()).role == Role::admin) return std::nullopt;
+  return Refusal{Refusal::Reason::lease_of_another_user, id};
 }
 
-Result<void> WriteTransaction::check_attach(LeaseId id, std::size_t further_keys) {
-  const auto lease = use_lease(id);
-  if (!lease) return lease.error();
-  const auto name = [id] { return "lease " + std::to_string(id.value()); };
-  if (lease->is_of_one_key) {
-    return Error{ErrorCode::bad_request,
-                 name() + " is the time to live of one key, and takes no puts"};
-  }
-  if (space_->leases.has_room(space_->tree, id, further_keys)) return {};
-  return Error{ErrorCode::too_large,
-               name() + " would have more than " + std::to_string(kLeaseKeysMax) + " keys"};
+std::optional<Refusal> WriteTransaction::check_attach(LeaseId id, std::size_t further_keys) {
+  const auto lease = Leases::find(space_->tree, id);
+  if (auto refusal = check_use(id, lease)) return refusal;
+  if (lease->is_of_one_key) return Refusal{Refusal::Reason::lease_of_one_key, id};
+  if (space_->leases.has_room(space_->tree, id, further_keys)) return std::nullopt;
+  return Refusal{Refusal::Reason::too_many_keys_of_lease, id};
 }
 
 // Who takes the id of an ended lease makes the renewals of its former holder fail, also of others.
@@ -137,11 +130,9 @@ bool WriteTransaction::is_free(LeaseId id) const {
   return !Leases::find(space_->tree, id) && (id > space_->leases.last() || !is_confined());
 }
 
-Result<void> WriteTransaction::check_new_leases(std::size_t count) const {
-  if (space_->leases.size() + count <= kLeasesMax) return {};
-  return Error{ErrorCode::too_large, "the cluster would have more than " +
-                                         std::to_string(kLeasesMax) +
-                                         " leases; each key with a time to live has one"};
+std::optional<Refusal> WriteTransaction::check_new_leases(std::size_t count) const {
+  if (space_->leases.size() + count <= kLeasesMax) return std::nullopt;
+  return Refusal{Refusal::Reason::too_many_leases};
 }
 
 void WriteTransaction::grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key, bool is_chosen) {

@@ -12,6 +12,7 @@
 #include "base/time.hpp"
 #include "kv/entry.hpp"
 #include "kv/leases.hpp"
+#include "kv/refusal.hpp"
 #include "kv/tree.hpp"
 
 namespace paxledger::kv {
@@ -23,9 +24,14 @@ struct CommandResult {
 
   bool operator==(const CommandResult&) const = default;
 
-  // The value of a failure is the reason, for people.
-  static CommandResult of(const Error& error) {
-    return {error.code, {}, SharedBytes(error.message)};
+  static CommandResult of(const Refusal& refusal) {
+    return {refusal.error().code, {}, SharedBytes(refusal.encode())};
+  }
+  // Replaces an encoded refusal by its sentence, as clients get it.
+  void explain() {
+    if (code == ErrorCode::ok) return;
+    if (const auto refusal = Refusal::parse(value.view()))
+      value = SharedBytes(refusal->error().message);
   }
 };
 
@@ -60,6 +66,7 @@ struct Keyspace {
   std::uint64_t keys = 0;      // that commands wrote
   std::uint64_t receipts = 0;  // ever written
   Leases leases;
+  Version version = kFirstVersion;  // of the cluster
   // Of the current block.
   Height height;
   Timestamp timestamp;
@@ -98,6 +105,7 @@ class WriteTransaction {
 
   [[nodiscard]] const Tree& tree() const { return space_->tree; }
   [[nodiscard]] Revision revision() const { return space_->revision; }
+  [[nodiscard]] Version version() const { return space_->version; }
   [[nodiscard]] bool has_changes() const { return !changes_->empty(); }
   [[nodiscard]] ReadWork& block_work() { return space_->work; }
 
@@ -120,14 +128,13 @@ class WriteTransaction {
   CommandResult compact(Revision revision);
 
   // --- leases. roll_back() does not undo what these do to them. ---
-  // The lease, if the owner may use it. Errors: not_found, unauthorized.
-  [[nodiscard]] Result<Lease> use_lease(LeaseId id) const;
-  // Errors: those of use_lease(), bad_request, too_large.
-  [[nodiscard]] Result<void> check_attach(LeaseId id, std::size_t further_keys);
+  // Whether the owner may use what Leases::find() gave. Each check returns nothing if it passes.
+  [[nodiscard]] std::optional<Refusal> check_use(LeaseId id,
+                                                 const std::optional<Lease>& lease) const;
+  [[nodiscard]] std::optional<Refusal> check_attach(LeaseId id, std::size_t further_keys);
+  [[nodiscard]] std::optional<Refusal> check_new_leases(std::size_t count) const;
   // Whether the owner may choose this id for a lease.
   [[nodiscard]] bool is_free(LeaseId id) const;
-  // Errors: too_large.
-  [[nodiscard]] Result<void> check_new_leases(std::size_t count) const;
   // The first of so many unused ids in a row.
   [[nodiscard]] LeaseId next_leases(std::size_t count) const {
     return space_->leases.next_ids(space_->tree, began_at_, count);
