@@ -117,6 +117,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       snapshots_(recovered.snapshot, applied_.restored_bytes(), settings.limits.checkpoint_bytes),
       transfer_(settings.timing),
       gate_(settings, recovered.directory_version, now),
+      id_base_(kv::RaiseIds::kBaseMin + derive(seed, 5).value % kv::RaiseIds::kBases),
       sightings_(settings, recovered.log_position, std::move(recovered.sightings)),
       requests_(settings.limits, derive(seed, 3).value >> 1),
       batch_wait_(settings.timing.batch_wait_max),

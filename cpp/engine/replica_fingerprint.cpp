@@ -29,10 +29,10 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
                own_promise, own_votes, planned_change, runs_next, postponed_prepare, applied,
                synced, sync_requested, learner, catch_up, repair, history_votes, compared,
                refused_at, diverged, checkpoints, snapshots, transfer, gate, version_proposed,
-               sightings, requests, admission, data_limit, batch_wait, batch_leaves_at, reads,
-               read_wait, round_begins_at, ask_again_at, waiting_proofs, backlog, paged_states,
-               rewinding, watches, told_applied, expiry_proposed, heartbeat_at, retry_at,
-               invalid_senders, wall, now, out] = *this;
+               id_base, sightings, requests, admission, data_limit, batch_wait, batch_leaves_at,
+               reads, read_wait, round_begins_at, ask_again_at, waiting_proofs, backlog,
+               paged_states, rewinding, watches, told_applied, expiry_proposed, heartbeat_at,
+               retry_at, invalid_senders, wall, now, out] = *this;
   // In an exploration, links are never busy, nothing is rewound or watched, and there are no
   // leases.
   engine::hash_into(hasher, settings);

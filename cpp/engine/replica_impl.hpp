@@ -292,6 +292,7 @@ class Replica::Impl {
   void hear_standing(paxos::Member from, const paxos::Heartbeat& heartbeat);
   void watch_versions();
   void propose_version();
+  [[nodiscard]] bool awaits_id_base() const;
   // Answers the command, and returns true, if it needs a higher version.
   [[nodiscard]] bool refuse_for_version(const Origin& origin, const kv::Command& command);
   [[nodiscard]] Version version() const { return applied_.store().version(); }
@@ -366,6 +367,7 @@ class Replica::Impl {
 
   VersionGate gate_;
   Slot version_proposed_;  // in this leadership
+  std::uint64_t id_base_;  // that this node would propose
   Sightings sightings_;
 
   // Clients.

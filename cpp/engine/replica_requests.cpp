@@ -153,7 +153,7 @@ void Replica::Impl::propose_queued() {
   while (leader_ && leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;
     const auto& window = leader_->window();
-    if (!window_has_room()) return;
+    if (!window_has_room() || awaits_id_base()) return;
     // Collect commands while the log writes the previous batch, so that one write covers more of
     // them. Do not wait if a full batch is queued, if the queue is full, or if the followers were a
     // majority without this node's disk.

@@ -45,7 +45,19 @@ void Replica::Impl::propose_version() {
   const Version agreed = gate_.agreed(membership(), election_);
   if (agreed <= version() || !window_has_room() || is_disputed()) return;
   version_proposed_ = leader_->next_slot();
-  propose_batch({kv::leader_command(kv::RaiseVersion{agreed})});
+  std::vector commands{kv::leader_command(kv::RaiseVersion{agreed})};
+  if (agreed >= kv::RaiseIds::need().version) {
+    commands.push_back(kv::leader_command(kv::RaiseIds{id_base_}));
+  }
+  propose_batch(commands);
+}
+
+// A new cluster opens no session before it has a base for ids. But that needs all nodes, and a
+// majority must serve, so it does not wait for long. Precondition: this node leads.
+bool Replica::Impl::awaits_id_base() const {
+  return applied_.store().last_session() == SessionId(0) &&
+         !gate_.is_held_below(kv::RaiseIds::need().version) &&
+         leader_->led_for < settings_.peers_patience();
 }
 
 bool Replica::Impl::refuse_for_version(const Origin& origin, const kv::Command& command) {

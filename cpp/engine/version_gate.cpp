@@ -70,6 +70,11 @@ Version VersionGate::agreed(const paxos::Membership& membership,
   return lowest;
 }
 
+bool VersionGate::is_held_below(Version version) const {
+  const auto holds = [version](const auto& peer) { return peer.second.versions.allowed < version; };
+  return allowed_ < version || std::ranges::any_of(peers_, holds);
+}
+
 NodeId VersionGate::unfit_voter(const paxos::Membership& current, const paxos::Membership& next,
                                 Version cluster) const {
   for (const paxos::Member& voter : next.voters()) {

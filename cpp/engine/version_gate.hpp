@@ -47,6 +47,8 @@ class VersionGate {
   // V3. The highest version that the leader may log.
   [[nodiscard]] Version agreed(const paxos::Membership& membership,
                                const paxos::Election& election) const;
+  // Whether a node is known to keep the cluster below this version.
+  [[nodiscard]] bool is_held_below(Version version) const;
   // V4. The first of `next` that is no voter yet, and lacks the version; or kNobody.
   [[nodiscard]] NodeId unfit_voter(const paxos::Membership& current, const paxos::Membership& next,
                                    Version cluster) const;

@@ -105,7 +105,7 @@ Sender sender_of(const Operation& operation) {
 Need need_of(const Operation& operation) {
   return std::visit(
       []<class Kind>([[maybe_unused]] const Kind& each) {
-        if constexpr (RunsInSession<Kind>) {
+        if constexpr (requires { each.need(); }) {
           return each.need();
         } else {
           return Need();

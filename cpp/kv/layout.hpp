@@ -41,6 +41,7 @@ enum class CommandKind : std::uint8_t {
   revoke_lease = 15,
   expire_leases = 16,
   compact = 17,
+  raise_ids = 18,
 };
 
 // Does not own its bytes.

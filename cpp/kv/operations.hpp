@@ -381,10 +381,29 @@ struct RaiseVersion {
   [[nodiscard]] Fields fields() const { return {{"version", std::uint64_t{version.value()}}}; }
 };
 
+// Later sessions and leases get ids above a random base, so that those of an earlier cluster at the
+// same addresses are unknown here (docs/decisions/0048). Only the first one counts.
+struct RaiseIds {
+  // Above the ids of clusters without a base, and exact in a double.
+  static constexpr std::uint64_t kBaseMin = std::uint64_t{1} << 52;
+  static constexpr std::uint64_t kBases = std::uint64_t{1} << 51;
+  std::uint64_t base = 0;
+
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {KindName{CommandKind::raise_ids, "raise_ids"}};
+  static RaiseIds from(const Layout& layout) { return {layout.argument}; }
+  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::raise_ids, .argument = base}; }
+  [[nodiscard]] std::string text(const TextContext& /*context*/) const {
+    return "number sessions and leases above " + std::to_string(base);
+  }
+  [[nodiscard]] Fields fields() const { return {{"base", base}}; }
+  [[nodiscard]] static Need need() { return {Version(3), "a base for ids"}; }
+};
+
 using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
-                 RevokeLease, ExpireLeases, Compact>;
+                 RevokeLease, ExpireLeases, Compact, RaiseIds>;
 
 template <class Kind>
 concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;

@@ -1,6 +1,7 @@
 // The open sessions of clients, which make a command take effect at most once.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <list>
@@ -49,6 +50,8 @@ class Sessions {
   // Ends the sessions that were silent for too long.
   void advance_time(ClusterTime now);
   SessionId open(std::string_view owner, std::uint64_t silence_ms_max);
+  // Later sessions get higher ids.
+  void skip_to(SessionId id) { last_ = std::max(last_, id); }
   void close(SessionId id);
   // Notes that the session of this command is alive, and deletes the results that the command
   // acknowledges. Null if the session is not open.

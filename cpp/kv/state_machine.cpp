@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "kv/origin.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
@@ -75,7 +76,6 @@ void StateMachine::advance_time(ClusterTime now, Height height, Timestamp timest
 
 template <class Kind>
 CommandResult StateMachine::run_in_session(const Command& command, const Kind& operation) {
-  if (const Need need = operation.need(); need.version > space_.version) return failure(need.code);
   const auto execute = [&] {
     WriteTransaction transaction(space_, changes_, owner_);
     CommandResult result = operation.run(transaction);
@@ -102,6 +102,9 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
 template <class Kind>
 CommandResult StateMachine::run([[maybe_unused]] const Command& command,
                                 [[maybe_unused]] const Kind& operation) {
+  if constexpr (requires { operation.need(); }) {
+    if (const Need need = operation.need(); need.version > version()) return failure(need.code);
+  }
   if constexpr (RunsInSession<Kind>) {
     return run_in_session(command, operation);
   } else if constexpr (std::is_same_v<Kind, OpenSession>) {
@@ -117,6 +120,9 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
     return operation.run(transaction);
   } else if constexpr (std::is_same_v<Kind, RaiseVersion>) {
     raise_version(operation.version);
+    return {};
+  } else if constexpr (std::is_same_v<Kind, RaiseIds>) {
+    raise_ids(operation.base);
     return {};
   } else {
     return failure(ErrorCode::compare_failed);  // the engine applies those that still count
@@ -138,6 +144,13 @@ void StateMachine::raise_version(Version version) {
   std::string value;
   append_le(value, version.value());
   put_state(kVersionKey, value);
+}
+
+void StateMachine::raise_ids(std::uint64_t base) {
+  if (find(kIdBaseKey)) return;
+  IdBase{base, space_.leases.last()}.save(space_.tree);
+  sessions_.skip_to(SessionId(base));
+  space_.leases.count_to(std::max(space_.leases.last(), LeaseId(base)));
 }
 
 void StateMachine::prefetch(std::span<const Command> commands, std::size_t next) const {

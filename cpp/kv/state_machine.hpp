@@ -101,6 +101,7 @@ class StateMachine {
   template <class Kind>
   CommandResult run_in_session(const Command& command, const Kind& operation);
   void raise_version(Version version);
+  void raise_ids(std::uint64_t base);
 
   Keyspace space_;
   Sessions sessions_;

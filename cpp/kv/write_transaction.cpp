@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/compaction.hpp"
+#include "kv/origin.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 #include "ledger/sha256.hpp"
@@ -127,7 +128,8 @@ std::optional<Refusal> WriteTransaction::check_attach(LeaseId id, std::size_t fu
 
 // Who takes the id of an ended lease makes the renewals of its former holder fail, also of others.
 bool WriteTransaction::is_free(LeaseId id) const {
-  return !Leases::find(space_->tree, id) && (id > space_->leases.last() || !is_confined());
+  if (Leases::find(space_->tree, id)) return false;
+  return id > space_->leases.last() || !is_confined() || IdBase::of(tree()).has_skipped(id);
 }
 
 std::optional<Refusal> WriteTransaction::check_new_leases(std::size_t count) const {

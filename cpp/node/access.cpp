@@ -4,6 +4,7 @@
 
 #include "kv/command.hpp"
 #include "kv/compaction.hpp"
+#include "kv/origin.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
 
@@ -36,7 +37,7 @@ class Access {
     }
     const std::string* const owner = state_.owner_of(command->session);
     if (owner == nullptr && command->session > state_.last_session()) {
-      return Error{ErrorCode::no_quorum, "this node does not know the session yet"};
+      return unknown(command->session);
     }
     if (owner != nullptr && *owner != key_) return refused("use the session of another user");
     // The state machine checks that too, for this node may not know the lease yet.
@@ -91,6 +92,14 @@ class Access {
   }
 
  private:
+  // Its owner cannot be checked. Either this node lags, or the id is that of another cluster.
+  [[nodiscard]] Error unknown(SessionId session) const {
+    constexpr std::uint64_t kLagMax = std::uint64_t{1} << 30;
+    if (state_.find(kv::kIdBaseKey) && session > state_.last_session().plus(kLagMax)) {
+      return {ErrorCode::session_expired, "no such session: it belongs to another cluster"};
+    }
+    return {ErrorCode::no_quorum, "this node does not know the session yet"};
+  }
   // To one key, or to all that begin with `key`.
   [[nodiscard]] Result<void> to_keys(kv::Role least, std::string_view key) const {
     if (user_.role == kv::Role::admin) return {};

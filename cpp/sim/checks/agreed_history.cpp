@@ -63,7 +63,8 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
                           (effect.repeated && code == ErrorCode::bad_request) ||
                           kv::need_of(command.operation).version > store_.version();
   const bool is_modelled = sender == kv::Sender::writer || sender == kv::Sender::administrator ||
-                           command.as<kv::ExpireLeases>() != nullptr;
+                           command.as<kv::ExpireLeases>() != nullptr ||
+                           command.as<kv::RaiseIds>() != nullptr;
   if (is_modelled && !is_refused) {
     Model::Answer answer = model_.run(bytes);
     if (code != answer.code || revision.value() != answer.revision ||

@@ -179,8 +179,8 @@ Model::Answer Model::run(std::string_view command) {
     raise_revision = 10,
     transaction = 12,
     expire_leases = 16,
-    compact
-
+    compact,
+    raise_ids
   };
   const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
   const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
@@ -191,6 +191,10 @@ Model::Answer Model::run(std::string_view command) {
   const ErrorCode found = present.version == 0 ? ErrorCode::not_found : ErrorCode::ok;
   if (kind == read) return {found, present.revision, present.value, {key}};
   if (kind == expire_leases) return run_for_leases(kind, 0, value);
+  if (kind == raise_ids) {
+    if (!std::exchange(has_id_base_, true)) last_lease_ = std::max(last_lease_, argument);
+    return {};
+  }
   if (answers_.contains(id)) return answers_.at(id);
 
   Answer answer{.touched = {key}};

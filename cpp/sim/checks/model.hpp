@@ -75,6 +75,7 @@ class Model {
   std::vector<Change> changes_;
   Leases leases_;
   std::uint64_t last_lease_ = 0;
+  bool has_id_base_ = false;
   std::uint64_t compacted_ = 0;
   std::vector<std::uint64_t> expired_;
   std::uint64_t now_ = 0;

@@ -37,6 +37,7 @@ FIELDS = {
     "revoke_lease": ("sequence", "argument"),
     "expire_leases": ("value",),
     "compact": ("sequence", "argument"),
+    "raise_ids": ("argument",),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
