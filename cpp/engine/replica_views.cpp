@@ -3,6 +3,7 @@
 
 #include "engine/replica_impl.hpp"
 #include "kv/evaluation.hpp"
+#include "kv/origin.hpp"
 
 namespace paxledger::engine {
 namespace {
@@ -24,6 +25,10 @@ void Replica::Impl::answer_read(const ClientRead& read, const View& view) {
     return refuse_read({read, {}}, ErrorCode::bad_request,
                        "revision " + std::to_string(revision.value()) +
                            " is in the future; the newest is " + std::to_string(newest.value()));
+  }
+  if (revision < newest) {
+    const auto own = kv::Origin::of(applied_.store().tree()).check(revision);
+    if (!own) return refuse_read({read, {}}, own.error().code, own.error().message);
   }
   if (const StateCopy* const kept = view.revision ? paged_states_.find(revision) : nullptr) {
     const bool more = answer_view(read, kept->tree, revision);

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "engine/replica_impl.hpp"
+#include "kv/origin.hpp"
 
 namespace paxledger::engine {
 
@@ -32,6 +33,9 @@ void Replica::Impl::answer_read(const ClientRead& read, const Poll& poll) {
     return refuse_read({read, {}}, ErrorCode::bad_request,
                        "revision " + std::to_string(first.value() - 1) +
                            " is in the future; the newest is " + std::to_string(newest.value()));
+  }
+  if (auto own = kv::Origin::of(applied_.store().tree()).check_watch(*poll.query.from); !own) {
+    return refuse_read({read, {}}, own.error().code, own.error().message);
   }
   if (first <= applied_.recent_changes().oldest()) {
     // The client must hear first how far its place has moved.

@@ -77,6 +77,9 @@ void WriteTransaction::keep_receipt(std::string_view key, std::string_view value
 }
 
 Revision WriteTransaction::skip_to(Revision revision) {
+  if (version() >= Version(3) && space_->revision == Revision(0) && revision > Revision(0)) {
+    Origin{revision, space_->timestamp}.save(space_->tree);
+  }
   return space_->revision = std::max(space_->revision, revision);
 }
 

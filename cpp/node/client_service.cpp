@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/evaluation.hpp"
+#include "kv/origin.hpp"
 #include "kv/transaction_results.hpp"
 #include "node/access.hpp"
 #include "wire/client_codec.hpp"
@@ -274,6 +275,11 @@ void ClientService::answer(engine::Reply reply, ClusterTime now) {
   linearizable_reads_.end(reply.request);
   if (auto query = past_queries_.empty() ? decltype(past_queries_)::node_type()
                                          : past_queries_.extract(reply.request)) {
+    const auto own = kv::Origin::of(replica_->applied().store().tree()).check(query.mapped());
+    if (!own) {
+      reply.what = kv::CommandResult{own.error().code, {}, {}};
+      reply.message = own.error().message;
+    }
     const auto& [code, revision, results] = std::get<kv::CommandResult>(reply.what);
     if (code == ErrorCode::ok) {
       history_reads_.push_back({.request = reply.request,

@@ -49,7 +49,8 @@ void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTi
   }
   if (refuse_unread(connection, id)) return;
   const auto* const result = std::get_if<kv::CommandResult>(&reply.what);
-  if (result == nullptr || result->code != ErrorCode::pruned) {
+  // The replica names its newest revision if the disk may have what its memory lacks.
+  if (result == nullptr || result->code != ErrorCode::pruned || result->revision == Revision(0)) {
     return sink_->reply(connection, to_client_reply(id, std::move(reply)));
   }
   if (const auto name = add_pending({connection, id, false})) {

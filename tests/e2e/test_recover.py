@@ -112,4 +112,4 @@ def test_revisions_that_cannot_be_exceeded_need_consent(make_cluster: MakeCluste
         assert refused.returncode == USAGE and "--lower-revisions" in refused.stderr
         assert content(cluster) == before
         cluster.json(*command, "--lower-revisions")
-        assert 10**15 < cluster.json("get", "x")["revision"] < 2**56
+        assert 10**12 < cluster.json("get", "x")["revision"] < 10**14

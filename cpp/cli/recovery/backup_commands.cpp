@@ -159,6 +159,7 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   };
   const auto name =
       found_cluster((*cluster)->configuration(), {.revision = summary->revision,
+                                                  .origin = summary->origin,
                                                   .keys = summary->keys,
                                                   .lower_revisions = arguments.lower_revisions,
                                                   .copy = copy});

@@ -123,6 +123,7 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
     if (entry.key == kv::kCountersKey && entry.value.size() >= sizeof(std::uint64_t)) {
       summary.revision = Revision(read_le<std::uint64_t>(entry.value, 0));
     }
+    if (entry.key == kv::kOriginKey) summary.origin = kv::Origin::parse(entry.value);
     if (!visit) continue;
     if (auto visited = visit(entry); !visited) return visited;
   }

@@ -12,6 +12,7 @@
 #include "base/result.hpp"
 #include "client/spool.hpp"
 #include "kv/leases.hpp"
+#include "kv/origin.hpp"
 #include "kv/tree.hpp"
 #include "ledger/signed_note.hpp"
 #include "net/input_file.hpp"
@@ -23,6 +24,7 @@ struct BackupSummary {
   std::uint64_t keys = 0;  // without system keys
 
   Revision revision;  // of the newest change
+  kv::Origin origin;
   std::map<LeaseId, kv::Lease> leases;
 };
 

@@ -22,9 +22,6 @@ namespace {
 constexpr std::size_t kBytesAtOnce = std::size_t{8} << 20;
 constexpr std::size_t kWritesAtOnce = 1000;
 constexpr auto kFoundingTimeout = std::chrono::minutes(5);
-// The earlier cluster may have given out more revisions. This is three years at 10,000 a second.
-constexpr std::uint64_t kRevisionsSkipped = 1'000'000'000'000;
-constexpr std::uint64_t kFirstRevisionMax = std::uint64_t{1} << 56;  // of raise_revision
 constexpr std::size_t kNameStemMax = 64 - 9;  // leaves room for "-" and eight digits
 
 // Keeps a bounded number of commands under way.
@@ -87,8 +84,17 @@ std::string new_cluster_name(const std::string& old) {
                      std::random_device()());
 }
 
-bool can_exceed(Revision revision) {
-  return revision.value() <= kFirstRevisionMax - kRevisionsSkipped;
+Result<Revision> first_revision(const EarlierData& data) {
+  const Timestamp now(static_cast<std::uint64_t>(
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1)));
+  const Revision first = data.origin.of_successor(data.revision, now);
+  if (kv::RaiseRevision{first}.flaw().empty()) return first;
+  if (data.lower_revisions) return kv::Origin().of_successor({}, now);
+  return Error{ErrorCode::configuration,
+               fmt::format("the old cluster has reached revision {}, and a new one cannot begin "
+                           "above 2^56. If nothing relies on rising revisions, such as fencing "
+                           "tokens, add --lower-revisions",
+                           data.revision.value())};
 }
 
 // Moves the data of this machine's nodes away, with a copy of what describes them.
@@ -143,14 +149,15 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
   WritePipeline writes(*connection->client);
-  // The clock keeps two restores of one backup apart: no cluster writes once per microsecond.
-  const auto now = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() /
-                                              std::chrono::microseconds(1));
-  const std::uint64_t revision =
-      can_exceed(data.revision) ? std::max(data.revision.value() + kRevisionsSkipped, now) : now;
-  auto done = writes.add(kv::RaiseRevision{Revision(revision)});
+  const auto revision = first_revision(data);
+  if (!revision) return revision.error();
+  auto done = writes.add(kv::RaiseRevision{*revision});
   if (done) done = writes.wait_until_left(0);
   if (!done) return done;
+  if (connection->client->get(kv::kOriginKey).get().code == ErrorCode::not_found) {
+    say("warning: below cluster version 3, the new cluster cannot tell clients of the old one from "
+        "its own; restart all clients");
+  }
   std::uint64_t keys = 0;
   done = data.copy([&](const kv::Entry& entry, const std::optional<kv::Lease>& lease) {
     if (keys++ % 100 == 0)
@@ -166,7 +173,7 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   if (done) done = writes.wait_until_left(0);
   if (!done) return done;
   // Clients of etcd must read everything again. Cluster version 1 has no such clients.
-  const auto marked = connection->client->execute(kv::Compact{Revision(revision + keys)}).get();
+  const auto marked = connection->client->execute(kv::Compact{revision->plus(keys)}).get();
   if (marked.ok() || marked.code == ErrorCode::bad_request) return {};
   return marked.error();
 }
@@ -247,13 +254,7 @@ Result<void> check_can_found(const config::Configuration& configuration, const E
     return Error{ErrorCode::configuration,
                  configuration.file.string() + ": write the name on the line `cluster: NAME`"};
   }
-  if (!can_exceed(data.revision) && !data.lower_revisions) {
-    return Error{ErrorCode::configuration,
-                 fmt::format("the old cluster has reached revision {}, and a new one cannot begin "
-                             "above 2^56. If nothing relies on rising revisions, such as fencing "
-                             "tokens, add --lower-revisions",
-                             data.revision.value())};
-  }
+  if (const auto first = first_revision(data); !first) return first.error();
   const auto folder = old_data_folder(configuration);
   if (data.is_in_place && std::filesystem::exists(folder) && !std::filesystem::is_empty(folder)) {
     return Error{ErrorCode::configuration,

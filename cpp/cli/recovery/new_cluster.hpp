@@ -15,6 +15,7 @@
 #include "cli/terminal/json.hpp"
 #include "config/configuration.hpp"
 #include "kv/leases.hpp"
+#include "kv/origin.hpp"
 
 namespace paxledger::cli {
 
@@ -23,7 +24,8 @@ struct EarlierData {
   using Put =
       std::function<Result<void>(const kv::Entry& entry, const std::optional<kv::Lease>& lease)>;
 
-  Revision revision;             // the newest that is known
+  Revision revision;  // the newest that is known
+  kv::Origin origin;
   std::uint64_t keys = 0;        // to show progress; 0: unknown
   bool lower_revisions = false;  // new ones may be lower, if they cannot be higher
   bool is_in_place = false;      // in the folders of this machine's nodes: see old_data_folder()

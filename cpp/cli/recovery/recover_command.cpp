@@ -233,6 +233,7 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
   std::size_t keys = 0;
   std::size_t leased_keys = 0;
   data.revision = state->store().revision();
+  data.origin = kv::Origin::of(state->store().tree());
   data.copy = [&](const auto& put) {
     return copy_keys(state->store().tree(), put, keys, leased_keys);
   };

@@ -40,5 +40,45 @@ TEST(IdBase, LeavesTheSkippedIdsToUsersWithAPrefix) {
   EXPECT_EQ(choose(before.next()), ErrorCode::ok);
 }
 
+Timestamp days_into_2026(std::uint64_t days) {
+  return Timestamp((1'767'225'600 + days * 86'400) * 1'000'000);
+}
+
+TEST(Origin, IsOnlyWhereAClusterOfVersion3Began) {
+  VersionedMachine frozen(Version(2));
+  frozen.run(RaiseRevision{Revision(100)});
+  EXPECT_FALSE(frozen.find(kOriginKey));
+
+  VersionedMachine machine;
+  machine.run(RaiseRevision{Revision(100)});
+  machine.run(RaiseRevision{Revision(200)});
+  const Origin origin = Origin::of(machine.tree());
+  EXPECT_TRUE(origin.check_watch({Revision(1), ""}).ok()) << "it has seen nothing";
+  EXPECT_FALSE(origin.check_watch({Revision(1), "k"}).ok());
+  EXPECT_FALSE(origin.check_watch({Revision(100), ""}).ok());
+  EXPECT_TRUE(origin.check_watch({Revision(101), ""}).ok());
+}
+
+TEST(Origin, RisesWithin14DigitsThroughTwentyYearlyRestores) {
+  Origin origin;
+  for (std::uint64_t day = 365; day <= 7300; day += 365) {
+    const Revision backup = origin.revision.plus(30'000'000'000);
+    const Revision first = origin.of_successor(backup, days_into_2026(day));
+    EXPECT_GE(first, backup.plus(1'000'000'000'000));
+    EXPECT_EQ(origin.of_successor(origin.revision.plus(5), days_into_2026(day + 1)),
+              first.plus(8'640'000'000))
+        << "an older backup, a day later";
+    origin = {first, days_into_2026(day)};
+  }
+  EXPECT_LT(origin.revision, Revision(100'000'000'000'000));
+}
+
+TEST(Origin, RisesAboveLongRevisionsAndWithAWrongClock) {
+  const Revision high(1'800'000'000'000'000);
+  EXPECT_EQ(Origin().of_successor(high, Timestamp(0)), high.plus(1'000'000'000'000));
+  EXPECT_LT(Origin().of_successor(high, days_into_2026(1)),
+            Origin().of_successor(high, days_into_2026(2)));
+}
+
 }  // namespace
 }  // namespace paxledger::kv
