@@ -64,6 +64,10 @@ struct Configuration {
   std::string bind;  // where this process listens, of `paxledgerd --bind`; empty: at its addresses
   std::vector<std::string> warnings;  // "file:line:column: text"; allowed, but worth reading
 
+  // Whether `restore` or `recover` is still writing the data (cli/recovery/new_cluster.hpp).
+  static constexpr const char* kIncompleteSuffix = ".incomplete";
+  [[nodiscard]] bool is_incomplete() const { return file.extension() == kIncompleteSuffix; }
+
   // Null if no node has this id.
   [[nodiscard]] const NodeEntry* find(NodeId id) const;
   // The node with the addresses where it listens. For a name, which may stand for other addresses

@@ -31,6 +31,16 @@ net::DropReason reason_of(wire::Defect defect) {
   return net::DropReason::malformed;
 }
 
+// A client of the old cluster would read a part of the data, and the rest would replace its writes.
+void refuse_during_restore(wire::RequestPacket& packet) {
+  if (packet.names_cluster) return;
+  for (const wire::ClientRequest& request : std::exchange(packet.requests, {})) {
+    packet.refusals.push_back({.id = wire::id_of(request),
+                               .code = ErrorCode::repairing,
+                               .message = "the cluster is being restored"});
+  }
+}
+
 }  // namespace
 
 Result<ClientServer> ClientServer::open(net::Context& context,
@@ -88,6 +98,7 @@ void ClientServer::drain(std::size_t packets_max, std::size_t requests_max, std:
         refusal.message = "wrong cluster: this node belongs to \"" + cluster_name_ + "\"";
       }
     }
+    if (is_incomplete_) refuse_during_restore(*packet);
     requests += packet->refusals.size() + packet->requests.size();
     for (wire::ValueReply& refusal : packet->refusals) post(connection, std::move(refusal));
     for (wire::ClientRequest& request : packet->requests) {

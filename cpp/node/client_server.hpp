@@ -73,6 +73,7 @@ class ClientServer final : public ReplySink {
       : listener_(std::move(listener)),
         cluster_(configuration.cluster_id),
         cluster_name_(configuration.cluster),
+        is_incomplete_(configuration.is_incomplete()),
         self_(self),
         counters_(&counters) {}
   void log_bad_request(const Error& error, Instant now);
@@ -84,6 +85,7 @@ class ClientServer final : public ReplySink {
   net::ClientListener listener_;
   ClusterId cluster_;
   std::string cluster_name_;
+  bool is_incomplete_;
   NodeId self_;
   Counters* counters_;
   std::map<net::ConnectionId, std::vector<wire::ClientReply>> outbox_;

@@ -63,6 +63,10 @@ void fit_into_memory(config::Configuration& configuration) {
   if (data_bytes > share.bytes / 2) {
     spdlog::warn("limits.data_bytes is more than half of the memory: the node may run out of it");
   }
+  if (!configuration.is_incomplete()) return;
+  // The old data may have been above the limit. A restore overwrites nothing, so it has the memory.
+  const std::uint64_t by_default = fit_into(share.bytes, {}, 0).data_bytes_max;
+  configuration.limits.data_bytes_max = std::max(data_bytes + data_bytes / 4, 2 * by_default);
 }
 
 }  // namespace

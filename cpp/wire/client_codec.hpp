@@ -74,6 +74,7 @@ struct RequestPacket {
   std::vector<ClientRequest> requests;
   std::vector<ValueReply> refusals;
   Defect defect = Defect::none;
+  bool names_cluster = false;
 };
 
 // A malformed request does not affect the others of its packet. Errors: bad_request, if there is no

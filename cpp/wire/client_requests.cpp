@@ -364,6 +364,7 @@ Result<RequestPacket> decode_requests(const SharedBytes& frame, ClusterId own) {
   if (items != 3) in.fail("a packet of 3 items");
   const auto cluster = in.id<ClusterId>();
   const std::size_t count = in.array(kClientPacketItemsMax);
+  packet.names_cluster = cluster != kAnyCluster;
   packet.requests.reserve(count);
   for (std::size_t i = 0; i < count && !in.failed(); ++i) {
     const std::size_t start = in.offset();

@@ -60,7 +60,7 @@ class WritePipeline {
 };
 
 std::string incomplete_file(const config::Configuration& configuration) {
-  return configuration.file.string() + ".incomplete";
+  return configuration.file.string() + config::Configuration::kIncompleteSuffix;
 }
 
 // The text of cluster.yaml with another name.

@@ -1,6 +1,7 @@
 // Founds a cluster with the data of an earlier one: what `recover` and `restore` share.
 //
 // While the data is written, the nodes run from cluster.yaml.incomplete, and end with this process.
+// They serve only clients that know the new name, and allow more data than their limit.
 // That file replaces cluster.yaml in the last step. So after an interruption nothing serves a part
 // of the data: commands see the file, and paxledgerd refuses the data of another cluster.
 // After an error, every step is taken back.
