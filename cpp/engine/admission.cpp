@@ -93,7 +93,8 @@ Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
 
 Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cutting) {
   using Verdict = Requests::Verdict;
-  const auto& [tree, applied, slot, unknown_through, limit, now, leases] = cutting.situation;
+  const auto& [tree, applied, slot, unknown_through, limit, now, leases, data_bytes] =
+      cutting.situation;
   Load& total = cutting.total;
   const bool has_steps_left = total.steps < kStepsMax;
   const std::uint64_t lease_steps = steps_for_leases(leases, request.operation);
@@ -123,8 +124,7 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
     return is_settled ? Verdict::refuse : Verdict::wait;
   }
   // Far from the limit, count every key as new, which saves a search.
-  const std::uint64_t used =
-      tree->memory_bytes() + (leases == nullptr ? 0 : leases->index_bytes()) + total.bytes;
+  const std::uint64_t used = data_bytes + total.bytes;
   if (used + growth + cutting.window_bytes > limit) {
     growth = growth_in(*tree, request.operation);
     if (growth > 0 && !is_settled) return Verdict::wait;

@@ -38,6 +38,7 @@ class Admission {
     std::uint64_t data_bytes_max = 0;  // 0: no limit
     Instant now;
     const kv::Leases* leases = nullptr;
+    std::uint64_t data_bytes = 0;  // as applied
   };
 
   // Takes the next batch from the queue of `requests`. It is empty if the first command must wait

@@ -4,10 +4,17 @@
 #include <utility>
 
 #include "kv/command.hpp"
+#include "kv/evaluation.hpp"
+#include "kv/kept_values.hpp"
 
 namespace paxledger::engine {
 bool DataLimit::Limit::is_reached_by(std::uint64_t data_bytes) const {
   return bytes != 0 && data_bytes + std::min<std::uint64_t>(kv::kValueBytesMax, bytes / 8) > bytes;
+}
+
+std::uint64_t DataLimit::Limit::for_results() const {
+  if (bytes == 0) return kv::KeptValues::kBytesMax;
+  return std::clamp(bytes / 6, 2 * kv::kTransactionWorkMax.bytes, kv::KeptValues::kBytesMax);
 }
 
 std::string DataLimit::Limit::explain() const {

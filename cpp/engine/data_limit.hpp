@@ -25,6 +25,8 @@ class DataLimit {
 
     // Whether so little room is left that ordinary writes may not fit.
     [[nodiscard]] bool is_reached_by(std::uint64_t data_bytes) const;
+    // How many bytes of results a node with this limit can keep beside the data.
+    [[nodiscard]] std::uint64_t for_results() const;
     // Why a write is refused, and what to do.
     [[nodiscard]] std::string explain() const;
   };

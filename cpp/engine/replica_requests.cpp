@@ -185,7 +185,8 @@ std::vector<SharedBytes> Replica::Impl::cut_batch() {
        .unknown_through = std::max(leader_->barrier(), requests_.expired_through()),
        .data_bytes_max = data_limit_.lowest(voters_).bytes,
        .now = now_,
-       .leases = &applied_.store().leases()});
+       .leases = &applied_.store().leases(),
+       .data_bytes = applied_.store().memory_bytes()});
   for (const auto& request : cut.refused) refuse_growth(request.origin, !request.is_exposed());
   return std::move(cut.commands);
 }

@@ -38,17 +38,25 @@ void Replica::Impl::on(DirectoryRaised& input) {
                                   "; older programs refuse it");
 }
 
-// Precondition: this node leads, and plans no change of the voters.
+// Also the settings that come with a version. Precondition: this node leads, and plans no change of
+// the voters.
 void Replica::Impl::propose_version() {
-  if (version() >= settings_.program_version) return;
   if (applied_slot() < std::max(leader_->barrier(), version_proposed_)) return;
-  const Version agreed = gate_.agreed(membership(), election_);
-  if (agreed <= version() || !window_has_room() || is_disputed()) return;
-  version_proposed_ = leader_->next_slot();
-  std::vector commands{kv::leader_command(kv::RaiseVersion{agreed})};
-  if (agreed >= kv::RaiseIds::need().version) {
-    commands.push_back(kv::leader_command(kv::RaiseIds{id_base_}));
+  const bool is_newest = version() >= settings_.program_version;
+  const Version next =
+      is_newest ? version() : std::max(version(), gate_.agreed(membership(), election_));
+  std::vector<SharedBytes> commands;
+  const auto add = [&](const kv::Operation& operation) {
+    if (kv::need_of(operation).version <= next) commands.push_back(kv::leader_command(operation));
+  };
+  if (next > version()) {
+    add(kv::RaiseVersion{next});
+    add(kv::RaiseIds{id_base_});
   }
+  const std::uint64_t results = data_limit_.lowest(voters_).for_results();
+  if (results != applied_.store().kept_values().limit()) add(kv::LimitResults{results});
+  if (commands.empty() || !window_has_room() || is_disputed()) return;
+  version_proposed_ = leader_->next_slot();
   propose_batch(commands);
 }
 

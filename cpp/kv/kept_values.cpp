@@ -1,4 +1,5 @@
 // In the tree:  kResultPrefix session sequence  →  order:u64 value
+//               kResultLimitKey                 →  bytes:u64          absent: kBytesMax
 #include "kv/kept_values.hpp"
 
 #include <string>
@@ -12,6 +13,10 @@ std::string key_of_result(std::pair<SessionId, Sequence> key) {
   return numbered_key(numbered_key(kResultPrefix, key.first.value()), key.second.value());
 }
 
+std::uint64_t memory_of_results(const Tree& tree) {
+  return Tree::memory_of(tree.totals(KeyRange::of_prefix(kResultPrefix)));
+}
+
 }  // namespace
 
 void KeptValues::keep(SessionId session, Sequence sequence, std::uint64_t order,
@@ -19,7 +24,19 @@ void KeptValues::keep(SessionId session, Sequence sequence, std::uint64_t order,
   bytes_ += kValueBytes + value.size();
   by_order_.emplace_hint(by_order_.end(), order, Key{session, sequence});
   values_.emplace(Key{session, sequence}, Value{order, std::move(value)});
-  while (bytes_ > kBytesMax) erase(values_.find(by_order_.begin()->second));
+  trim();
+}
+
+void KeptValues::set_limit(Tree& tree, std::uint64_t bytes) {
+  limit_ = bytes;
+  std::string value;
+  append_le(value, limit_);
+  tree.put({kResultLimitKey, value});
+  trim();
+}
+
+void KeptValues::trim() {
+  while (bytes_ > limit_) erase(values_.find(by_order_.begin()->second));
 }
 
 std::optional<SharedBytes> KeptValues::find(SessionId session, Sequence sequence) const {
@@ -45,12 +62,18 @@ void KeptValues::save(Tree& tree) {
     saved_order_ = next->first;
     std::string bytes;
     append_le(bytes, saved_order_);
-    bytes += values_.at(next->second).bytes.view();
-    tree.put({key_of_result(next->second), bytes});
+    SharedBytes& value = values_.at(next->second).bytes;
+    const std::string key = key_of_result(next->second);
+    tree.put({key, bytes.append(value.view())});
+    value = tree.share_value(*tree.find(key)).slice(sizeof saved_order_);  // one copy is enough
   }
+  bytes_in_tree_ = memory_of_results(tree);
 }
 
 bool KeptValues::load(const Tree& tree) {
+  if (const auto limit = tree.find(kResultLimitKey))
+    limit_ = ByteReader(limit->value).number<std::uint64_t>();
+  bytes_in_tree_ = memory_of_results(tree);
   for (auto cursor = tree.walk(KeyRange::of_prefix(kResultPrefix));
        const auto entry = cursor.next();) {
     const Key key{SessionId(number_of(entry->key.substr(0, kResultPrefix.size() + 8))),

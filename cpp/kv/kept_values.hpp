@@ -14,7 +14,7 @@
 
 namespace paxledger::kv {
 
-// Invariant: the values take at most kBytesMax, each counted with kValueBytes more. The oldest go
+// Invariant: the values take at most limit(), each counted with kValueBytes more. The oldest go
 // first: their clients have probably got them, and have had no reason to acknowledge them.
 class KeptValues {
  public:
@@ -25,6 +25,11 @@ class KeptValues {
   void keep(SessionId session, Sequence sequence, std::uint64_t order, SharedBytes value);
   [[nodiscard]] std::optional<SharedBytes> find(SessionId session, Sequence sequence) const;
   void forget(SessionId session, Sequence through = Sequence(UINT64_MAX));
+
+  void set_limit(Tree& tree, std::uint64_t bytes);
+  [[nodiscard]] std::uint64_t limit() const { return limit_; }
+  // The part of Tree::memory_bytes() that save() has added.
+  [[nodiscard]] std::uint64_t bytes_in_tree() const { return bytes_in_tree_; }
 
   // As those of Sessions.
   void save(Tree& tree);
@@ -40,10 +45,13 @@ class KeptValues {
   };
   using Values = std::map<Key, Value>;
   Values::iterator erase(Values::iterator value);
+  void trim();
 
   Values values_;
   std::map<std::uint64_t, Key> by_order_;
   std::uint64_t bytes_ = 0;
+  std::uint64_t limit_ = kBytesMax;
+  std::uint64_t bytes_in_tree_ = 0;
   std::uint64_t saved_order_ = 0;
   std::vector<Key> erased_;  // of those in the tree
 };

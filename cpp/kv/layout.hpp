@@ -42,6 +42,7 @@ enum class CommandKind : std::uint8_t {
   expire_leases = 16,
   compact = 17,
   raise_ids = 18,
+  limit_results = 19,
 };
 
 // Does not own its bytes.

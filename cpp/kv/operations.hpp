@@ -400,10 +400,28 @@ struct RaiseIds {
   [[nodiscard]] static Need need() { return {Version(3), "a base for ids"}; }
 };
 
+// Sets how many bytes of results the sessions keep (kv/kept_values.hpp). The memory of the nodes
+// decides that, and only through the log may it change what commands return.
+struct LimitResults {
+  std::uint64_t bytes = 0;
+
+  static constexpr Sender kSender = Sender::leader;
+  static constexpr std::array kKinds = {KindName{CommandKind::limit_results, "limit_results"}};
+  static LimitResults from(const Layout& layout) { return {layout.argument}; }
+  [[nodiscard]] Layout layout() const {
+    return {.kind = CommandKind::limit_results, .argument = bytes};
+  }
+  [[nodiscard]] std::string text(const TextContext& /*context*/) const {
+    return "keep " + std::to_string(bytes) + " bytes of results";
+  }
+  [[nodiscard]] Fields fields() const { return {{"bytes", bytes}}; }
+  [[nodiscard]] static Need need() { return {Version(3), "a limit for results"}; }
+};
+
 using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
-                 RevokeLease, ExpireLeases, Compact, RaiseIds>;
+                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults>;
 
 template <class Kind>
 concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;

@@ -67,6 +67,8 @@ class Sessions {
   [[nodiscard]] ClusterTime time() const { return now_; }
   [[nodiscard]] std::size_t size() const { return sessions_.size(); }
   [[nodiscard]] std::size_t result_count() const { return results_; }
+  [[nodiscard]] const KeptValues& values() const { return values_; }
+  void limit_values(Tree& tree, std::uint64_t bytes) { values_.set_limit(tree, bytes); }
 
   // Writes what changed since the last call into the tree, and appends the counters. Every command
   // changes a session, so this is done only for checkpoints.

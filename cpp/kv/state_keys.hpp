@@ -28,6 +28,7 @@ inline constexpr std::string_view kSignerPrefix = "\xffpaxledger/state/signer/";
 
 // A session and a sequence follow (kv/kept_values.hpp).
 inline constexpr std::string_view kResultPrefix = "\xffpaxledger/state/result/";
+inline constexpr std::string_view kResultLimitKey = "\xffpaxledger/state/result_limit";
 
 // The prefix and 8 bytes, big-endian, so that keys sort as their numbers do.
 [[nodiscard]] std::string numbered_key(std::string_view prefix, std::uint64_t number);

@@ -124,6 +124,9 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
   } else if constexpr (std::is_same_v<Kind, RaiseIds>) {
     raise_ids(operation.base);
     return {};
+  } else if constexpr (std::is_same_v<Kind, LimitResults>) {
+    sessions_.limit_values(space_.tree, operation.bytes);
+    return {};
   } else {
     return failure(ErrorCode::compare_failed);  // the engine applies those that still count
   }

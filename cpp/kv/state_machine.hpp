@@ -76,9 +76,10 @@ class StateMachine {
 
   [[nodiscard]] const Tree& tree() const { return space_.tree; }
   [[nodiscard]] const Leases& leases() const { return space_.leases; }
-  // An estimate, of the tree and the indexes of leases.
+  [[nodiscard]] const KeptValues& kept_values() const { return sessions_.values(); }
+  // An estimate, of the tree and the indexes of leases. Kept values have a limit of their own.
   [[nodiscard]] std::uint64_t memory_bytes() const {
-    return space_.tree.memory_bytes() + space_.leases.index_bytes();
+    return space_.tree.memory_bytes() + space_.leases.index_bytes() - kept_values().bytes_in_tree();
   }
   // Valid until the next change.
   [[nodiscard]] std::optional<Entry> find(std::string_view key) const {

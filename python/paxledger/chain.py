@@ -53,8 +53,9 @@ class Operation:
     Attributes:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
             "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
-            "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases" or
-            "compact"; "refused" for an invalid command, which changed nothing.
+            "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases",
+            "compact", "raise_ids" or "limit_results"; "refused" for an invalid command, which
+            changed nothing.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.
@@ -62,7 +63,8 @@ class Operation:
         sequence: The number of the request within the session.
         argument: The expected revision (compare_and_put, remove), the life of a session in ms,
             the epoch that a change of the members ends, the revision or version to raise or
-            compact to, the time to live of a new lease in ms, or the lease to revoke.
+            compact to, the time to live of a new lease in ms, the lease to revoke, the base of
+            ids, or the bytes of results to keep.
         receipt: Whether the client asked for a receipt.
         outcome: What became of it; None if the node does not know.
 
@@ -119,7 +121,7 @@ class Operation:
         if self.kind.endswith("_leases"):
             ids = [str(each) for (each,) in struct.iter_unpack("<Q", self.value)]
             return f"{self.kind}({', '.join(ids[:8])}{', …' if len(ids) > 8 else ''})"
-        if self.kind.startswith(("raise_", "compact")) or self.kind.endswith("_lease"):
+        if self.kind.startswith(("raise_", "compact", "limit_")) or self.kind.endswith("_lease"):
             return f"{self.kind}({self.argument})"
         parts = [_short(each) for each in (self.key, self.value) if each]
         return f"{self.kind}({', '.join(parts)}{', receipt=True' if self.receipt else ''})"

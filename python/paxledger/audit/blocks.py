@@ -38,6 +38,7 @@ FIELDS = {
     "expire_leases": ("value",),
     "compact": ("sequence", "argument"),
     "raise_ids": ("argument",),
+    "limit_results": ("argument",),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
