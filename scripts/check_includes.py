@@ -21,7 +21,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "paxos": frozenset({"base"}),
     "kv": frozenset({"base", "ledger"}),
     "recipes": frozenset({"base", "kv"}),
-    "engine": frozenset({"base", "ledger", "paxos", "kv"}),
+    "engine": frozenset({"base", "ledger", "paxos", "kv", "recipes/recipe.hpp"}),
     "wire": frozenset({"base", "paxos", "kv", "ledger"}),
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
     "history": frozenset({"base", "ledger", "kv", "engine", "storage"}),

@@ -1,1 +1,1 @@
-paxledger_module(engine DEPS base ledger paxos kv)
+paxledger_module(engine DEPS base ledger paxos kv recipes)

@@ -5,6 +5,7 @@
 
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
+#include "recipes/recipe.hpp"
 
 namespace paxledger::engine {
 namespace {
@@ -37,18 +38,42 @@ std::uint64_t steps_for_leases(const kv::Leases* leases, const kv::Operation& op
   return revoke == nullptr || leases == nullptr ? 0 : kStepsEach * leases->key_bound(revoke->id);
 }
 
-// The same of all accesses, less the entries that they replace in `tree`.
+// As memory_needed() counts it.
+std::uint64_t memory_held(const kv::Tree& tree, std::string_view key) {
+  const auto entry = tree.find(key);
+  if (!entry) return 0;
+  return kv::Tree::memory_of(*entry) +
+         (entry->lease == kNoLease ? 0 : kv::Leases::kBytesEach + key.size());
+}
+
+// What all accesses need, less the entries that they replace in `tree`.
 std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
   std::uint64_t growth = memory_of_grant(operation);
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
     const std::uint64_t needed = memory_needed(access);
     if (needed == 0) return;
-    const auto old = access.to ? std::nullopt : tree.find(access.key);
-    std::uint64_t freed = old ? kv::Tree::memory_of(*old) : 0;
-    if (old && old->lease != kNoLease) freed += kv::Leases::kBytesEach + access.key.size();
-    growth += needed - std::min(needed, freed);
+    growth += needed - std::min(needed, access.to ? 0 : memory_held(tree, access.key));
   });
   return growth;
+}
+
+// Whether it deletes as much as it adds, apart from the small keys of locks and groups. Conditions
+// or commands in flight may prove that wrong, so the reserve has a limit too.
+bool helps_to_free(const kv::Tree& tree, const kv::Operation& operation, std::uint64_t growth) {
+  constexpr std::size_t kSmallValueBytesMax = 1024;
+  int ranges_left = 4;  // each may be deep
+  std::uint64_t excused = 0;
+  kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
+    if (access.kind != kv::KeyAccess::Kind::remove) {
+      const bool is_small = access.value.size() <= kSmallValueBytesMax;
+      if (is_small && recipes::is_bookkeeping(access.key)) excused += memory_needed(access);
+    } else if (!access.to) {
+      excused += memory_held(tree, access.key);
+    } else if (ranges_left-- > 0) {
+      excused += kv::Tree::memory_of(tree.totals(access.keys().range()));
+    }
+  });
+  return excused >= growth;
 }
 
 // What it costs to walk to the bounds of a range, and to copy or compare entries.
@@ -128,7 +153,13 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   if (used + growth + cutting.window_bytes > limit) {
     growth = growth_in(*tree, request.operation);
     if (growth > 0 && !is_settled) return Verdict::wait;
-    if (growth > 0 && used + growth > limit) return refuse(request);
+    if (growth > 0 && used + growth > limit) {
+      const std::uint64_t with_reserve = limit + limit / 16;
+      if (data_bytes + growth > with_reserve || !helps_to_free(*tree, request.operation, growth)) {
+        return refuse(request);
+      }
+      if (used + growth > with_reserve) return Verdict::wait;
+    }
   }
   total.bytes += growth;
   return Verdict::propose;

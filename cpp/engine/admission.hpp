@@ -16,10 +16,10 @@ namespace paxledger::engine {
 
 // Invariants:
 //  1. A command that grows the data is proposed only if it fits beside all that are in flight.
+//     One that helps to free space may also use a reserve above the limit.
 //     Other commands, and those for system keys, are never refused.
 //  2. The commands in flight pass about kStepsMax deep nodes and entries, and one command more.
-//  This
-//     holds at every node, whichever shortcuts its tree has.
+//     This holds at every node, whichever shortcuts its tree has.
 //  3. After a refusal, other copies of the command are refused until the refused one would have
 //     expired, even if there is room again: its client was told that it had no effect.
 class Admission {

@@ -23,6 +23,12 @@ Result<void> check_name(std::string_view what, std::string_view name) {
                                            printable(name) + "\"; use 1 to 1024 bytes without #"};
 }
 
+bool is_bookkeeping(std::string_view key) {
+  const std::string_view rest = key.substr(std::min(key.find('#'), key.size()));
+  return rest.starts_with("#lock/") || rest.starts_with("#topic/group/") ||
+         rest == "#topic/retention";
+}
+
 kv::KeyRange numbered_keys(const std::string& prefix) {
   return kv::KeyRange::of_prefix(prefix + "0");  // no revision has 20 digits
 }

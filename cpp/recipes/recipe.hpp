@@ -77,4 +77,8 @@ inline constexpr std::size_t kNameBytesMax = 1024;
 // The revision in such a key; 0 if it ends with none.
 [[nodiscard]] Revision number_in(std::string_view key);
 
+// Whether it is a key of a lock, a group or a retention. Clients write these in order to delete
+// others.
+[[nodiscard]] bool is_bookkeeping(std::string_view key);
+
 }  // namespace paxledger::recipes
