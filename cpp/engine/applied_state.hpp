@@ -59,6 +59,8 @@ class AppliedState {
   [[nodiscard]] const kv::StateMachine& store() const { return store_; }
   [[nodiscard]] const kv::RecentChanges& recent_changes() const { return recent_changes_; }
   void keep_recent_changes(std::size_t bytes_max) { recent_bytes_max_ = bytes_max; }
+  // For a node that gets no blocks. Takes about a millisecond.
+  void sweep_leases() { store_.sweep_leases(4096); }
   // Of a next block with this proposal.
   [[nodiscard]] ClusterTime time_of(const ledger::Proposal& proposal) const {
     return ledger::ClusterClock(clock_).advance(proposal);

@@ -260,6 +260,7 @@ void Replica::Impl::on(TimerFired& input) {
     catch_up(false);
     replace_lost_members();
     tell_leader_of_checkpoint();
+    applied_.sweep_leases();
     watch_data_limit();
     paged_states_.expire(now_, out_->released);
     if (backlog_.size() == 0) stop_rewinding();

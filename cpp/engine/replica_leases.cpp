@@ -24,7 +24,9 @@ void Replica::Impl::propose_for_leases() {
   if (!window_has_room() || is_disputed()) return;
   const ledger::Proposal next = next_proposal();
   const ClusterTime now = applied_.time_of(next);
-  if (const std::vector<LeaseId> due = leases.due(now); !due.empty()) {
+  std::vector<LeaseId> due = leases.due(now);
+  if (due.empty() && version() >= Version(3)) due = leases.orphans();
+  if (!due.empty()) {
     expiry_proposed_ = leader_->next_slot();
     return propose_batch({kv::leader_command(kv::ExpireLeases{kv::encode_lease_ids(due)})});
   }

@@ -1,5 +1,7 @@
 #include "kv/leases.hpp"
 
+#include <algorithm>
+
 #include "base/byte_reader.hpp"
 #include "kv/refusal.hpp"
 #include "kv/state_keys.hpp"
@@ -11,6 +13,7 @@ namespace {
 constexpr std::uint64_t kExpiryItemBytes = 64;
 constexpr std::uint64_t kAttachedItemBytes = 112;
 constexpr std::uint64_t kAttachedKeyBytes = 96;
+constexpr std::size_t kEndedPerBlockMax = 2048;  // leases and keys
 
 void put_lease(Tree& tree, LeaseId id, const Lease& lease) {
   std::string bytes;
@@ -94,6 +97,7 @@ void Leases::renew(Tree& tree, LeaseId id, Lease lease, ClusterTime now) {
 
 void Leases::end(Tree& tree, LeaseId id, const Lease& lease) {
   expiry_.erase({lease.deadline, id});
+  orphans_.erase(id);
   tree.remove(numbered_key(kLeasePrefix, id.value()));
   const auto ended = attached_.extract(id);
   if (ended.empty()) return;
@@ -173,16 +177,18 @@ void Leases::drop_deleted(const Tree& tree, LeaseId id, Attached& attached) {
   });
 }
 
-void Leases::sweep(const Tree& tree) {
-  constexpr std::uint64_t kKeysPerBlock = 256;
+void Leases::sweep(const Tree& tree, std::uint64_t keys) {
   if (!sweeps_next_ && std::exchange(swept_deletes_, unlisted_deletes_) == unlisted_deletes_)
     return;
-  sweep_credit_ += kKeysPerBlock;
+  sweep_credit_ += keys;
   auto next = attached_.lower_bound(sweeps_next_.value_or(kNoLease));
   while (next != attached_.end() && next->second.keys.size() < sweep_credit_) {
     sweep_credit_ -= next->second.keys.size() + 1;
     drop_deleted(tree, next->first, next->second);
-    next = next->second.keys.empty() ? attached_.erase(next) : std::next(next);
+    const bool is_empty = next->second.keys.empty();
+    if (is_empty && find(tree, next->first).value_or(Lease()).is_of_one_key)
+      orphans_.insert(next->first);
+    next = is_empty ? attached_.erase(next) : std::next(next);
   }
   sweeps_next_ = next == attached_.end() ? std::nullopt : std::optional(next->first);
   if (!sweeps_next_) sweep_credit_ = 0;
@@ -191,14 +197,19 @@ void Leases::sweep(const Tree& tree) {
 // --- time, snapshots ----------------------------------------------------------------------------
 
 std::vector<LeaseId> Leases::due(ClusterTime now) const {
-  constexpr std::size_t kWorkMax = 2048;  // leases and keys
   std::vector<LeaseId> ids;
   std::size_t work = 0;
   for (const auto& [deadline, id] : expiry_) {
-    if (deadline >= now || work >= kWorkMax) break;
+    if (deadline >= now || work >= kEndedPerBlockMax) break;
     ids.push_back(id);
     work += 1 + key_bound(id);
   }
+  return ids;
+}
+
+std::vector<LeaseId> Leases::orphans() const {
+  std::vector<LeaseId> ids(std::min(orphans_.size(), kEndedPerBlockMax));
+  std::copy_n(orphans_.begin(), ids.size(), ids.begin());
   return ids;
 }
 
@@ -219,6 +230,9 @@ bool Leases::load(const Tree& tree) {
   if (empty()) return true;
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     if (entry->lease != kNoLease) attach(*entry);
+  }
+  for (const auto& [deadline, id] : expiry_) {
+    if (!attached_.contains(id) && find(tree, id)->is_of_one_key) orphans_.insert(id);
   }
   return true;
 }

@@ -51,6 +51,7 @@ struct Lease {
 //  2. No result depends on whether the indexes were loaded or have grown.
 //  3. The index of keys has each key with a lease. It may still have keys that a large range delete
 //     removed, for listing those would stall the node. sweep() drops them.
+//  4. A lease of one key that such a delete removed is an orphan. sweep() and load() find it.
 class Leases {
  public:
   // Deleting a range of up to so many keys costs as much as deleting each one.
@@ -85,13 +86,15 @@ class Leases {
 
   // After each change of keys. `before`: a leaf or the keys of a range. Both may be null.
   void follow(Tree& tree, const NodePointer& before, const NodePointer& after);
-  // Once per block.
-  void sweep(const Tree& tree);
+  // Looks at about so many keys. Call it for each block, and at any other time.
+  void sweep(const Tree& tree, std::uint64_t keys = 256);
 
   // Precondition: !empty().
   [[nodiscard]] ClusterTime first_deadline() const { return expiry_.begin()->first; }
   // Of those past their deadline, as many as one block ends in a few milliseconds.
   [[nodiscard]] std::vector<LeaseId> due(ClusterTime now) const;
+  // The same of the orphans that were found.
+  [[nodiscard]] std::vector<LeaseId> orphans() const;
 
   void save(Tree& tree) const;
   // Returns whether the leases of the tree are well-formed. Precondition: this is new.
@@ -110,6 +113,7 @@ class Leases {
   LeaseId last_;
   std::set<std::pair<ClusterTime, LeaseId>> expiry_;
   std::map<LeaseId, Attached> attached_;
+  std::set<LeaseId> orphans_;
   std::uint64_t attached_bytes_ = 0;
   std::uint64_t unlisted_deletes_ = 0;
   // The round of sweep() over attached_.

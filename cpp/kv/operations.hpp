@@ -305,7 +305,8 @@ struct RevokeLease : LeaseOperation {
   CommandResult run(WriteTransaction& transaction) const;
 };
 
-// Ends those that are past their deadline (engine/replica_leases.cpp).
+// Ends those that are past their deadline; from version 3 on also orphans
+// (engine/replica_leases.cpp).
 struct ExpireLeases {
   std::string_view ids;
 

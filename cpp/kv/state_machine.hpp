@@ -57,6 +57,9 @@ class StateMachine {
   // Prepares the cache before each command of a block. In a large tree it halves the searches.
   void prefetch(std::span<const Command> commands, std::size_t next) const;
 
+  // Changes no result (Leases::sweep).
+  void sweep_leases(std::uint64_t keys) { space_.leases.sweep(space_.tree, keys); }
+
   // For the engine's own keys (kv/state_keys.hpp).
   void put_state(std::string_view key, std::string_view value) { space_.tree.put({key, value}); }
   void remove_state(std::string_view key) { space_.tree.remove(key); }

@@ -156,7 +156,10 @@ void WriteTransaction::end_lease(LeaseId id, const Lease& lease) {
 // A renewal may have come between the leader's decision and this command.
 void WriteTransaction::expire_if_due(LeaseId id) {
   const auto lease = Leases::find(space_->tree, id);
-  if (!lease || lease->deadline >= space_->now) return;
+  if (!lease) return;
+  const bool is_orphan =
+      version() >= Version(3) && lease->is_of_one_key && space_->leases.keys_of(tree(), id).empty();
+  if (lease->deadline >= space_->now && !is_orphan) return;
   const std::size_t first = changes_->size();
   end_lease(id, *lease);
   for (Change& change : std::span(*changes_).subspan(first)) change.expired = true;

@@ -5,6 +5,7 @@
 
 #include "kv/state_machine.hpp"
 #include "kv/transaction.hpp"
+#include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -109,6 +110,34 @@ TEST(TimeToLive, IsATenthOfASecondToAYear) {
   EXPECT_TRUE(check_ttl(100).ok());
   EXPECT_TRUE(check_ttl(kLeaseMillisecondsMax).ok());
   EXPECT_FALSE(check_ttl(kLeaseMillisecondsMax + 1).ok());
+}
+
+TEST(TimeToLive, EndsAfterALargeDeleteFromVersion3OnWhateverANodeHasSwept) {
+  VersionedMachine machine(Version(2));
+  TransactionWriter puts;
+  for (int i = 0; i < 1500; ++i)
+    puts.then({.kind = Step::Kind::put, .keys = {"k/" + std::to_string(i)}, .ttl_ms = 60'000});
+  machine.run(puts.then({.kind = Step::Kind::put, .keys = {"stays"}, .ttl_ms = 60'000}));
+  const std::string without_keys(machine.run(GrantLease(60'000)).value.view());
+  machine.run(TransactionWriter().then({Step::Kind::remove, {"k/", "k0"}}));
+  VersionedMachine swept = machine;
+  VersionedMachine loaded = machine;
+  swept.sweep_leases(4096);
+  loaded.reload();
+  std::vector<LeaseId> ids = swept.leases().orphans();
+  EXPECT_EQ(ids.size(), 1500U);
+  EXPECT_EQ(ids, loaded.leases().orphans());
+
+  ids.push_back(machine.find("stays")->lease);
+  const std::string all = encode_lease_ids(ids) + without_keys;
+  for (VersionedMachine* each : {&machine, &swept, &loaded}) {
+    each->apply({ExpireLeases{all}});
+    EXPECT_EQ(each->leases().size(), 1502U);
+    each->apply({RaiseVersion{Version(3)}});
+    each->apply({ExpireLeases{all}});
+    EXPECT_EQ(each->leases().size(), 2U);
+    EXPECT_TRUE(each->leases().orphans().empty());
+  }
 }
 
 }  // namespace
