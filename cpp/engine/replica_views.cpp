@@ -11,6 +11,7 @@ namespace {
 // For the ReadBacklog, in steps through a tree.
 constexpr std::uint64_t kWorkPerView = 100;
 constexpr std::uint64_t kWorkPerKey = 2;
+constexpr std::uint64_t kWorkPerLevel = 4;
 constexpr std::uint64_t kBytesPerWork = 256;
 constexpr std::uint64_t kWorkPerUndo = 10;
 // A state that took more to reach is kept, for it may be asked for again.
@@ -77,7 +78,8 @@ void Replica::Impl::stop_rewinding() {
 bool Replica::Impl::answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision) {
   const auto& view = std::get<View>(read.what);
   auto [result, work, more] = kv::evaluate(view.transaction.view(), tree, view.page_bytes);
-  backlog_.charge(kWorkPerView + work.steps + kWorkPerKey * work.keys + work.bytes / kBytesPerWork +
+  backlog_.charge(kWorkPerView + work.steps + kWorkPerLevel * work.levels +
+                      kWorkPerKey * work.keys + work.bytes / kBytesPerWork +
                       view.transaction.size(),
                   now_);
   result.revision = revision;

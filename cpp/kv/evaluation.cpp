@@ -59,11 +59,16 @@ class Evaluation {
  public:
   // `writes` is null, or changes `tree`.
   Evaluation(const Tree& tree, WriteTransaction* writes, std::size_t page_bytes)
-      : tree_(tree), writes_(writes), page_bytes_(page_bytes) {}
+      : tree_(tree), writes_(writes), page_bytes_(page_bytes) {
+    if (writes == nullptr) return;
+    if (writes->block_work().levels > kDeepLevelsMax) levels_max_ = 0;
+    if (writes->version() < Version(3)) levels_max_ = UINT64_MAX;
+  }
 
   CommandResult run(std::string_view transaction) {
     steps_.reserve(4);
     choose(transaction);
+    if (is_too_deep()) return refuse_depth();
     if (has_leases_or_numbers_) {
       if (const auto refusal = prepare_puts()) return CommandResult::of(*refusal);
     }
@@ -75,7 +80,7 @@ class Evaluation {
       append_sized(results_, choices_);
     }
     for (const Step& step : steps_) {
-      if (is_over_limit() || is_page_full()) {
+      if (is_over_limit() || is_page_full() || !may_reach(step.keys)) {
         more = true;
         break;
       }
@@ -83,6 +88,7 @@ class Evaluation {
       if (step.writes()) writes_->end_step();
     }
     work.bytes += results_.size();
+    if (is_too_deep()) return refuse_depth();
     if (work.keys > kTransactionWorkMax.keys) {
       return CommandResult::of({Refusal::Reason::too_many_keys_read});
     }
@@ -106,6 +112,31 @@ class Evaluation {
   }
   [[nodiscard]] bool is_page_full() const {
     return page_bytes_ != 0 && work.keys > 0 && result_bytes() >= page_bytes_;
+  }
+
+  [[nodiscard]] bool is_too_deep() const { return work.levels > levels_max_; }
+  [[nodiscard]] CommandResult refuse_depth() const {
+    using enum Refusal::Reason;
+    return CommandResult::of({levels_max_ == 0 ? block_read_too_much : ranges_too_deep});
+  }
+  void count_levels(std::uint64_t depth, std::uint64_t keys_read = 0) {
+    constexpr std::uint64_t kOrdinaryDepth = 128;
+    work.levels += depth - std::min(depth, kOrdinaryDepth + keys_read);
+  }
+  // Ranges take no shortcuts, and close those of the long keys that follow them.
+  bool may_reach(const Keys& keys) {
+    constexpr std::size_t kShortKeyBytesMax = 48;
+    if (is_too_deep()) return false;
+    if (keys.to) {
+      has_ranges_ = true;
+      for (const KeyRange& part : keys.range().visible_parts()) {
+        count_levels(tree_.depth_near(part.from));
+        if (!part.to.empty()) count_levels(tree_.depth_near(part.to));
+      }
+    } else if (has_ranges_ && keys.from.size() > kShortKeyBytesMax) {
+      count_levels(tree_.depth_near(keys.from));
+    }
+    return !is_too_deep();
   }
 
   // Collects the steps that will run.
@@ -146,17 +177,21 @@ class Evaluation {
 
   bool holds(const Condition& condition) {
     if (!condition.keys.to) return holds_for(condition, tree_.find(condition.keys.from));
+    if (!may_reach(condition.keys)) return false;
     const std::vector<KeyRange> parts = condition.keys.range().visible_parts();
     if (condition.target == Condition::Target::count) {
       return relates(count(parts) <=> condition.number, condition.relation);
     }
     bool has_keys = false;
     for (const KeyRange& part : parts) {
+      const std::uint64_t before = work.keys;
       for (auto cursor = tree_.walk(part); const auto entry = cursor.next();) {
         has_keys = true;
         ++work.keys;
         work.bytes += std::min(condition.value.size(), entry->value.size());
-        if (is_over_limit() || !holds_for(condition, entry)) return false;
+        if (!is_over_limit() && holds_for(condition, entry)) continue;
+        count_levels(cursor.steps(), work.keys - before);
+        return false;
       }
     }
     return has_keys || holds_for(condition, std::nullopt);
@@ -227,10 +262,12 @@ class Evaluation {
     std::vector<KeyRange> parts = step.keys.range().visible_parts();
     if (step.reverse) std::ranges::reverse(parts);
     for (const KeyRange& part : parts) {
+      const std::uint64_t before = work.keys;
       auto cursor = tree_.walk(part, step.reverse);
       while (const auto entry = found.more ? std::nullopt : cursor.next())
         take(step, *entry, found);
       work.steps += cursor.steps();
+      count_levels(cursor.steps(), work.keys - before);
     }
     if (step.count && found.more) found.count = count(parts);
     return found;
@@ -239,6 +276,8 @@ class Evaluation {
   const Tree& tree_;
   WriteTransaction* writes_;
   std::size_t page_bytes_;
+  std::uint64_t levels_max_ = kDeepLevelsMax;
+  bool has_ranges_ = false;
   std::vector<Step> steps_;
   bool has_leases_or_numbers_ = false;
   std::list<std::string> numbered_keys_;

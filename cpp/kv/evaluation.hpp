@@ -19,6 +19,10 @@ inline constexpr ReadWork kTransactionWorkMax{100'000, std::size_t{4} << 20};
 inline constexpr ReadWork kBlockWorkMax{8 * kTransactionWorkMax.keys,
                                         8 * kTransactionWorkMax.bytes};
 
+// Of ReadWork::levels, for views and from cluster version 3 on. One range always fits. Once a block
+// has passed so many, its further transactions may pass none.
+inline constexpr std::uint64_t kDeepLevelsMax = 250'000;
+
 // The value of the result is that of kv/transaction_results.hpp, or after a failure that of
 // kv/refusal.hpp. Precondition of both: check_transaction() accepts the bytes.
 [[nodiscard]] CommandResult evaluate(std::string_view transaction, WriteTransaction& writes);

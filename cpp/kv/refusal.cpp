@@ -41,6 +41,9 @@ Error Refusal::error() const {
       return {
           ErrorCode::too_large,
           "the cluster would have more than 1000000 leases; each key with a time to live has one"};
+    case Reason::ranges_too_deep:
+      return {ErrorCode::too_large,
+              "the transaction has too many ranges among long, similar keys; split it"};
   }
   return {ErrorCode::bad_request, "the command was refused"};
 }

@@ -30,6 +30,7 @@ struct Refusal {
     lease_of_one_key = 7,
     too_many_keys_of_lease = 8,
     too_many_leases = 9,
+    ranges_too_deep = 10,
   };
 
   Reason reason = Reason::key_written_twice;

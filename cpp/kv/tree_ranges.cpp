@@ -102,6 +102,30 @@ Tree::Cursor Tree::walk(const KeyRange& range, bool reverse) const {
   return {split_at_end(split(root_, range.from).rest, range.to).below, reverse};
 }
 
+std::size_t Tree::depth_near(std::string_view bound) const {
+  if (is_null(root_)) return 0;
+  std::size_t deepest = 0;
+  const TreeNode* at = root();
+  for (; !at->is_leaf(); ++deepest) at = at->child(bit_of(bound, at->position())).get();
+  const std::string_view closest = at->entry().key;
+  const std::size_t position = first_difference(bound, closest);
+  // The subtrees that end before the bound and begin at it, and their depths.
+  std::array<std::pair<const TreeNode*, std::size_t>, 2> neighbours{};
+  std::size_t depth = 0;
+  for (at = root(); !at->is_leaf() && at->position() < position;) {
+    const std::size_t side = bit_of(bound, at->position());
+    neighbours[1 - side] = {at->child(1 - side).get(), ++depth};
+    at = at->child(side).get();
+  }
+  neighbours[closest < bound ? 0 : 1] = {at, depth};
+  for (const std::size_t side : {0U, 1U}) {
+    auto [node, its_depth] = neighbours[side];
+    for (; node != nullptr && !node->is_leaf(); ++its_depth) node = node->child(1 - side).get();
+    deepest = std::max(deepest, its_depth);
+  }
+  return deepest;
+}
+
 TreeNode::Totals Tree::totals(const KeyRange& range) const {
   const Cursor cursor = walk(range);
   if (is_null(cursor.top_)) return {};

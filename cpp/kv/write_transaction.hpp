@@ -50,12 +50,14 @@ struct Change {
 
 // What reading has cost.
 struct ReadWork {
-  std::uint64_t keys = 0;   // returned, or compared in a range
-  std::uint64_t bytes = 0;  // of these
-  std::uint64_t steps = 0;  // through the tree; no result depends on them
+  std::uint64_t keys = 0;    // returned, or compared in a range
+  std::uint64_t bytes = 0;   // of these
+  std::uint64_t steps = 0;   // through the tree; no result depends on them
+  std::uint64_t levels = 0;  // of the tree that ranges passed, beyond the depth of ordinary keys
 
   ReadWork& operator+=(const ReadWork& other) {
-    return *this = {keys + other.keys, bytes + other.bytes, steps + other.steps};
+    return *this = {keys + other.keys, bytes + other.bytes, steps + other.steps,
+                    levels + other.levels};
   }
 };
 
