@@ -41,7 +41,7 @@ struct FaultProfile {
   bool members = false;      // voters are added and removed, and leaders hand over
   bool slow_links = false;   // links get a bandwidth, and at the end a large value crosses them
   bool versions = false;     // nodes restart with newer and older programs; at the end, the newest
-  bool restores = false;     // at the end the disk of a node is put back, if the version has risen
+  bool restores = false;  // at the end the disk of a node is put back; then the cluster is replaced
 
   [[nodiscard]] static FaultProfile none() { return {}; }
   [[nodiscard]] static FaultProfile all();

@@ -251,6 +251,7 @@ std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string k
 }
 
 void Simulation::answered(const Answered& answered) {
+  if (on_answer_) return on_answer_(answered);
   const auto probe = probes_.extract(answered.request.key);
   if (probe.empty()) {
     clients_.answered(answered, *world_);

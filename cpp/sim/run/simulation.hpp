@@ -155,6 +155,10 @@ class Simulation {
   void await_sighting(NodeId seen);
   void await_restore();
 
+  // --- a new cluster, and the clients of the old one (simulation_successor.cpp)
+  class Successor;
+  void await_successor();
+
   // --- a large value on slow links (simulation_slow_links.cpp)
   void await_slow_links();
   paxos::Ballot await_steady_leader();
@@ -185,6 +189,7 @@ class Simulation {
   bool beyond_limits_ = false;
   RunResult result_;
   std::function<void()> poll_;
+  std::function<void(const Answered&)> on_answer_;  // instead of the clients
   std::unique_ptr<World> world_;
   std::unique_ptr<RandomFaults> faults_;
   Instant began_;

@@ -46,6 +46,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
     std::string complaint = clients_.verdict(world_->history(), duplicated_);
     if (!complaint.empty()) fail(RunVerdict::correctness, std::move(complaint));
   }
+  if (!failed() && plan_.profile.faults.restores) await_successor();
   result_.profile = plan_.profile.describe();
   result_.height = world_->history().height().value();
   result_.answered = clients_.answered_count();

@@ -1,0 +1,146 @@
+// The last phase of some runs: a new cluster takes the place of the old one, restored from a backup
+// or empty. It must refuse the sessions, leases and revisions that the old one gave out.
+#include <optional>
+#include <set>
+
+#include "kv/origin.hpp"
+#include "sim/run/simulation.hpp"
+
+namespace paxledger::sim {
+
+class Simulation::Successor {
+ public:
+  explicit Successor(Simulation& old)
+      : old_(old), model_(old.world_->history().model()), next_(plan_after(old.plan_)) {
+    next_.on_answer_ = [this](const Answered& answered) {
+      if (answered.request.key != asked_) return;
+      const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);
+      result_ = result == nullptr ? kv::CommandResult() : *result;
+    };
+  }
+
+  void run() {
+    const bool is_restored = prng().chance(2, 3);
+    add_client();
+    if (is_restored) restore(prng().below(model_.revision() + 1));
+    for (int i = 0; i < 3; ++i) add_client();
+    if (prng().chance(1, 2)) {
+      for (const NodeId node : world().nodes()) world().crash(node, &prng());
+      for (const NodeId node : world().nodes()) next_.start_node(node);
+    }
+    use_old_sessions();
+    use_old_leases();
+    if (is_restored && model_.revision() > 0)
+      use_old_revision(Revision(prng().between(1, model_.revision())));
+    if (next_.failed()) old_.fail(next_.result_.verdict, next_.failure());
+  }
+
+ private:
+  static constexpr Duration kTimeout = std::chrono::seconds(2);
+
+  static Plan plan_after(const Plan& old) {
+    Plan plan;
+    plan.seed = ~old.seed;
+    plan.profile = Profile::usual();
+    plan.profile.options.nodes = old.profile.options.nodes;
+    plan.profile.options.program_version = kv::kVersionMax;
+    plan.profile.work.clients = 0;
+    return plan;
+  }
+  World& world() { return *next_.world_; }
+  Prng& prng() { return next_.timing_; }
+
+  // Asks node after node until one has a result.
+  kv::CommandResult expect(ErrorCode code, const std::string& what,
+                           const std::function<void(NodeId)>& ask) {
+    result_ = {ErrorCode::timeout};
+    const auto is_open = [this] {
+      return !result_ || is_refusal(result_->code) || result_->code == ErrorCode::timeout;
+    };
+    const Duration end = next_.now() + 10 * kTimeout;
+    while (is_open() && next_.step(end)) {
+      if (!result_ || !is_open()) continue;
+      result_.reset();
+      asked_ = world().next_request();
+      ask(world().nodes()[prng().below(world().nodes().size())]);
+    }
+    if (is_open()) {
+      next_.fail(RunVerdict::liveness, "progress: the new cluster does not answer " + what);
+    } else if (result_->code != code) {
+      next_.fail(RunVerdict::correctness,
+                 "successor: answers " + what + " with " + std::string(to_string(result_->code)));
+    }
+    return result_.value_or(kv::CommandResult());
+  }
+  kv::CommandResult expect(ErrorCode code, const std::string& what, const kv::Command& command) {
+    return expect(code, what, [&](NodeId node) { world().propose(node, command, kTimeout); });
+  }
+  kv::Command in_session(const kv::Operation& operation) {
+    return {operation, session_, sequence_ = sequence_.next()};
+  }
+
+  // It takes the ids that old clients would have, if all clusters counted alike.
+  void add_client() {
+    const kv::Command opening{kv::OpenSession{kv::kSessionMillisecondsMax},
+                              SessionId(prng().next() | 1)};
+    session_ = kv::decode_session_id(expect(ErrorCode::ok, "a new client", opening).value.view());
+    sequence_ = {};
+    expect(ErrorCode::ok, "a new lease", in_session(kv::GrantLease(kv::kLeaseMillisecondsMax)));
+  }
+
+  // With the commands of `paxledger restore`.
+  void restore(std::uint64_t backup) {
+    const Revision first = kv::Origin().of_successor(Revision(backup), {});
+    expect(ErrorCode::ok, "the restore", in_session(kv::RaiseRevision{first}));
+    for (const auto& [key, item] : model_.state_at(backup)) {
+      if (item.lease == 0)
+        expect(ErrorCode::ok, "the restore", in_session(kv::Put{key, item.value}));
+    }
+  }
+
+  void use_old_sessions() {
+    constexpr std::size_t kTriedMax = 8;
+    std::set<SessionId> tried{SessionId(0)};
+    for (const Operation& each : old_.clients_.history()) {
+      if (tried.size() > kTriedMax || !tried.insert(each.session).second) continue;
+      expect(ErrorCode::session_expired, "a write in an old session",
+             kv::Command{kv::Put{each.key, "old"}, each.session, each.sequence});
+    }
+  }
+
+  void use_old_leases() {
+    std::set<std::uint64_t> leases;
+    for (const Model::Change& change : model_.changes()) {
+      if (change.item && change.item->lease != 0 && leases.size() < 4)
+        leases.insert(change.item->lease);
+    }
+    for (const std::uint64_t lease : leases) {
+      expect(ErrorCode::not_found, "the revocation of an old lease",
+             in_session(kv::RevokeLease(LeaseId(lease))));
+    }
+  }
+
+  void use_old_revision(Revision seen) {
+    expect(ErrorCode::pruned, "an old watch", [&](NodeId node) {
+      world().poll(node, {{{}, kv::PastPlace{seen.next(), {}}}}, {}, kTimeout);
+    });
+    const SharedBytes read(kv::TransactionWriter().then({.keys = {"key0"}}).encode());
+    expect(ErrorCode::pruned, "a read of an old revision", [&](NodeId node) {
+      world().view(node, {read, seen}, kTimeout);
+    });
+  }
+
+  Simulation& old_;
+  const Model& model_;  // of the old cluster
+  Simulation next_;
+  RequestKey asked_;
+  std::optional<kv::CommandResult> result_;  // nothing while a node has the request
+  SessionId session_;
+  Sequence sequence_;
+};
+
+void Simulation::await_successor() {
+  Successor(*this).run();
+}
+
+}  // namespace paxledger::sim
