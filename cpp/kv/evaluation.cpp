@@ -189,9 +189,10 @@ class Evaluation {
         has_keys = true;
         ++work.keys;
         work.bytes += std::min(condition.value.size(), entry->value.size());
-        if (!is_over_limit() && holds_for(condition, entry)) continue;
-        count_levels(cursor.steps(), work.keys - before);
-        return false;
+        if (is_over_limit() || !holds_for(condition, entry)) {
+          count_levels(cursor.steps(), work.keys - before);
+          return false;
+        }
       }
     }
     return has_keys || holds_for(condition, std::nullopt);
