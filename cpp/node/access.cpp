@@ -64,6 +64,7 @@ class Access {
   Result<void> operator()(const wire::LeasesRequest& /*request*/) const { return {}; }
 
   Result<void> operator()(const wire::GetRequest& request) const {
+    if (request.key.view() == kv::kIdBaseKey) return {};  // tells clients that the cluster is new
     return to_keys(kv::Role::read, request.key.view());
   }
   Result<void> operator()(const wire::ScanRequest& request) const {
