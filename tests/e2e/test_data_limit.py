@@ -1,0 +1,89 @@
+"""What frees space works when the data has reached its limit, and so does a restore."""
+
+import contextlib
+import itertools
+
+import pytest
+
+import paxledger
+from paxledger import op
+from waiting import wait_until
+
+LIMIT = 1 << 20
+SETTINGS = "limits: {data_bytes: 1MiB, checkpoint_bytes: 256KiB}\n"
+
+
+@pytest.fixture
+def small(make_cluster):
+    return make_cluster(1, settings=SETTINGS).start()
+
+
+@pytest.fixture
+def db(small):
+    with paxledger.Client(small.config) as client:
+        yield client
+
+
+def fill(db, ttl=None):
+    numbers = itertools.count()
+    for count in (200, 15, 1):
+        with contextlib.suppress(paxledger.TooLarge):
+            for _ in range(100):
+                db.commit(
+                    then=[op.put(f"k/{next(numbers)}", bytes(100), ttl=ttl) for _ in range(count)]
+                )
+            pytest.fail("the limit was not reached")
+
+
+def test_a_full_queue_can_be_emptied(db):
+    jobs = db.topic("jobs")
+    for _ in range(20):
+        jobs.publish(bytes(1000))
+    fill(db)
+    with db.lock("cleaner"), jobs.subscribe(group="workers") as subscription:
+        for _ in range(20):
+            subscription.next(timeout=5).ack()
+        with pytest.raises(paxledger.TooLarge):
+            jobs.publish(bytes(1000))
+        jobs.retain(count=1)
+    jobs.publish(bytes(1000))
+
+
+def test_a_transaction_may_add_what_it_deletes(db):
+    db.put("from", bytes(1000))
+    fill(db)
+    with pytest.raises(paxledger.TooLarge):
+        db.commit(then=[op.delete("from"), op.put("to", bytes(2000))])
+    db.commit(then=[op.delete("from"), op.put("to", bytes(1000))])
+    db.commit(then=[op.delete(prefix="k/"), op.put("summary", bytes(2000))])
+    assert db.count() == 2
+
+
+@pytest.mark.parametrize("ttl", [None, 86400])
+def test_the_reserve_ends_and_a_backup_with_all_of_it_restores(db, small, make_cluster, ttl):
+    fill(db, ttl)
+    with contextlib.suppress(paxledger.TooLarge):
+        for number in range(200):
+            db.put(f"a#lock/{number}", bytes(1000))
+    assert LIMIT * 1.05 < small.node(1).status()["data_bytes"] < LIMIT * 1.07
+    small.json("backup", small.root / "full.backup")
+
+    new = make_cluster(1, settings=SETTINGS)
+    new.json("restore", small.root / "full.backup")
+    assert len(new.client().scan()) == db.count()
+    assert new.node(1).status()["data_bytes_max"] == LIMIT
+
+
+def test_deleting_a_prefix_ends_its_times_to_live_in_an_idle_cluster(db, small):
+    fill(db, ttl=86400)
+    assert db.delete_prefix("k/") > 1024
+    wait_until("the leases have ended", lambda: not db.leases())
+    assert small.node(1).status()["data_bytes"] < LIMIT / 100
+
+
+def test_the_leader_fits_the_kept_results_to_the_limit(small):
+    assert f"keep {8 << 20} bytes of results" in small.command("log").stdout
+    small.stop()
+    small.config.write_text(small.yaml(False, "limits: {data_bytes: 96MiB}\n"))
+    small.start()
+    wait_until("more are kept", lambda: f"keep {16 << 20} bytes" in small.command("log").stdout)
