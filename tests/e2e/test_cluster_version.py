@@ -43,16 +43,16 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
             "node 3 holds it back with cluster_version",
         )
     assert cluster.client().put(b"k", LARGE[: 1 << 20]).ok
-    assert "Cluster version 1 of 2: node 3 holds it back" in cluster.command("status").stdout
+    assert "Cluster version 1 of 3: node 3 holds it back" in cluster.command("status").stdout
     assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"3"}
 
     three.stop()
     wait_until("node 3 is missed", lambda: "3 is down" in one.client().put(b"x", LARGE).message)
     three.start()
-    wait_version(cluster, 2)
-    assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"4"}
-    assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == 2
-    assert "raise the cluster version to 2" in cluster.command("log").stdout
+    wait_version(cluster, 3)
+    assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"5"}
+    assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == 3
+    assert "raise the cluster version to 3" in cluster.command("log").stdout
     assert three.client().put(b"large", LARGE).ok
 
 
@@ -141,7 +141,7 @@ def put_back(node, copy):
 
 @pytest.mark.parametrize("all_restart", [False, True], ids=["one restarts", "all restart"])
 def test_a_restored_directory_cannot_outvote_an_acknowledged_write(cluster, all_restart):
-    wait_version(cluster, 2)
+    wait_version(cluster, 3)
     witness, lagging, restored = cluster.nodes
     restored.stop()
     copy = copy_of(restored)
@@ -166,7 +166,7 @@ def test_a_restored_directory_cannot_outvote_an_acknowledged_write(cluster, all_
 
 
 def test_a_copy_from_when_a_node_was_the_only_voter_founds_no_second_cluster(cluster):
-    wait_version(cluster, 2)
+    wait_version(cluster, 3)
     one = cluster.node(1)
     for node in (2, 3):
         cluster.json("member", "remove", node)
@@ -186,7 +186,7 @@ def test_a_copy_from_when_a_node_was_the_only_voter_founds_no_second_cluster(clu
 
 
 def test_all_directories_move_to_new_disks_and_keep_their_votes(cluster):
-    wait_version(cluster, 2)
+    wait_version(cluster, 3)
     with Load(cluster) as load:
         load.wait_progress(300)
         cluster.kill()
