@@ -541,4 +541,4 @@ def read_configuration(file: os.PathLike[str] | str | bytes) -> dict[str, typing
 
 def transaction_text(transaction: bytes) -> str: ...
 
-__version__: str = "0.2.0"
+__version__: str = "0.3.0"
