@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import sys
 
 from paxledger import notebooks
@@ -15,6 +16,9 @@ def main() -> None:
         notebooks.main(sys.argv[2:])
         return
     program = find_program("paxledger")
+    # Python ignores these, and the command of `paxledger lock` would inherit that.
+    for number in (signal.SIGPIPE, signal.SIGXFSZ):
+        signal.signal(number, signal.SIG_DFL)
     os.execv(program, [program, *sys.argv[1:]])
 
 

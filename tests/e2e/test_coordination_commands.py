@@ -22,18 +22,19 @@ def one(make_cluster):
 
 @pytest.fixture
 def start():
-    """Starts commands in the background, and kills them at the end."""
+    """Starts commands in the background, and kills them at the end. `env` is for env(1)."""
     started = []
 
-    def start(cluster, *arguments):
+    def start(cluster, *arguments, env=()):
         process = subprocess.Popen(
-            [COMMAND, *map(str, arguments)],
+            ["env", "--default-signal", *env, COMMAND, *map(str, arguments)],
             cwd=cluster.root,
             env=environment(cluster.root),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
+            start_new_session=True,
         )
         started.append(process)
         return process

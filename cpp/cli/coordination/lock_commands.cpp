@@ -1,5 +1,6 @@
 // lock, elect and leader.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <iostream>
 #include <map>
@@ -29,17 +30,29 @@ Error lock_lost(const LockArguments& arguments, const client::Hold& hold, const 
                       hold.ending().value_or(std::string(client::kNotRenewed)), consequence)};
 }
 
-Result<ExitCode> run_under_lock(const LockArguments& arguments, client::Hold& hold,
-                                const Supervisor& supervisor, EndSignals& signals) {
+// After Ctrl-C, a shell ends its script only if the step died of SIGINT; no exit code does that.
+void die_of_interrupt(client::Client& client) {
+  client.close();
+  sigset_t interrupt;
+  sigemptyset(&interrupt);
+  sigaddset(&interrupt, SIGINT);
+  ::pthread_sigmask(SIG_UNBLOCK, &interrupt, nullptr);
+  std::raise(SIGINT);
+}
+
+Supervisor::End run_under_lock(client::Hold& hold, const Supervisor& supervisor,
+                               EndSignals& signals) {
   const recipes::Claim claim = hold.claim();
   for (;;) {
     // The time is taken first, so that a pause in between cannot lengthen it.
-    const auto now = std::chrono::steady_clock::now();
+    const Duration now = Supervisor::now();
     supervisor.extend(now + hold.left(), claim.key, claim.token.value());
-    if (const int signal = signals.take()) supervisor.pass_on(signal);
-    const auto end = supervisor.wait(std::chrono::milliseconds(20));
-    if (end && end->was_stopped) return lock_lost(arguments, hold, "; the command was stopped");
-    if (end) return static_cast<ExitCode>(end->code);
+    if (const int signal = signals.take()) {
+      // A terminal signals the whole job, but tells only the session's leader of a hangup.
+      const bool is_for_leader = signal == SIGHUP && ::getsid(0) == ::getpid();
+      supervisor.pass_on(signal, signals.is_from_terminal() && !is_for_leader);
+    }
+    if (const auto end = supervisor.wait(std::chrono::milliseconds(20))) return *end;
   }
 }
 
@@ -53,12 +66,12 @@ Result<ExitCode> keep_lock(const CommonOptions& options, const LockArguments& ar
   const auto ended =
       client::as_future<bool>([&](auto done) { hold.when_ended([done] { done(true); }); });
   if (await_unless_signalled(ended, signals)) return lock_lost(arguments, hold, "");
-  return ExitCode::ok;
+  return exit_code_after(signals);
 }
 
 Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& arguments) {
   if (auto checked = recipes::check_name("lock", arguments.name); !checked) return checked.error();
-  EndSignals signals;
+  EndSignals signals{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
   std::optional<Supervisor> supervisor;
   if (!arguments.command.empty()) {
     const Duration grace = std::min<Duration>(std::chrono::milliseconds(arguments.ttl_ms) / 10,
@@ -75,15 +88,22 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
       std::make_unique<recipes::LockWaiter>(
           arguments.name, arguments.value.value_or(client::own_name()), arguments.ttl_ms),
       arguments.wait == Duration::max() ? std::nullopt : std::optional(arguments.wait), signals);
-  if (!outcome.ok() && signals.arrived() != 0) return exit_code_for_signal(signals.arrived());
+  if (const int signal = signals.arrived()) {
+    if (outcome.ok()) release_hold(*hold);
+    if (signal == SIGINT && signals.is_from_terminal()) die_of_interrupt(*connection->client);
+    return exit_code_for_signal(signal);
+  }
   if (outcome.code == ErrorCode::not_found) {
     return Error{ErrorCode::timeout,
                  fmt::format("did not get the lock {} in time", shorten(arguments.name))};
   }
   if (!outcome.ok()) return outcome.error();
-  auto ended = supervisor ? run_under_lock(arguments, *hold, *supervisor, signals)
-                          : keep_lock(options, arguments, *hold, signals);
+  const auto end = supervisor ? run_under_lock(*hold, *supervisor, signals) : Supervisor::End();
+  Result<ExitCode> ended = static_cast<ExitCode>(end.code);
+  if (end.was_stopped) ended = lock_lost(arguments, *hold, "; the command was stopped");
+  if (!supervisor) ended = keep_lock(options, arguments, *hold, signals);
   release_hold(*hold);
+  if (ended && end.signal == SIGINT) die_of_interrupt(*connection->client);
   return ended;
 }
 
@@ -96,7 +116,7 @@ void print_leader(const CommonOptions& options, std::optional<std::string_view> 
 
 Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& arguments) {
   if (auto checked = recipes::check_name("lock", arguments.name); !checked) return checked.error();
-  EndSignals signals;
+  EndSignals signals{SIGINT, SIGTERM};
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto status = client::lock_status(*connection->client, arguments.name);
@@ -140,8 +160,7 @@ void add_lock_commands(CommandLine& line) {
   const auto lock = std::make_shared<LockArguments>();
   const auto take = [lock](const CommonOptions& options) { return take_lock(options, *lock); };
   auto* lock_app = line.add(line.app, "lock", "Run a command while holding a lock", take);
-  auto* elect_app =
-      line.add(line.app, "elect", "The same as a candidate: others see its value", take);
+  auto* elect_app = line.add(line.app, "elect", "Become the leader, and publish a value", take);
   for (CLI::App* app : {lock_app, elect_app}) {
     app->add_option("name", lock->name)->required();
     if (app == elect_app) app->add_option("value", lock->value, "What `leader` shows")->required();

@@ -107,13 +107,15 @@ Result<void> read_in_group(const CommonOptions& options, const TopicArguments& a
 }
 
 Result<ExitCode> subscribe(const CommonOptions& options, const TopicArguments& arguments) {
-  EndSignals signals;
+  // A member of a group may have a message to give back.
+  auto signals =
+      arguments.group ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
   const auto connection = connect_to_topic(options, arguments);
   if (!connection) return connection.error();
   const auto read = (arguments.group ? read_in_group : read_alone)(options, arguments,
                                                                    *connection->client, signals);
   if (!read) return read.error();
-  return ExitCode::ok;
+  return exit_code_after(signals);
 }
 
 Result<ExitCode> show_topic(const CommonOptions& options, const TopicArguments& arguments) {

@@ -25,6 +25,13 @@ bool await_unless_signalled(const std::future<Value>& future, EndSignals& signal
   return static_cast<ExitCode>(128 + signal);  // NOLINT: no name of the enumeration
 }
 
+// For a command whose regular end is SIGINT or SIGTERM.
+[[nodiscard]] inline ExitCode exit_code_after(EndSignals& signals) {
+  const int signal = signals.arrived();
+  return signal == 0 || signal == SIGINT || signal == SIGTERM ? ExitCode::ok
+                                                              : exit_code_for_signal(signal);
+}
+
 // Runs the recipe. After a signal it leaves nothing behind, and the code is shutting_down.
 [[nodiscard]] client::Outcome run_recipe(client::Hold& hold,
                                          std::unique_ptr<recipes::Recipe> recipe,

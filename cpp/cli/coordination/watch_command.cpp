@@ -49,7 +49,7 @@ std::string watched_text(const kv::WatchedChange& change, bool full) {
 }
 
 Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& arguments) {
-  EndSignals signals;
+  EndSignals signals{SIGINT, SIGTERM};
   auto connection = connect(options);
   if (!connection) return connection.error();
   const auto call = connection->call_to(arguments.node);
