@@ -76,6 +76,15 @@ void add_notebooks_command(CommandLine& line) {
       ->allow_extras();
 }
 
+// Whether `-o jsonl` makes the chosen command print a line for each item.
+bool prints_items(const CLI::App& app) {
+  const CLI::App& command = *app.get_subcommands().front();
+  const std::string& name = command.get_name();
+  if (name == "lease") return command.got_subcommand("list");
+  if (name == "leader") return command.count("--follow") > 0;
+  return std::set<std::string>{"scan", "history", "log", "watch", "subscribe"}.contains(name);
+}
+
 int parse_and_run(const std::vector<std::string>& arguments) {
   CommandLine line;
   CommonOptions common;
@@ -120,11 +129,16 @@ int parse_and_run(const std::vector<std::string>& arguments) {
     std::cerr << "paxledger: " << escape_message(explain(line.app, error)) << "\n";
     return static_cast<int>(ExitCode::usage);
   }
+  // An error must not pass for an item.
+  const bool has_items = common.output == "jsonl" && prints_items(line.app);
+  const auto fail = [&](const Error& error) {
+    return report(has_items ? CommonOptions() : common, error);
+  };
   try {
     const auto code = line.chosen(common);
-    return static_cast<int>(code ? *code : report(common, code.error()));
+    return static_cast<int>(code ? *code : fail(code.error()));
   } catch (const std::filesystem::filesystem_error& error) {  // a folder that may not be read
-    return static_cast<int>(report(common, {ErrorCode::io, error.what()}));
+    return static_cast<int>(fail({ErrorCode::io, error.what()}));
   }
 }
 

@@ -45,7 +45,7 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
   if (!head) return head.error();
   const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
   const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.last) + 1);
-  Listing listing(options);
+  Listing listing(options, Listing::Lines::allowed);
   listing.open({{"head", head->value()}}, "blocks");
   BlockLister lister{&listing, options.json(), arguments.full};
   const auto read = compat::read_old_history(disk, data_dir, [&](const ledger::Block& block) {
