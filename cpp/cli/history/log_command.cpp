@@ -140,8 +140,11 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
   auto endpoints = connection->select(node);
   if (!endpoints) return endpoints.error();
   // All blocks come from one node, so that they belong to one history.
-  if (const auto fresh = fresh_source(*connection->client, *any).endpoint) *endpoints = {*fresh};
-  const auto answers = connection->ask("status", *endpoints);
+  const client::CallOptions source = fresh_source(*connection->client, *any);
+  if (source.endpoint) *endpoints = {*source.endpoint};
+  const auto answers = connection->ask(
+      "status", *endpoints,
+      std::min(connection->status_timeout, source.deadline.value_or(Duration::max())));
   const auto found = std::find_if(answers.begin(), answers.end(),
                                   [](const client::Outcome& answer) { return answer.ok(); });
   if (found == answers.end()) return answers.front().error();

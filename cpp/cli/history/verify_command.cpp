@@ -382,6 +382,23 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
   if (missing > 0) chain.notes.push_back(fmt::format("{} operations have no outcome", missing));
 }
 
+// A check takes as long as the history needs. So --timeout is for a node's first sign of life.
+std::vector<client::Outcome> ask_to_verify(const CommonOptions& options, Connection& connection,
+                                           const std::vector<std::size_t>& endpoints) {
+  if (options.timeout == Duration::zero())
+    return connection.ask("verify", endpoints, kVerifyTimeout);
+  auto answers = connection.ask("status", endpoints);
+  std::vector<std::size_t> answering;
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
+    if (answers[i].ok()) answering.push_back(endpoints[i]);
+  }
+  auto checks = connection.ask("verify", answering, kVerifyTimeout);
+  for (std::size_t next = 0; client::Outcome & answer : answers) {
+    if (answer.ok()) answer = std::move(checks[next++]);
+  }
+  return answers;
+}
+
 Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
   if (!arguments.file.empty() || !arguments.history.empty()) return verify_file(options, arguments);
   if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
@@ -390,7 +407,7 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
   const auto endpoints = connection->select(arguments.node);
   if (!endpoints) return endpoints.error();
   show_progress("waiting while the nodes check their histories");
-  const auto answers = connection->ask("verify", *endpoints, kVerifyTimeout);
+  const auto answers = ask_to_verify(options, *connection, *endpoints);
   std::vector<VerifiedChain> chains;
   for (std::size_t i = 0; i < endpoints->size(); ++i) {
     chains.push_back(chain_of(connection->name((*endpoints)[i]), answers[i]));
