@@ -8,6 +8,7 @@
 #include "base/text.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/keys/import_filter.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
 #include "client/put_batch.hpp"
@@ -22,7 +23,8 @@ constexpr std::size_t kImportLineBytesMax = 6 * (kv::kKeyBytesMax + kv::kValueBy
 // the last batch is unknown.
 class Import {
  public:
-  Import(client::Client& client, std::istream& in) : client_(client), in_(in) {}
+  Import(client::Client& client, std::istream& in, ImportFilter& filter)
+      : client_(client), in_(in), filter_(filter) {}
 
   // Writes all lines before the first that is wrong.
   Result<void> run() {
@@ -60,7 +62,11 @@ class Import {
       return Error{ErrorCode::bad_request, R"(expected JSON such as {"key": "a", "value": "1"})"};
     const auto key = need_bytes(json, "key");
     const auto value = key ? need_bytes(json, "value") : key;
-    auto added = value ? batch_.add(*key, *value) : value.error();
+    const bool has_lease = get_or(json, "lease", std::uint64_t{0}) != 0;
+    const auto admitted = value ? filter_.admit(*key, *value, has_lease) : value.error();
+    if (!admitted) return admitted.error();
+    if (!*admitted) return {};
+    auto added = batch_.add(*key, *value);
     if (added && !*added) {
       if (auto sent = send(); !sent) return sent;
       added = batch_.add(*key, *value);
@@ -93,6 +99,7 @@ class Import {
 
   client::Client& client_;
   std::istream& in_;
+  ImportFilter& filter_;
   client::PutBatch batch_;
   std::uint64_t line_ = 0;
   std::uint64_t batch_line_ = 0;  // the last in the batch
@@ -100,19 +107,26 @@ class Import {
   bool has_failed_ = false;
 };
 
-Result<ExitCode> import_keys(const CommonOptions& options, const std::string& path) {
+Result<ExitCode> import_keys(const CommonOptions& options, const std::string& path,
+                             const ImportFilter::Choices& choices) {
   auto file = net::InputFile::open(path);
   if (!file) return file.error();
   const auto connection = connect(options);
   if (!connection) return connection.error();
   TextBuffer text(*file);
   std::istream in(&text);
-  Import lines(*connection->client, in);
+  ImportFilter filter(*connection->client, choices);
+  Import lines(*connection->client, in, filter);
   auto done = lines.run();
   if (!text.status()) done = text.status();
+  filter.warn();
+  Json counts{{"imported", lines.written}};
+  if (filter.skipped() > 0) counts["skipped"] = filter.skipped();
   if (done) {
-    return print(options, {{"imported", lines.written}},
-                 fmt::format("imported {} key{}", lines.written, lines.written == 1 ? "" : "s"));
+    return print(
+        options, counts,
+        fmt::format("imported {} key{}{}", lines.written, lines.written == 1 ? "" : "s",
+                    filter.skipped() > 0 ? fmt::format(", skipped {}", filter.skipped()) : ""));
   }
   // The exit codes of most errors would promise that nothing was written.
   const bool is_partial = lines.written > 0 && !lines.is_unknown;
@@ -121,7 +135,7 @@ Result<ExitCode> import_keys(const CommonOptions& options, const std::string& pa
 
   if (options.json()) {
     Json json = error_json(error, lines.is_unknown);
-    json["imported"] = lines.written;
+    json.update(counts);
     print(options, json, {});
   } else {
     report(options, error, lines.is_unknown);
@@ -133,11 +147,18 @@ Result<ExitCode> import_keys(const CommonOptions& options, const std::string& pa
 
 void add_import_command(CommandLine& line) {
   const auto file = std::make_shared<std::string>();
-  auto* app =
-      line.add(line.app, "import", "Write the keys of a file",
-               [file](const CommonOptions& options) { return import_keys(options, *file); });
+  const auto choices = std::make_shared<ImportFilter::Choices>();
+  auto* app = line.add(line.app, "import", "Write the keys of a file",
+                       [file, choices](const CommonOptions& options) {
+                         return import_keys(options, *file, *choices);
+                       });
   line.add_input(*app, "from", *file, "File of `paxledger scan -o jsonl`; - is standard input")
       ->required();
+  app->add_option("--leased", choices->leased,
+                  "Keys with a lease: make them permanent, or skip them")
+      ->check(CLI::IsMember({"keep", "skip"}));
+  app->add_option("--topics", choices->topics, "Keys of topics: write them unchecked, or skip them")
+      ->check(CLI::IsMember({"keep", "skip"}));
 }
 
 }  // namespace paxledger::cli
