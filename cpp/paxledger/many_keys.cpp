@@ -1,5 +1,7 @@
 // The calls for transactions in one request, for many keys, and for the history.
 #include <algorithm>
+#include <atomic>
+#include <cstdio>
 
 #include "client/put_batch.hpp"
 #include "client/reads.hpp"
@@ -13,6 +15,17 @@ kv::Keys keys_of(const op::Keys& keys) {
   return {keys.start, keys.stop ? std::optional<std::string_view>(*keys.stop) : std::nullopt};
 }
 
+// An empty prefix often comes from a variable that is not set.
+void warn_if_unbounded(const op::Keys& removed) {
+  static std::atomic_flag has_warned;
+  if (!removed.start.empty() || !removed.stop || !removed.stop->empty()) return;
+  if (has_warned.test_and_set()) return;
+  std::fputs(
+      "paxledger: warning: an empty prefix matches all keys; to delete all, use "
+      "op::remove(op::all())\n",
+      stderr);
+}
+
 std::string encode(const op::Branches& branches) {
   kv::TransactionWriter writer;
   for (const auto& [target, relation, keys, number, value] : branches.when) {
@@ -21,6 +34,7 @@ std::string encode(const op::Branches& branches) {
   }
   for (const auto* const steps : {&branches.then, &branches.otherwise}) {
     for (const auto& [kind, keys, value, options, nested] : *steps) {
+      if (kind == op::Operation::Kind::remove) warn_if_unbounded(keys);
       const std::string inner = kind == op::Operation::Kind::commit ? encode(nested) : "";
       const kv::Step step{static_cast<kv::Step::Kind>(kind),
                           keys_of(keys),

@@ -44,6 +44,10 @@ Keys prefix(const std::string& prefix);
 inline Keys range(std::string start, std::string stop) {
   return {std::move(start), std::move(stop)};
 }
+// All keys. Unlike with an empty prefix, removing them prints no warning.
+inline Keys all() {
+  return {std::string(1, '\0'), ""};  // no key is empty
+}
 
 // Of a range, it must hold for each key. Without a key, numbers are 0 and no value compares.
 struct Condition {
@@ -56,7 +60,7 @@ struct Condition {
   std::string value{};
 };
 
-// What a condition is about. Compare it with a number, or a value with bytes.
+// What a condition is about. Compare it with a number, or a value with bytes: "10" < "9".
 template <class Operand>
 struct Subject {
   Condition::Target target;

@@ -159,17 +159,35 @@ class ManyKeys(Caller):
     def delete_prefix(self, prefix: Key, *, timeout: float | None = None) -> Call[int]:
         """Delete all keys that begin with `prefix`, atomically, and return their number.
 
+        An empty prefix matches all keys, with a warning; `delete_all` gives none.
+
         Example:
             >>> _ = db.put_many({"tmp/1": "a", "tmp/2": "b"})
             >>> db.delete_prefix("tmp/")
             2
         """
         key_bytes(prefix)  # None is not the empty prefix
-        data = commits.encode(op.commit(then=[op.delete(prefix=prefix)]), self._codec)
+        return self._delete_range(op.delete(prefix=prefix), timeout, "delete_prefix", prefix)
+
+    @operation
+    def delete_all(self, *, timeout: float | None = None) -> Call[int]:
+        """Delete all keys, atomically, and return their number.
+
+        Example:
+            >>> _ = db.delete_all()
+            >>> db.count()
+            0
+        """
+        return self._delete_range(op.delete(all=True), timeout, "delete_all", None)
+
+    def _delete_range(
+        self, step: op.Operation, timeout: float | None, what: str, prefix: Key | None
+    ) -> Call[int]:
+        data = commits.encode(op.commit(then=[step]), self._codec)
 
         def finish(outcome: Outcome) -> int:
             if outcome.code:
-                raise error_from(outcome, "delete_prefix", prefix)
+                raise error_from(outcome, what, prefix)
             return int(_core.decode_results(data, outcome.value)[1][0][0])
 
         return Call(partial(self._connection.core.commit, data, None, timeout_of(timeout)), finish)

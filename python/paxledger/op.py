@@ -17,6 +17,8 @@ Example:
 
 from __future__ import annotations
 
+import sys
+import warnings
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NoReturn
@@ -54,6 +56,14 @@ class Keys:
     named: Key
 
 
+def _warn(message: str) -> None:
+    """Warn at the line of the program that called this package."""
+    level, frame = 1, sys._getframe()
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith("paxledger."):
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, stacklevel=level)
+
+
 def _keys(key: Key | None, prefix: Key | None, start: Key | None, stop: Key | None) -> Keys:
     bounds = [each for each in (prefix, start, stop) if each is not None]
     if (key is None) == (not bounds):
@@ -88,13 +98,23 @@ class Condition:
 class Subject:
     """What a condition is about. Compare it with ==, !=, <, <=, > or >=."""
 
-    def __init__(self, target: str, keys: Keys) -> None:
+    def __init__(self, target: str, keys: Keys, as_bytes: bool = False) -> None:
         self._target = target
         self._keys = keys
+        self._as_bytes = as_bytes
 
     def _compare(self, relation: str, operand: Any) -> Condition:
         if self._target != "value":
             operand = whole(operand, f"the {self._target} of a condition", 0, U64_MAX)
+        elif not (
+            self._as_bytes
+            or relation in ("==", "!=")
+            or isinstance(operand, (str, bytes, bytearray, memoryview))
+        ):
+            _warn(
+                f"op.value(...) {relation} {type(operand).__qualname__} compares encoded bytes, "
+                "where 10 can be less than 9. Compare numbers in transact(), or pass as_bytes=True"
+            )
         return Condition(self._target, self._keys, relation, operand)
 
     def __eq__(self, other: object) -> Condition:  # type: ignore[override]
@@ -161,8 +181,12 @@ def value(
     prefix: Key | None = None,
     start: Key | None = None,
     stop: Key | None = None,
+    as_bytes: bool = False,
 ) -> Subject:
     """The value. It is compared as the bytes that the codec makes, so `<` does not order numbers.
+
+    Ordering it against anything but text or bytes gives a warning. Pass `as_bytes=True` if the
+    bytes of your codec sort as its values do.
 
     Example:
         >>> from paxledger import op
@@ -170,7 +194,7 @@ def value(
         >>> db.commit(when=[op.value("k") == "v"]).succeeded
         True
     """
-    return Subject("value", _keys(key, prefix, start, stop))
+    return Subject("value", _keys(key, prefix, start, stop), as_bytes)
 
 
 def revision(
@@ -334,12 +358,14 @@ def delete(
     prefix: Key | None = None,
     start: Key | None = None,
     stop: Key | None = None,
+    all: bool = False,
     previous: bool = False,
     codec: str | Codec | None = None,
 ) -> Operation:
     """Delete a key or a range. The result is the number of deleted keys.
 
     With `previous`, the result is what `get` or `scan` would have returned before.
+    `all=True` deletes all keys. An empty prefix does too, but with a warning.
 
     Example:
         >>> from paxledger import op
@@ -347,9 +373,15 @@ def delete(
         >>> db.commit(then=[op.delete("k")]).results
         [1]
     """
-    return Operation(
-        "delete", _keys(key, prefix, start, stop), codec=codec, previous=bool(previous)
-    )
+    if all and (key, prefix, start, stop) != (None,) * 4:
+        raise TypeError("all=True takes neither a key nor a range")
+    keys = _keys(key, "" if all else prefix, start, stop)
+    if not all and (keys.start == keys.stop == b"" or (prefix is not None and not prefix)):
+        _warn(
+            "an empty prefix or start matches all keys; to delete all, use delete_all() or "
+            "op.delete(all=True)"
+        )
+    return Operation("delete", keys, codec=codec, previous=bool(previous))
 
 
 def get(key: Key, *, codec: str | Codec | None = None) -> Operation:

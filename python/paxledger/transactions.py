@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from paxledger import op
-from paxledger._calls import Key, T, decode_value, encode_value, key_bytes, key_like, key_range
+from paxledger._calls import Key, T, decode_value, encode_value, key_bytes, key_like
 from paxledger._connection import seconds
 from paxledger.codecs import Codec, find_codec
 from paxledger.entries import Entry, make_entry
@@ -104,8 +104,15 @@ class Workspace:
         self._written[self._key(key)] = None
 
     def delete_prefix(self, prefix: Key) -> None:
-        """Delete all keys that begin with `prefix` when the transaction commits."""
-        bounds = key_range(self._key(prefix), None, None)
+        """Delete all keys that begin with `prefix` when the transaction commits; warn if empty."""
+        self._delete_range(op.delete(prefix=key_bytes(prefix)).keys)
+
+    def delete_all(self) -> None:
+        """Delete all keys when the transaction commits."""
+        self._delete_range(op.delete(all=True).keys)
+
+    def _delete_range(self, keys: op.Keys) -> None:
+        bounds = self._key(keys.start), keys.stop or b""
         self._written = {k: v for k, v in self._written.items() if not _contains(bounds, k)}
         self._deleted.append(bounds)
 
@@ -186,7 +193,7 @@ class Workspace:
                     if start < key:
                         yield op.delete(start=start, stop=key)
                     start = key + b"\0"
-            yield op.delete(start=start, stop=bounds[1] or None)
+            yield op.Operation("delete", op.Keys(start, bounds[1], start))
 
     def _commit(self) -> Any:
         """Start the commit. Returns None if there is nothing to write."""
@@ -240,7 +247,9 @@ class Transaction(Workspace):
         names = list(keys)
         if unread := self._unread(names):
             try:
-                self._take(unread, self._client._entries(unread, self._revision, self._timeout))
+                self._take(
+                    unread, self._client._entries(unread, self._revision, timeout=self._timeout)
+                )
             except Pruned as error:
                 raise _outdated(error) from None
         return [self._value(key, default, codec) for key in names]
@@ -289,7 +298,9 @@ class AsyncTransaction(Workspace):
         async with self._turn:
             if unread := self._unread(names):
                 try:
-                    found = await self._client._entries(unread, self._revision, self._timeout)
+                    found = await self._client._entries(
+                        unread, self._revision, timeout=self._timeout
+                    )
                 except Pruned as error:
                     raise _outdated(error) from None
                 self._take(unread, found)

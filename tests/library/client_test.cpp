@@ -39,6 +39,21 @@ std::vector<std::string> keys_of(const paxledger::Scan& scan) {
   return keys;
 }
 
+TEST(InstalledClient, WarnsOnceOfRemovingAnEmptyPrefix) {
+  namespace op = paxledger::op;
+  Client db("cluster.yaml");
+  const auto warning_for = [&db](const op::Keys& keys) {
+    db.put(std::string(1, '\0'), "the lowest key");
+    testing::internal::CaptureStderr();
+    db.commit({.then = {op::remove(keys)}});
+    EXPECT_EQ(db.count(), 0U);
+    return testing::internal::GetCapturedStderr();
+  };
+  EXPECT_EQ(warning_for(op::all()), "");
+  EXPECT_THAT(warning_for(op::prefix("")), HasSubstr("op::all()"));
+  EXPECT_EQ(warning_for(op::prefix("")), "");
+}
+
 TEST(InstalledClient, CommitsAndTellsTheHistory) {
   namespace op = paxledger::op;
   Client db("cluster.yaml");

@@ -55,7 +55,7 @@ def test_reads_see_earlier_writes_and_nested_conditions_do_not(js):
     ("then", "error", "words"),
     [
         ([op.put("k", "1"), op.put("k", "2")], paxledger.BadRequest, 'writes the key "k" twice'),
-        ([op.put("k", "1"), op.delete(prefix="")], paxledger.BadRequest, "twice"),
+        ([op.put("k", "1"), op.delete(all=True)], paxledger.BadRequest, "twice"),
         ([op.put("k", "1"), op.put("", "2")], paxledger.BadRequest, "must not be empty"),
         ([op.put(f"k{i}", "") for i in range(16_385)], paxledger.TooLarge, "more than 16384"),
         ([op.put(k, bytes(1 << 20)) for k in "ab"], paxledger.TooLarge, "at most 2097152"),
@@ -176,7 +176,7 @@ def test_ranges(db):
     assert keys(db.scan(start="k/00010", stop="k/00012", verify=True)) == names[10:12]
     assert (db.count(), db.count("k/001"), db.count(start="k/05990", stop="l")) == (6001, 100, 10)
     assert db.delete_prefix("k/00") == 1000 and db.delete_prefix("k/00") == 0
-    assert db.delete_prefix("") == 5001 and db.count() == 0
+    assert db.delete_all() == 5001 and db.count() == 0
 
 
 def test_an_entry_has_created_and_version_and_is_still_a_tuple_of_four(db):
@@ -200,7 +200,7 @@ def test_scans_at_recent_revisions(db):
     before = db.put("a", "1")
     db.put_many((f"k/{i}", "") for i in range(12_000))
     full = db.put("a", "2")
-    db.delete_prefix("")
+    db.delete_all()
     assert [(entry.key, entry.value) for entry in db.scan(revision=before)] == [("a", b"1")]
     assert db.count(revision=full) == len(list(db.scan(revision=full))) == 12_001
     assert db.get_many(["a", "k/1"], revision=before) == [b"1", None]

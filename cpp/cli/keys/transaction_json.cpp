@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/keys/key_options.hpp"
+#include "cli/terminal/progress.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -25,6 +26,9 @@ class Members {
 
   void fail(const std::string& what, ErrorCode code = ErrorCode::bad_request) const {
     if (!error_) error_ = {code, place_.empty() ? what : place_ + ": " + what};
+  }
+  void warn(std::string_view what) const {
+    if (!error_) say(fmt::format("warning: {}: {}", place_, what));
   }
   // A misspelled member must not become a transaction without its condition.
   void allow(const Names& names) const {
@@ -99,7 +103,7 @@ void add_condition(Members& json, kv::TransactionWriter& writer) {
   using Target = kv::Condition::Target;
   using Relation = kv::Condition::Relation;
   json.allow({"key", "prefix", "start", "stop", "is", "value", "revision", "created", "version",
-              "count", "lease", "exists"});
+              "count", "lease", "exists", "as_bytes"});
   kv::Condition condition{.keys = json.keys()};
   std::string value;
   std::size_t targets = 0;
@@ -127,8 +131,28 @@ void add_condition(Members& json, kv::TransactionWriter& writer) {
   }
   if (targets != 1)
     json.fail("expected one of value, revision, created, version, count, lease and exists");
+  const bool orders =
+      condition.relation != Relation::equal && condition.relation != Relation::unequal;
+  if (!json.flag("as_bytes") && orders && parse(value).is_number()) {
+    json.warn(
+        R"(values are ordered as bytes, so "10" is less than "9"; if you mean that, add "as_bytes": true)");
+  }
   condition.value = value;
   writer.when(condition);
+}
+
+kv::Keys keys_to_delete(Members& json) {
+  if (json.flag("all")) {
+    json.allow({"op", "all", "previous"});
+    return {"", ""};
+  }
+  json.allow({"op", "key", "prefix", "start", "stop", "all", "previous"});
+  const kv::Keys keys = json.keys();
+  if ((keys.from.empty() && keys.to && keys.to->empty()) ||
+      (json.has("prefix") && json.bytes("prefix").empty())) {
+    json.warn(R"(an empty "prefix" or "start" matches all keys; to delete all, write "all": true)");
+  }
+  return keys;
 }
 
 std::string encode_branches(const Members& json, std::size_t depth);
@@ -153,10 +177,7 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
     put.numbered = json.flag("numbered");
     return put;
   }
-  if (op == "delete") {
-    json.allow({"op", "key", "prefix", "start", "stop", "previous"});
-    return {Kind::remove, json.keys(), {}, json.flag("previous")};
-  }
+  if (op == "delete") return {Kind::remove, keys_to_delete(json), {}, json.flag("previous")};
   if (op != "get" && op != "scan")
     json.fail("\"op\" must be put, delete, get, scan or transaction");
   json.allow({"op", "key", "prefix", "start", "stop", "limit", "reverse", "keys_only", "count"});

@@ -10,7 +10,7 @@
 
 namespace paxledger::cli {
 
-// Errors: bad_request, which names the place; too_large.
+// Prints warnings. Errors: bad_request, which names the place; too_large.
 [[nodiscard]] Result<std::string> transaction_from_json(const Json& json);
 
 // {"succeeded": …, "results": […]}
