@@ -1,0 +1,101 @@
+"""What scripts rely on: errors apart from data, and warnings where data can be lost."""
+
+import json
+
+import pytest
+
+from typed_input import shell
+from waiting import scaled
+
+
+@pytest.fixture
+def one(make_cluster):
+    return make_cluster(1).start()
+
+
+def test_errors_stay_out_of_lines_of_json(make_cluster):
+    down = make_cluster(1)
+    for line in (
+        "scan",
+        "scan --count",
+        "history k",
+        "log",
+        "log --before-upgrade",
+        "lease list",
+        "watch",
+        "subscribe t",
+        "subscribe t --group g",
+        "leader e --follow",
+        "scan --node 9",
+    ):
+        run = down.command(*line.split(), "-o", "jsonl", "--timeout", "50ms")
+        assert run.returncode != 0 and run.stdout == "" and "paxledger: " in run.stderr, line
+    for line in ("scan -o json", "put k v -o jsonl"):
+        assert "error" in json.loads(down.command(*line.split(), "--timeout", "50ms").stdout)
+
+
+def test_txn_warns_of_an_empty_prefix(one):
+    for keys in ({"prefix": ""}, {"prefix_base64": ""}, {"start": ""}, {"all": True}):
+        one.json("put", "k", "v")
+        run = one.command("txn", input_text=json.dumps({"then": [{"op": "delete", **keys}]}))
+        assert "deleted 1 key" in run.stdout
+        assert ("warning: then[0]" in run.stderr) == ("all" not in keys)
+    for keys in ({"all": False}, {"all": True, "prefix": "k"}):
+        run = one.command("txn", input_text=json.dumps({"then": [{"op": "delete", **keys}]}))
+        assert "nothing was written" in run.stderr
+
+
+def test_txn_warns_of_numbers_that_are_ordered_as_bytes(one):
+    one.json("put", "k", "10")
+    for condition, warns in (
+        ({"is": "<", "value": "9"}, True),
+        ({"is": "<", "value": "9", "as_bytes": True}, False),
+        ({"is": ">", "value": "09"}, False),
+        ({"is": "<", "version": 9}, False),
+        ({"value": "10"}, False),
+    ):
+        run = one.command("txn", input_text=json.dumps({"when": [{"key": "k", **condition}]}))
+        assert (run.returncode, "warning: when[0]" in run.stderr) == (0, warns)
+
+
+def test_import_refuses_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):
+    for value in "abc":
+        one.json("publish", "t", value)
+    one.json("subscribe", "t", "--group", "g", "--limit", 1)
+    one.json("put", "z", "v")
+    keys = one.command("scan", "-o", "jsonl").stdout
+    new = make_cluster(1).start()
+    for line in keys.splitlines()[:2]:  # the cursor, and a message
+        run = new.command("import", "-", input_text=line)
+        assert run.returncode == 6 and "line 1: the topic t" in run.stderr
+    for choice, said in (("skip", "imported 1 key, skipped 4\n"), ("keep", "imported 5 keys\n")):
+        run = new.command("import", "-", "--topics", choice, input_text=keys)
+        assert (run.stdout, run.stderr) == (said, "")
+
+    # It can return to its own cluster. A message that a member held is given out again.
+    one.json("delete", "--all")
+    for kind in ("held", "open"):
+        keys += json.dumps({"key": f"t#topic/group/g#{kind}/{1:020}", "value": "true"}) + "\n"
+    assert "--topics" in one.command("import", "-", input_text=keys).stderr
+    one.json("publish", "t", "d")
+    assert one.command("subscribe", "t", "--group", "g", "--limit", 4).stdout == "a\nb\nc\nd\n"
+
+
+def test_import_skips_locks_and_warns_of_leases(one):
+    one.json("put", "code", "v", "--ttl", "1h")
+    one.json("put", "page#lock/0", "an ordinary key")
+    keys = shell(one.root, "paxledger lock l -- paxledger scan -o jsonl").stdout
+    for choice, imported in (((), 2), (("--leased", "keep"), 2), (("--leased", "skip"), 1)):
+        run = one.command("import", "-", "-o", "json", *choice, input_text=keys)
+        assert json.loads(run.stdout) == {"imported": imported, "skipped": 3 - imported}
+        assert ("warning: code: " in run.stderr) == (not choice)
+        assert ("warning: l#lock/" in run.stderr) == ("skip" not in choice)
+        one.json("leader", "l", code=1)
+
+
+def test_verify_with_a_timeout_checks_the_nodes_that_answer(cluster):
+    cluster.node(2).pause()
+    run = cluster.command("verify", "--timeout", f"{round(scaled(1500))}ms", "-o", "json")
+    cluster.node(2).resume()
+    chains = json.loads(run.stdout)["chains"]
+    assert [chain["verdict"] == "intact" for chain in chains] == [True, False, True]
