@@ -8,7 +8,7 @@ from paxledger.base_cluster import BaseCluster
 from paxledger.chain import Block, Chain, Operation, Outcome
 from paxledger.client import Client, PendingFutures
 from paxledger.cluster import Cluster
-from paxledger.codecs import Codec
+from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.commits import Commit
 from paxledger.entries import Change
 from paxledger.errors import (
@@ -84,6 +84,7 @@ __all__ = [
     "Key",
     "Lease",
     "LeaseStatus",
+    "Lenient",
     "LinkEffect",
     "Lock",
     "LockLost",
@@ -107,6 +108,7 @@ __all__ = [
     "Topic",
     "Transaction",
     "Unauthorized",
+    "Undecodable",
     "UnsupportedType",
     "VerificationError",
     "Watch",

@@ -18,6 +18,7 @@ Any object with the two methods of `Codec` is a codec, too.
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable
 
 import msgpack
@@ -49,6 +50,49 @@ class Codec(Protocol):
     def decode(self, data: bytes, /) -> Any:
         """Return the value of stored bytes."""
         ...
+
+
+@dataclass(frozen=True)
+class Undecodable:
+    """A stored value that a codec cannot decode.
+
+    Attributes:
+        data: The stored bytes.
+        reason: The codec's error message.
+
+    Example:
+        >>> paxledger.Lenient("json").decode(b"{").data
+        b'{'
+    """
+
+    data: bytes
+    reason: str
+
+
+class Lenient:
+    """A codec that returns an `Undecodable` where the given one would raise CodecError.
+
+    Example:
+        >>> _ = db.put_many({"n/1": "{", "n/2": "2"})
+        >>> [entry.value for entry in db.scan("n/", codec=paxledger.Lenient("json"))]
+        [Undecodable(data=b'{', reason=...), 2]
+    """
+
+    def __init__(self, codec: str | Codec) -> None:
+        self._codec = find_codec(codec)
+
+    def encode(self, value: Any, /) -> bytes:
+        """Return the bytes to store for a value; for an `Undecodable`, those that it had."""
+        return value.data if isinstance(value, Undecodable) else self._codec.encode(value)
+
+    def decode(self, data: bytes, /) -> Any:
+        """Return the value of stored bytes, or an `Undecodable`."""
+        try:
+            return self._codec.decode(data)
+        except MemoryError:
+            raise
+        except Exception as failure:
+            return Undecodable(data, str(failure))
 
 
 class _Bytes:

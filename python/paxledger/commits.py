@@ -7,7 +7,7 @@ from typing import Any
 
 from paxledger import _core, op
 from paxledger._calls import decode_value, encode_value, key_like
-from paxledger.codecs import Codec, find_codec
+from paxledger.codecs import Codec, Lenient, find_codec
 from paxledger.entries import make_entry
 from paxledger.errors import TooLarge
 
@@ -88,17 +88,21 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
     )
 
 
-def decode(step: op.Operation, result: Any, codec: Codec, revision: int, height: int) -> Any:
+def decode(
+    step: op.Operation, result: Any, codec: Codec, revision: int, height: int, lenient: bool = False
+) -> Any:
     """Return the result of a step, from what `_core.decode_results` gives for it."""
     if step.kind == "commit":
         succeeded, results = result
         steps = zip(step.then if succeeded else step.otherwise, results, strict=True)
-        decoded = [decode(each, its, codec, revision, height) for each, its in steps]
+        decoded = [decode(each, its, codec, revision, height, lenient) for each, its in steps]
         return Commit(succeeded, revision, decoded)
     count, _, found = result
     if step.kind != "get" and not step.previous:
         return None if step.kind == "put" else count
     reader, entries = _codec_of(step, codec), []
+    if lenient:
+        reader = Lenient(reader)
     for data, value, changed, *rest in found:
         key = key_like(step.keys.named, data)
         value = None if step.keys_only else decode_value(reader, key, value)

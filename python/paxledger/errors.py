@@ -8,12 +8,14 @@ about its outcome:
 - `Timeout`: it may have been decided, may yet be, or never was; `outcome_unknown` is false where it
   is known that it never was: the time was up before the write could be sent.
 - `ReceiptError`: the value was written; only its receipt is missing.
+- `CodecError` with a `commit`: the transaction ran; only a value that it read cannot be decoded.
 - every other one: it had and will have no effect.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from paxledger import _old_names
 from paxledger._core import ErrorCode
@@ -174,9 +176,18 @@ class ConfigurationError(Error, ValueError):
 
 
 class CodecError(Error, ValueError):
-    """A codec cannot encode a value, or cannot decode a stored one; nothing was changed."""
+    """A codec cannot encode a value, or cannot decode a stored one.
+
+    In both attributes, an `Undecodable` replaces each value that cannot be decoded.
+
+    Attributes:
+        commit: The `Commit` of a transaction that ran. If it is None, nothing was changed.
+        changes: From a watch, each `Change` that it skips.
+    """
 
     code = "codec"
+    commit: Any = None
+    changes: Sequence[Any] = ()
 
 
 class UnsupportedType(CodecError, TypeError):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import timedelta
 from functools import partial
 from typing import Any, NamedTuple
@@ -49,15 +49,13 @@ class Pages(NamedTuple):
     named: Key  # its type is that of the keys
     codec: Codec | None  # None: keys only
 
-    def entries(self, page: list[RawEntry]) -> list[Entry]:
-        """Decode a page."""
-        entries = []
+    def entries(self, page: list[RawEntry]) -> Iterator[Entry]:
+        """Decode a page. A CodecError comes after the entries before its value."""
         height, codec, is_text = self.height, self.codec, isinstance(self.named, str)
         for data, value, revision, created, version, lease in page:
             key = data.decode("utf-8", "surrogateescape") if is_text else data
             decoded = None if codec is None else decode_value(codec, key, value)
-            entries.append(make_entry(key, decoded, revision, height, created, version, lease))
-        return entries
+            yield make_entry(key, decoded, revision, height, created, version, lease)
 
 
 class HistoryCursor:
@@ -117,7 +115,7 @@ class ManyKeys(Caller):
             TooLarge: It exceeds a limit, which the message names.
             Timeout: The outcome is unknown.
             ReceiptError: It ran, but there is no receipt.
-            CodecError: If the message says so, it ran but a result cannot be decoded.
+            CodecError: If its `commit` is not None, it ran, and that has the results.
             Error: Any other one: nothing was changed.
 
         Example:
@@ -138,14 +136,20 @@ class ManyKeys(Caller):
                 raise error_from(outcome, "commit")
             if receipt is not None and outcome.message:
                 raise ReceiptError(f"commit: {outcome.message}", revision=outcome.revision)
-            results = _core.decode_results(data, outcome.value)
             try:
-                commit: Commit = commits.decode(
-                    transaction, results, chosen, outcome.revision, outcome.height
-                )
+                return decode(outcome, lenient=False)
             except CodecError as failure:
-                ran = f"the transaction ran at revision {outcome.revision}, but the {failure}"
-                raise CodecError(ran) from failure
+                error = CodecError(
+                    f"the transaction ran at revision {outcome.revision}, but the {failure}"
+                )
+                error.commit = decode(outcome, lenient=True)
+                raise error from failure
+
+        def decode(outcome: Outcome, lenient: bool) -> Commit:
+            results = _core.decode_results(data, outcome.value)
+            commit: Commit = commits.decode(
+                transaction, results, chosen, outcome.revision, outcome.height, lenient
+            )
             for key, _ in reversed(guards):
                 if not commit.succeeded:
                     raise lock_lost(key)
@@ -403,7 +407,7 @@ class ManyKeys(Caller):
         node: int | None,
         codec: str | Codec | None,
         timeout: float | None,
-    ) -> Call[list[Change]]:
+    ) -> Call[Iterator[Change]]:
         reader = self._choose(codec)
         start = partial(
             self._connection.core.history,
@@ -415,18 +419,19 @@ class ManyKeys(Caller):
             self._connection.endpoint_of(node),
         )
 
-        def finish(outcome: Outcome) -> list[Change]:
+        def finish(outcome: Outcome) -> Iterator[Change]:
             if outcome.code:
                 raise error_from(outcome, "history", cursor.named)
             page, cursor.place = outcome.value
             cursor.left = 0 if cursor.place is None else cursor.left - len(page)
-            changes = []
+            return decode(page)
+
+        def decode(page: list[Any]) -> Iterator[Change]:
             for data, value, revision, time, user, created, version, height, lease, expired in page:
                 key, deleted = key_like(cursor.named, data), value is None
                 decoded = None if deleted else decode_value(reader, key, value)
                 when = EPOCH + timedelta(microseconds=time)
                 rest = user, created, version, height, lease or None, expired
-                changes.append(Change(key, decoded, revision, deleted, when, *rest))
-            return changes
+                yield Change(key, decoded, revision, deleted, when, *rest)
 
         return Call(start, finish)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 from collections import deque
-from collections.abc import AsyncIterator, Generator, Iterator
+from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from typing import Any, NamedTuple
 
 from paxledger import _core
@@ -21,11 +22,12 @@ from paxledger._calls import (
 )
 from paxledger._connection import whole
 from paxledger._waits import Deadline, Steps, Wait, outcome_of, run_async, run_blocking
-from paxledger.codecs import Codec
+from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.entries import Change, make_entry
-from paxledger.errors import BadRequest, ClosedError
+from paxledger.errors import BadRequest, ClosedError, CodecError
 
 _CHANGES_PER_TURN = 256  # of the event loop
+_START_WAIT_MIN_S = 0.5  # so that a first `next(timeout=0)` sees what is there
 
 
 class WatchArguments(NamedTuple):
@@ -115,7 +117,7 @@ class BaseWatch:
         deadline = Deadline(timeout)
         if (self._is_closed or not self._changes) and not (yield from self._fetch(deadline)):
             return None
-        return self._decode(self._changes.popleft())
+        return self._take([self._changes[0]])[0]
 
     def _has_whole_batch(self) -> bool:
         if not self._changes or not self._is_cut:
@@ -127,14 +129,40 @@ class BaseWatch:
         while self._is_closed or not self._has_whole_batch():
             if not (yield from self._fetch(deadline)):
                 return []
-        batch = [changes.popleft()]
-        while changes and (self._is_initial or changes[0][0][2] == batch[0][0][2]):
-            batch.append(changes.popleft())
-        return [self._decode(change) for change in batch]
+        revision = changes[0][0][2]
+        batch = itertools.takewhile(lambda each: each[0][2] == revision, changes)
+        return self._take(list(changes if self._is_initial else batch))
 
-    def _decode(self, change: Any) -> Change:
+    def _take(self, first: list[Any]) -> list[Change]:
+        """Decode the first changes of the queue, and only then remove them."""
+        try:
+            decoded = [self._decode(change, self._codec) for change in first]
+        except CodecError as error:
+            error.changes = self._skip_undecodable(first)
+            raise
+        for _ in first:
+            self._changes.popleft()
+        return decoded
+
+    def _skip_undecodable(self, first: list[Any]) -> list[Change]:
+        """Remove and return the changes whose value is undecodable. The others stay, decoded."""
+        codec, kept, skipped = Lenient(self._codec), [], []
+        for raw in first:
+            change = self._decode(raw, codec)
+            if isinstance(change.value, Undecodable):
+                skipped.append(change)
+            else:
+                kept.append((raw[0], change))
+        for _ in first:
+            self._changes.popleft()
+        self._changes.extendleft(reversed(kept))
+        return skipped
+
+    def _decode(self, change: Any, codec: Codec) -> Change:
+        if isinstance(change[1], Change):
+            return change[1]
         (data, value, revision, created, version, lease), deleted, expired, old = change
-        key, codec = key_like(self._named, data), self._codec
+        key = key_like(self._named, data)
         decoded = None if deleted else decode_value(codec, key, value)
         previous = old and make_entry(key, decode_value(codec, key, old[1]), old[2], 0, *old[3:])
         fields = created, version, None, lease or None, expired, previous
@@ -161,13 +189,19 @@ class Watch(BaseWatch):
         Raises:
             Pruned: No node has the next change any more.
             Unauthorized: The user was removed, or may no longer read these keys.
-            CodecError: The value cannot be decoded. The next call goes on after it.
+            CodecError: The value cannot be decoded. The next call continues after it. If only the
+                previous value is undecodable, that call returns the change, with an `Undecodable`.
             ClosedError: The watch or its client is closed.
         """
         return run_blocking(self._next(timeout))
 
     def next_batch(self, timeout: float | None = None) -> list[Change]:
-        """Return all changes of the next revision, or all present keys; [] after `timeout`."""
+        """Return all changes of the next revision, or all present keys; [] after `timeout`.
+
+        Raises:
+            CodecError: Its `changes` cannot be decoded. The next call returns the others.
+            Error: As `next`.
+        """
         return run_blocking(self._next_batch(timeout))
 
     def batches(self) -> Iterator[list[Change]]:
@@ -190,7 +224,7 @@ class Watch(BaseWatch):
             if self._is_closed:
                 raise StopIteration from None
             raise
-        return self._decode(self._changes.popleft())
+        return self._take([self._changes[0]])[0]
 
     def __enter__(self) -> Watch:
         return self
