@@ -12,7 +12,7 @@ from paxledger._waits import Deadline, Steps, run_async, run_blocking
 from paxledger.codecs import Codec
 from paxledger.errors import ClosedError
 from paxledger.holds import Claim, Held, name_bytes, ttl_ms
-from paxledger.watches import BaseWatch, WatchArguments
+from paxledger.watches import AsyncStart, BaseWatch, WatchArguments
 
 _NOT_FOUND = _core.ErrorCode.not_found.value
 _DIGITS = 20  # of the revision in a key
@@ -231,9 +231,17 @@ class AsyncSubscription(BaseSubscription[AsyncMessage]):
 
     _message_type = AsyncMessage
 
+    @functools.cached_property
+    def _start(self) -> AsyncStart:
+        return AsyncStart(self._client)
+
     async def next(self, timeout: float | None = None) -> AsyncMessage | None:
         """Return the next message, or None after `timeout` seconds without one."""
-        return await run_async(self._client, self._next(timeout))
+        deadline = Deadline(timeout)
+        self._check_open()
+        if not await self._start.wait(self._begin, deadline.left):
+            return None
+        return await run_async(self._client, self._next(deadline.left))
 
     async def close(self) -> None:
         """End it. A loop over it ends too."""
@@ -256,7 +264,7 @@ class AsyncSubscription(BaseSubscription[AsyncMessage]):
         return self.__aenter__().__await__()
 
     async def __aenter__(self) -> AsyncSubscription:
-        await run_async(self._client, self._begin())
+        await self._start.wait(self._begin)
         return self
 
     async def __aexit__(self, *exception: object) -> None:

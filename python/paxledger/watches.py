@@ -55,6 +55,36 @@ class WatchArguments(NamedTuple):
         return stored, stored + b"\0"
 
 
+class AsyncStart:
+    """The start of a watch or a subscription, which continues when a read of it times out."""
+
+    def __init__(self, client: Caller) -> None:
+        self._client = client
+        self._task: asyncio.Task[None] | None = None
+        self._is_done = False
+
+    async def wait(self, begin: Callable[[], Steps[None]], timeout: float | None = None) -> bool:
+        """Run `begin`, unless it runs or has succeeded. Return False after `timeout` seconds."""
+        if self._is_done:
+            return True
+        if self._task is None and timeout is not None:
+            self._task = asyncio.create_task(self._run(begin))
+            # Without this, asyncio logs the error if no read follows.
+            self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
+            timeout = max(timeout, _START_WAIT_MIN_S)
+        if (task := self._task) is not None:
+            await asyncio.wait([task], timeout=timeout)
+            if not task.done():
+                return False
+            self._task = None
+        await (self._run(begin) if task is None or task.cancelled() else task)
+        return True
+
+    async def _run(self, begin: Callable[[], Steps[None]]) -> None:
+        await run_async(self._client, begin())
+        self._is_done = True
+
+
 class BaseWatch:
     """What `Watch` and `AsyncWatch` share."""
 
@@ -73,7 +103,8 @@ class BaseWatch:
             client._connection.endpoint_of(arguments.node),
         )
         self._has_begun = self._is_closed = False
-        self._changes: deque[Any] = deque()  # as the C++ client gives them
+        self._has_revision, self._after = False, arguments.after
+        self._changes: deque[Any] = deque()  # as the C++ client gives them, or (entry, Change)
         self._is_initial = self._is_cut = False  # of the last page
 
     @property
@@ -84,7 +115,7 @@ class BaseWatch:
         while present keys are left.
         """
         if not self._changes:
-            return self._core.through() if self._has_begun else None
+            return self._core.through() if self._has_revision else self._after
         return None if self._is_initial else int(self._changes[0][0][2]) - 1
 
     def close(self) -> None:
@@ -98,6 +129,7 @@ class BaseWatch:
             outcome = yield from outcome_of(self._core.start, self._give_up)
             if outcome.code:
                 raise error_from(outcome, "watch", self._named)
+            self._has_revision = True
 
     def _give_up(self, queue: _core.CompletionQueue | None = None) -> Any:
         self.close()
@@ -236,6 +268,9 @@ class Watch(BaseWatch):
 class AsyncWatch(BaseWatch):
     """What `AsyncClient.watch` returns; see `Watch`. It begins when it is first awaited or entered.
 
+    Otherwise the first read begins it, and waits at least 0.5 s for that. If no node answers, the
+    read can time out before the watch has begun.
+
     Example:
         >>> async def main():
         ...     async with paxledger.AsyncClient(db.endpoints) as adb, adb.watch("k") as watch:
@@ -246,19 +281,28 @@ class AsyncWatch(BaseWatch):
         b'v'
     """
 
-    _taken = 0
+    def __init__(self, client: Caller, arguments: WatchArguments) -> None:
+        super().__init__(client, arguments)
+        self._start = AsyncStart(client)
+        self._taken = 0
 
     async def next(self, timeout: float | None = None) -> Change | None:
         """Return the next change; see `Watch.next`. Cancelling it loses nothing."""
         self._taken += 1
         if self._taken % _CHANGES_PER_TURN == 0:
             await asyncio.sleep(0)
-        return await run_async(self._client, self._next(timeout))
+        deadline = Deadline(timeout)
+        if not await self._start.wait(self._begin, deadline.left):
+            return None
+        return await run_async(self._client, self._next(deadline.left))
 
     async def next_batch(self, timeout: float | None = None) -> list[Change]:
         """Return the changes of the next revision; see `Watch.next_batch`."""
         await asyncio.sleep(0)
-        return await run_async(self._client, self._next_batch(timeout))
+        deadline = Deadline(timeout)
+        if not await self._start.wait(self._begin, deadline.left):
+            return []
+        return await run_async(self._client, self._next_batch(deadline.left))
 
     async def batches(self) -> AsyncIterator[list[Change]]:
         """Yield `next_batch()` until the watch is closed."""
@@ -286,7 +330,7 @@ class AsyncWatch(BaseWatch):
         return self.__aenter__().__await__()
 
     async def __aenter__(self) -> AsyncWatch:
-        await run_async(self._client, self._begin())
+        await self._start.wait(self._begin)
         return self
 
     async def __aexit__(self, *exception: object) -> None:
