@@ -1,5 +1,6 @@
 #include "control/voters.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <future>
 #include <nlohmann/json.hpp>
@@ -46,14 +47,14 @@ bool may_work_later(ErrorCode code) {
   return is_refusal(code) || code == ErrorCode::compare_failed || code == ErrorCode::timeout;
 }
 
-}  // namespace
-
-Result<Leader> find_leader(client::Client& client, const Interrupted& interrupted) {
-  const auto until = Clock::now() + kElectionTimeout;
+Result<Leader> find_leader_within(Duration timeout, client::Client& client,
+                                  const Interrupted& interrupted) {
+  const auto until = Clock::now() + timeout;
   do {
+    const auto wait = std::clamp<Duration>(until - Clock::now(), kRetryInterval, kCallTimeout);
     std::vector<std::future<client::Outcome>> answers;
     for (std::size_t i = 0; i < client.options().endpoints.size(); ++i) {
-      answers.push_back(client.admin("status", {}, {.deadline = kCallTimeout, .endpoint = i}));
+      answers.push_back(client.admin("status", {}, {.deadline = wait, .endpoint = i}));
     }
     for (std::size_t i = 0; i < answers.size(); ++i) {
       if (auto leader = parse_leader(i, answers[i].get())) return std::move(*leader);
@@ -63,11 +64,18 @@ Result<Leader> find_leader(client::Client& client, const Interrupted& interrupte
   return Error{ErrorCode::no_quorum, "no node leads now; `paxledger status` shows them"};
 }
 
+}  // namespace
+
+Result<Leader> find_leader(client::Client& client, const Interrupted& interrupted) {
+  return find_leader_within(client.options().deadline, client, interrupted);
+}
+
 Result<Voters> change_voters(client::Client& client, Duration timeout, const EditVoters& edit,
                              const Interrupted& interrupted) {
   const auto until = Clock::now() + timeout;
   for (;;) {
-    const auto leader = find_leader(client, interrupted);
+    const auto leader =
+        find_leader_within(std::min<Duration>(timeout, kElectionTimeout), client, interrupted);
     if (!leader) return leader.error();
     Voters voters = leader->voters;
     edit(voters, *leader);
