@@ -91,3 +91,13 @@ def test_a_restore_warns_if_the_version_is_held_back(make_cluster):
     new = make_cluster(1, settings="cluster_version: 2\n")
     assert "restart all clients" in new.command("restore", backup).stderr
     assert new.client().get(b"k").value == b"v"
+
+
+def test_the_token_of_a_restored_lock_guards_nothing(make_cluster):
+    old, new = make_cluster(1).start(), make_cluster(1)
+    with paxledger.Client(old.config) as db, db.lock("nightly", ttl=600) as lock:
+        put = ("put", "k", "v", "--guard", f"nightly#lock/{lock.token:020}")
+        old.json(*put)
+        old.json("backup", backup := old.root / "saved.backup")
+    new.json("restore", backup)
+    assert "the lock nightly is lost" in new.command(*put).stderr

@@ -80,7 +80,11 @@ void add_guard_option(CLI::App& app, std::string& key) {
 
 std::optional<kv::Condition> guard_of(const std::string& key) {
   if (key.empty()) return std::nullopt;
-  return kv::Condition{kv::Condition::Target::count, kv::Condition::Relation::equal, {key}, 1};
+  // A restore creates the key again, at another revision than its token. No key is created at 0.
+  const std::uint64_t token = recipes::number_in(key).value();
+  return kv::Condition{.target = kv::Condition::Target::created,
+                       .keys = {key},
+                       .number = token == 0 ? UINT64_MAX : token};
 }
 
 Error guard_failed(const std::string& key) {
