@@ -56,6 +56,8 @@ void add_common_options(CommandLine& line, CommonOptions& common) {
                   ledger::kFormatVersion, client::protocol_version()));
   app.require_subcommand(1);
   app.option_defaults()->always_capture_default();
+  // CLI11 2.6 refuses an argument `file` beside --file if a configuration file could set them.
+  app.option_defaults()->configurable(false);
   app.fallthrough();  // the options of every command may follow it
   app.footer("Options of every command: paxledger --help");
   line.inputs.push_back(add_connection_options(app, common));

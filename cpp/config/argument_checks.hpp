@@ -50,11 +50,19 @@ inline std::string check_real_number(std::string& text) {
 
 // Applies the rules to `app` and all its commands, but for the options that `may_be_empty` names.
 inline void check_arguments(CLI::App& app, const std::set<std::string>& may_be_empty) {
+  std::set<const CLI::Option*> seen;  // CLI11 2.6 lists the options of the parents too
   for (std::vector<CLI::App*> commands{&app}; !commands.empty();) {
     CLI::App* const command = commands.back();
     commands.pop_back();
     for (CLI::App* const each : command->get_subcommands({})) commands.push_back(each);
     for (CLI::Option* const option : command->get_options()) {
+      if (!seen.insert(option).second) continue;
+#if CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 206
+      // Report a wrong value before a missing argument, as earlier versions do.
+      if (option->get_callback_priority() == CLI::CallbackPriority::Normal) {
+        option->callback_priority(CLI::CallbackPriority::PreRequirementsCheck);
+      }
+#endif
       if (option->get_expected_min() == 0 || may_be_empty.contains(option->get_name())) continue;
       const std::string type = option->get_type_name();
       const bool is_whole = type.starts_with("UINT") && type.find("SIZE") == std::string::npos;

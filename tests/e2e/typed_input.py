@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+import help_text
 from cluster import BIN_DIR
 from waiting import scaled
 
@@ -44,16 +45,14 @@ def run(arguments, folder):
 @functools.cache
 def options_of(*command):
     """Those of a command and of all below it."""
-    sections = dict(
-        re.findall(r"^(\w+):\n((?:  .*\n)+)", run([*command, "--help"], "/").stdout, re.M)
-    )
+    sections = help_text.sections(run([*command, "--help"], "/").stdout)
     found = [
         Option(command, re.search(r"--[\w-]+", names)[0], kind, None)
-        for names, kind in re.findall(r"^  (-\S+) ([A-Z]+)\b", sections.get("Options", ""), re.M)
+        for names, kind in re.findall(r"^  (-\S+) ([A-Z]+)\b", sections.get("options", ""), re.M)
     ]
-    arguments = re.findall(r"^  (\S+) ([A-Z]+)", sections.get("Positionals", ""), re.M)
+    arguments = re.findall(r"^  (\S+) ([A-Z]+)", sections.get("positionals", ""), re.M)
     found += [Option(command, *each, place) for place, each in enumerate(arguments)]
-    for below in re.findall(r"^  (\S+)", sections.get("Subcommands", ""), re.M):
+    for below in re.findall(r"^  (\S+)", sections.get("subcommands", ""), re.M):
         found += options_of(*command, below)
     return found
 

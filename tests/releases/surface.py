@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import cpp_surface
+import help_text
 from cluster import BIN_DIR
 from etcd_front import FRONT
 from folder import Folder
@@ -117,14 +118,6 @@ def python_facts() -> Iterator[str]:
 # ---- the programs
 
 
-def help_sections(program: str, path: Sequence[str]) -> dict[str, str]:
-    """The entries under each heading."""
-    command = [BIN_DIR / program, *path, "--help"]
-    text = subprocess.run(command, capture_output=True, text=True, check=True).stdout
-    sections = re.findall(r"^(\w+):\n((?:  .*\n)+)", text, re.M)
-    return {heading.lower(): entries for heading, entries in sections}
-
-
 def help_facts(
     program: str, path: Sequence[str] = (), inherited: Sequence[str] = ()
 ) -> Iterator[str]:
@@ -132,7 +125,8 @@ def help_facts(
     yield name
     if path == ("etcd",) and not FRONT.exists():
         return
-    sections = help_sections(program, path)
+    usage = subprocess.check_output([BIN_DIR / program, *path, "--help"], text=True)
+    sections = help_text.sections(usage)
     flags = [] if path in OWN_PROGRAMS else list(inherited)
     for names, rest in re.findall(r"^  (-\S+)(.*)", sections.get("options", ""), re.M):
         choices = re.match(r" \S*:\{(.*?)\}", rest)
