@@ -1,10 +1,11 @@
 # What Paxledger stands on, under one name for each purpose, so that a module says `paxledger::zmq`
 # and only this file knows how a system ships it. scripts/install-deps installs all of it.
+# Debian 12 has the oldest versions that are tested.
 #
 #   paxledger::zmq      libzmq and cppzmq            #include <zmq.hpp>
 #   paxledger::msgpack  msgpack-cxx without Boost    #include <msgpack.hpp>
 #   paxledger::yaml     yaml-cpp                     #include <yaml-cpp/yaml.h>
-#   paxledger::log      spdlog on the system's fmt   #include <spdlog/spdlog.h>, <fmt/format.h>
+#   paxledger::log      spdlog and its fmt           #include <spdlog/spdlog.h>, <fmt/format.h>
 #   paxledger::json     nlohmann-json                #include <nlohmann/json.hpp>
 #   paxledger::cli11    CLI11                        #include <CLI/CLI.hpp>
 #   paxledger::crc32c   ISA-L                        #include <isa-l/crc.h>, crc32_iscsi()
@@ -48,29 +49,39 @@ target_compile_definitions(paxledger_dep_msgpack INTERFACE MSGPACK_NO_BOOST
 # Without inlining, GCC takes the zone's own operators new and delete for mismatched ones.
 target_compile_options(paxledger_dep_msgpack INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
-pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
+pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium>=1.0.18)
 paxledger_dependency(sodium PkgConfig::libsodium)
 
-find_package(yaml-cpp REQUIRED)
+find_package(yaml-cpp 0.7 REQUIRED)
 if(TARGET yaml-cpp::yaml-cpp)
   paxledger_dependency(yaml yaml-cpp::yaml-cpp)
 else()
   paxledger_dependency(yaml yaml-cpp)
 endif()
 
-find_package(fmt REQUIRED)
-find_package(spdlog REQUIRED)
-paxledger_dependency(log spdlog::spdlog fmt::fmt)
+find_package(spdlog 1.10 REQUIRED)
+get_target_property(spdlog_definitions spdlog::spdlog INTERFACE_COMPILE_DEFINITIONS)
+get_target_property(spdlog_headers spdlog::spdlog INTERFACE_INCLUDE_DIRECTORIES)
+if("SPDLOG_FMT_EXTERNAL" IN_LIST spdlog_definitions OR NOT EXISTS "${spdlog_headers}/spdlog/fmt/bundled/format.h")
+  find_package(fmt 9 REQUIRED)
+  paxledger_dependency(log spdlog::spdlog fmt::fmt)
+else()
+  # This spdlog contains its own fmt. Two versions do not compile in one file, so <fmt/…> must be that one.
+  file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/bundled)
+  file(CREATE_LINK ${spdlog_headers}/spdlog/fmt/bundled ${PROJECT_BINARY_DIR}/bundled/fmt SYMBOLIC)
+  paxledger_dependency(log spdlog::spdlog)
+  include_directories(BEFORE SYSTEM ${PROJECT_BINARY_DIR}/bundled)
+endif()
 
 find_package(nlohmann_json 3.10 REQUIRED)
 paxledger_dependency(json nlohmann_json::nlohmann_json)
 
-find_package(CLI11 REQUIRED)
+find_package(CLI11 2.1 REQUIRED)
 paxledger_dependency(cli11 CLI11::CLI11)
 
 # Debian 12 has no package of google/crc32c. ISA-L is packaged everywhere, and its crc32_iscsi is
 # the same polynomial, with the processor's own instruction.
-pkg_check_modules(isal REQUIRED IMPORTED_TARGET libisal)
+pkg_check_modules(isal REQUIRED IMPORTED_TARGET libisal>=2.30)
 paxledger_dependency(crc32c PkgConfig::isal)
 
 pkg_check_modules(libmicrohttpd REQUIRED IMPORTED_TARGET libmicrohttpd>=0.9.75)

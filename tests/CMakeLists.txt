@@ -1,7 +1,7 @@
 # Tests in C++: one program per module from tests/unit/<module>/*.cpp, and one for the scenarios.
 # Each program is one ctest test with the label of its layer; the modules with threads carry the
 # label `threads` too, which is what ThreadSanitizer runs.
-find_package(GTest REQUIRED)
+find_package(GTest 1.12 REQUIRED)
 
 add_custom_target(tests)          # builds every test program
 add_custom_target(threads_tests)  # builds those with the label `threads`
