@@ -14,6 +14,7 @@ x-node: &node
   healthcheck: {test: [CMD, paxledger, member, list], interval: 5s, timeout: 10s, start_period: 1h}
   restart: unless-stopped
   stop_grace_period: 30s
+  mem_limit: 2g  # allows 496 MiB of data (docs/guide/memory.md)
   ulimits: {nofile: 32768}
   read_only: true
   cap_drop: [ALL]

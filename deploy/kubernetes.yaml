@@ -41,7 +41,8 @@ spec:
             {httpGet: {path: /livez, port: http}, periodSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /livez, port: http}, periodSeconds: 10, failureThreshold: 30}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5}
-          resources: {requests: {cpu: "1", memory: 1Gi}}  # all data is in memory
+          # Allows 496 MiB of data (docs/guide/memory.md). Without a limit, a node counts on the whole machine.
+          resources: {requests: {cpu: "1", memory: 2Gi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
           volumeMounts:
             - {name: data, mountPath: /var/lib/paxledger}
