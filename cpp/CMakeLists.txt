@@ -34,6 +34,10 @@ if(PAXLEDGER_SANITIZE)
   endif()
 endif()
 
+# Unlike CXXFLAGS, these come after the flags of the build type and of each target.
+separate_arguments(last_flags UNIX_COMMAND "$ENV{PAXLEDGER_CXXFLAGS}")
+target_compile_options(paxledger_options INTERFACE ${last_flags})
+
 # A program that a module declares with add_executable lands beside the others.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 

@@ -12,6 +12,7 @@ import base64
 import contextlib
 import http.client
 import json
+import os
 import re
 import signal
 import ssl
@@ -31,6 +32,12 @@ FRONT = BIN_DIR / "paxledger-etcd"
 
 Message = dict[str, Any]
 _BYTES_FIELDS = {"key", "keys", "value"}
+
+
+def require_front() -> None:
+    """Skips the test where the toolchain of conda-forge has left the front out."""
+    if os.environ.get("PAXLEDGER_TOOLCHAIN") and not FRONT.exists():
+        pytest.skip("the etcd front is not built: the toolchain lacks protozero and http-parser")
 
 
 class EtcdError(Exception):
@@ -218,6 +225,7 @@ MakeFront = Callable[..., Front]
 @pytest.fixture
 def make_front(request: pytest.FixtureRequest, make_cluster: MakeCluster) -> Iterator[MakeFront]:
     """Starts fronts, with the arguments of Front; with `wait=False`, does not wait for /health."""
+    require_front()
     with contextlib.ExitStack() as fronts:
 
         def make(cluster: Cluster, *flags: object, wait: bool = True, **options: Any) -> Front:

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from cluster import BIN_DIR, ROOT
-from etcd_front import Gateway
+from etcd_front import Gateway, require_front
 from ports import PortBlock
 from typed_input import shell
 from waiting import wait_until
@@ -24,6 +24,7 @@ TLS = "etcd: {cert_file: tls.crt, key_file: tls.key, trusted_ca_file: tls.crt}\n
 @pytest.fixture
 def add_fronts(make_cluster):
     """Gives nodes of a cluster an address `etcd`, and returns the ports."""
+    require_front()
     clusters = []
 
     def add(cluster, *nodes, settings=""):

@@ -252,6 +252,7 @@ def test_every_planted_bug_fits_the_sources(tmp_path: Path) -> None:
 
 def run_install_deps(*arguments: str, path: str | None = None) -> subprocess.CompletedProcess[str]:
     environment = dict(os.environ, PATH=path if path is not None else os.environ["PATH"])
+    environment.update(MAMBA_EXE="", CONDA_EXE="")
     return subprocess.run(
         ["/bin/bash", str(ROOT / "scripts/install-deps"), *arguments],
         capture_output=True,
@@ -264,7 +265,7 @@ def run_install_deps(*arguments: str, path: str | None = None) -> subprocess.Com
 
 def fake_system(folder: Path, **programs: str) -> str:
     """A PATH with the given shell programs and the few of the system that the script needs."""
-    for name in {"awk", "sed", "id", "env"} - programs.keys():
+    for name in {"awk", "sed", "id", "env", "dirname"} - programs.keys():
         target = subprocess.run(["which", name], capture_output=True, text=True, check=True)
         (folder / name).symlink_to(target.stdout.strip())
     for name, body in programs.items():

@@ -13,6 +13,7 @@ import cpp_surface
 import old_program_surface
 import old_surface
 import surface
+from etcd_front import require_front
 from folder import Folder
 from paxledger import compat
 from paxledger.audit import old_names
@@ -20,6 +21,8 @@ from paxledger.compat.renamed import OldNames
 
 FIRST = Path(__file__).parent / "6ae62e5/surface.json"
 RECORDS = sorted(set(Path(__file__).parent.glob("*/surface.json")) - {FIRST})
+# The operation with a revision is the one that a front logs in an empty cluster.
+NEEDS_FRONT = re.compile(r"etcd|^front routes|operations\[\]\.revision$")
 # The facts of the first release that do not hold; docs/guide/upgrade.md lists them.
 CONFLICTS = [
     r"sim\.World\.run\(until at 0",
@@ -38,6 +41,8 @@ CONFLICTS = [
 @pytest.mark.parametrize("record", RECORDS, ids=lambda path: path.parent.name)
 def test_nothing_that_a_release_offered_is_gone(record, tmp_path):
     gone = surface.missing(json.loads(record.read_text()), surface.record(tmp_path))
+    if gone and all(NEEDS_FRONT.search(fact) for fact in gone):
+        require_front()
     assert not gone, "\n".join(gone)
 
 
