@@ -1,6 +1,9 @@
 """Writes what clang-tidy reads: a compilation database of all C++ files that are not exempt.
 
-Usage: lint_units.py BUILD OUTPUT FILE…     FILE: the sources and headers to check outside cpp/
+Usage: lint_units.py BUILD OUTPUT FILE… [--changed FILE…]
+
+The first files are the sources and headers to check outside cpp/. With --changed, only enough units
+are kept to read each of those files once.
 
 The units of cpp/ are taken from BUILD as they are. The other files of a target form one unit, so
 that GoogleTest is read once for them all. Prints the header filter for clang-tidy.
@@ -8,10 +11,10 @@ that GoogleTest is read once for them all. Prints the header filter for clang-ti
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import re
-import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -58,15 +61,50 @@ def database(entries: list[Entry], files: list[Path], root: Path, output: Path) 
     return kept
 
 
-def main(build: str, output: str, *names: str) -> None:
+def files_read(entry: Entry, root: Path) -> set[Path]:
+    """The file of an entry, and those of the project that it includes, directly or not."""
+    found: set[Path] = set()
+    waiting = [Path(entry["file"])]
+    while waiting:
+        file = waiting.pop().resolve()
+        if file in found:
+            continue
+        found.add(file)
+        for name in re.findall(r'^#include "(.+)"', file.read_text(encoding="utf-8"), re.M):
+            places = [folder / name for folder in (file.parent, root / "cpp", root / "tests")]
+            waiting += [place for place in places if place.is_file()][:1]
+    return found
+
+
+def covering(entries: list[Entry], changed: list[Path], root: Path) -> list[Entry]:
+    """Entries that together read all changed files that any entry reads."""
+    reads = [files_read(entry, root) for entry in entries]
+    chosen: set[int] = set()
+    # Sources first, because their units read most of the headers.
+    for file in sorted(changed, key=lambda file: (file.suffix != ".cpp", file)):
+        readers = [number for number, read in enumerate(reads) if file in read]
+        if readers and chosen.isdisjoint(readers):
+            chosen.add(readers[nearest(file, [sources_of(entries[each]) for each in readers])])
+    return [entries[number] for number in sorted(chosen)]
+
+
+def main() -> None:
     """Write OUTPUT/compile_commands.json."""
-    folder, files = Path(output).resolve(), [ROOT / name for name in names]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    parser.add_argument("output", type=Path)
+    parser.add_argument("names", nargs="*")
+    parser.add_argument("--changed", nargs="*")
+    options = parser.parse_args()
+    folder = options.output.resolve()
     folder.mkdir(parents=True, exist_ok=True)
-    entries = json.loads(Path(build, "compile_commands.json").read_text(encoding="utf-8"))
-    text = json.dumps(database(entries, files, ROOT, folder), indent=1)
-    (folder / "compile_commands.json").write_text(text, encoding="utf-8")
-    print("(" + "|".join([r"cpp/[a-z/]+/[a-z0-9_]+\.[ch]pp", *names]) + ")$")
+    entries = json.loads((options.build / "compile_commands.json").read_text(encoding="utf-8"))
+    entries = database(entries, [ROOT / name for name in options.names], ROOT, folder)
+    if options.changed is not None:
+        entries = covering(entries, [ROOT / name for name in options.changed], ROOT)
+    (folder / "compile_commands.json").write_text(json.dumps(entries, indent=1), encoding="utf-8")
+    print("(" + "|".join([r"cpp/[a-z/]+/[a-z0-9_]+\.[ch]pp", *options.names]) + ")$")
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -217,26 +217,66 @@ def test_clang_tidy_gets_the_new_files_of_a_target_as_one_unit(tmp_path: Path) -
     assert Path(tests["file"]).read_text() == "".join(f'#include "{file}"\n' for file in new)
 
 
+def test_clang_tidy_reads_each_changed_file_in_as_few_units_as_it_needs(tmp_path: Path) -> None:
+    def entry(name: str, text: str) -> dict[str, str]:
+        return {"file": str(write(tmp_path / "cpp" / name, text))}
+
+    def chosen(*names: str) -> list[dict[str, str]]:
+        return lint_units.covering([node, kv], [tmp_path / "cpp" / n for n in names], tmp_path)
+
+    write(tmp_path / "cpp/kv/tree.hpp", "")
+    write(tmp_path / "cpp/kv/for_others.hpp", '#include "kv/tree.hpp"\n')
+    kv = entry("kv/tree.cpp", '#include "kv/tree.hpp"\n')
+    node = entry("node/node.cpp", '#include "kv/for_others.hpp"\n')
+    assert chosen() == []
+    assert chosen("kv/tree.cpp") == chosen("kv/tree.hpp") == [kv]
+    assert chosen("kv/for_others.hpp") == chosen("kv/tree.hpp", "node/node.cpp") == [node]
+
+
+def copy_checks(folder: Path) -> Path:
+    """Makes a repository with scripts that install nothing. Returns its scripts/check."""
+    shutil.copytree(ROOT / "scripts", folder / "scripts")
+    shutil.copy(ROOT / ".gitignore", folder)
+    for installer in ("install-deps", "venv"):
+        write(folder / "scripts" / installer, "#!/bin/sh\n")
+    subprocess.run(["git", "init", "--quiet", folder], check=True)
+    write(folder / "go.mod", "module example\n")
+    return folder / "scripts/check"
+
+
+@pytest.mark.skipif(not shutil.which("go"), reason="there is no Go here")
+def test_since_leaves_out_only_what_is_known_to_be_unchanged(tmp_path: Path) -> None:
+    def faulty(since: str) -> list[str]:
+        done = subprocess.run([check, "--since", since, "go"], capture_output=True, text=True)
+        return re.findall(r"(\w+)\.go:.*self-assignment", done.stderr)
+
+    check, fault = copy_checks(tmp_path), "package p\nfunc F(x int) { x = x }\n"
+    write(tmp_path / "old/old.go", fault)
+    write(tmp_path / "edited/edited.go", "package p\n")
+    subprocess.run(["git", "add", "."], cwd=tmp_path, check=True)
+    before = subprocess.check_output(["git", "write-tree"], cwd=tmp_path, text=True).strip()
+    write(tmp_path / "edited/edited.go", fault)
+    write(tmp_path / "new/new.go", fault)
+    assert faulty(before) == ["edited", "new"]
+    assert faulty("1234567") == ["edited", "new", "old"]
+    write(tmp_path / "scripts/lint-exempt.txt", "other\n")
+    assert faulty(before) == ["edited", "new", "old"]
+
+
 @pytest.mark.parametrize(
     ("check", "name", "text", "finding"),
     [
         ("shell", "tests/new", "#!/usr/bin/env bash\nrm $1\n", "SC2086"),
         ("shell", "deploy/new.sh", "# shellcheck shell=sh\nrm $1", "SC2086"),
         ("javascript", "cpp/page/new.js", "document.title = missing;\n", "no-undef"),
-        ("go", "tool/new.go", "package p\nfunc F(x int) { x = x }\n", "self-assignment"),
+        ("go", "tests/etcd/new.go", "package p\nfunc F(x int) { x = x }\n", "self-assignment"),
     ],
 )
 def test_a_new_file_is_linted_unless_it_is_exempt(tmp_path, check, name, text, finding) -> None:
     if check == "go" and not shutil.which("go"):
         pytest.skip("there is no Go here")
-    shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
-    shutil.copy(ROOT / ".gitignore", tmp_path)
-    for installer in ("install-deps", "venv"):
-        write(tmp_path / "scripts" / installer, "#!/bin/sh\n")
-    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
-    write(tmp_path / "go.mod", "module example\n")
     write(tmp_path / name, text)
-    command = [tmp_path / "scripts/check", check]
+    command = [copy_checks(tmp_path), check]
     found = subprocess.run(command, capture_output=True, text=True)
     assert found.returncode == 1 and finding in found.stdout + found.stderr, found
     write(tmp_path / "scripts/lint-exempt.txt", f"{name}\n")
