@@ -11,7 +11,7 @@ help:
 	@echo "make package            build dist/*.deb with the programs, the systemd services and the C++ client"
 	@echo
 	@echo "make test               build, and run the tests that you need before a commit"
-	@echo "make verify             run everything else that CI runs: lint, docs and their examples"
+	@echo "make verify             run everything else that CI runs: lint, docs and their examples, smoke tests"
 	@echo "make check              lint and check types; scripts/check --fix formats the code"
 	@echo "make docs               build the documentation: build/docs/index.html"
 	@echo "make bench              compare with the newest etcd on this machine"

@@ -60,6 +60,8 @@ def install(tmp_path_factory: pytest.TempPathFactory, worker_id: str) -> Install
             mark.write("made")
 
     def wheel() -> Path:
+        if given := os.environ.get("PAXLEDGER_WHEEL"):
+            return Path(given).resolve()
         major, minor = sys.version_info[:2]
         with once("dist") as missing:
             if missing:

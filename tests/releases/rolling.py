@@ -18,10 +18,10 @@ SHORT_HISTORY = (
 )
 
 
-def programs_of(commit: str) -> Path:
+def programs_of(commit: str, *part: str) -> Path:
     """Builds a release, and returns the folder of its programs. A shallow clone skips the test."""
     built = subprocess.run(
-        [ROOT / "scripts/build-release", commit], stdout=subprocess.PIPE, text=True
+        [ROOT / "scripts/build-release", commit, *part], stdout=subprocess.PIPE, text=True
     )
     if built.returncode == SHALLOW_CLONE:
         pytest.skip(f"this tree lacks the commit {commit}; run: git fetch --unshallow")

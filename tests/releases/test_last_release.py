@@ -58,8 +58,8 @@ def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
     assert not any("another state" in node.log_text() for node in cluster.nodes)
 
 
-def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluster, old):
-    cluster = old_cluster(make_cluster, old)
+def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluster):
+    cluster = old_cluster(make_cluster, programs_of("327ff43", "node"))  # CI builds no more
     wait_newest_version(cluster)
     with (
         paxledger.Client(cluster.config, timeout=scaled(20)) as db,
