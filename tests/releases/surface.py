@@ -18,7 +18,7 @@ import help_text
 from cluster import BIN_DIR
 from etcd_front import FRONT
 from folder import Folder
-from waiting import scaled
+from waiting import scaled, wait_until
 
 Facts = dict[str, list[str]]
 
@@ -227,6 +227,8 @@ def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
     for command in commands:
         answers[command] = folder.json(*words_of(command, answers))
         facts["json"] += fields(answers[command], f"{command}: ")
+        if command == "up" and "etcd" in node:  # a front raises the revision only before any write
+            wait_until("the front is healthy", lambda: fetch(node["etcd"], ["/health"]))
         if command == "member keys":
             (folder.path / "cluster.pub").write_text(folder.run("member", "keys").stdout)
         if command == "scan":
