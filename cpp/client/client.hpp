@@ -71,8 +71,8 @@ struct Options {
 
 struct CallOptions {
   std::optional<Duration> deadline;
-  // Asks this node (an index into Options::endpoints) and no other. If it cannot be reached, the
-  // call ends at once with `io`; if the connection breaks while it answers, with `timeout`.
+  // Asks this node (an index into Options::endpoints) and no other. If a new try to connect fails,
+  // the call ends with `io`; if the connection breaks while it answers, with `timeout`.
   std::optional<std::size_t> endpoint;
 };
 

@@ -47,6 +47,9 @@ std::uint64_t Dispatcher::add(Request request, Clock::time_point now) {
   // A short deadline, too, leaves time to ask every node.
   const auto share = (request.deadline - now) / static_cast<std::int64_t>(links_.size() + 1);
   request.attempt_timeout = std::min<Clock::duration>(options_.attempt_timeout, share);
+  if (std::ranges::all_of(links_, [](const Link& link) { return link.state == LinkState::down; })) {
+    for (Link& link : links_) link.is_wanted |= !request.only_endpoint;
+  }
   requests_.emplace(++last_id_, std::move(request));
   return last_id_;
 }
@@ -61,11 +64,7 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
     if (!request.inability) request.inability = too_old(endpoint);
   }
   if (const auto endpoint = choose_endpoint(request, now)) {
-    if (request.only_endpoint && links_[*endpoint].state == LinkState::down) {
-      const bool is_refused = links_[*endpoint].refused;
-      fail(id, is_refused ? ErrorCode::unauthorized : ErrorCode::io, explain(request), now);
-      return;
-    }
+    links_[*endpoint].is_wanted |= links_[*endpoint].state == LinkState::down;
     request.endpoint = *endpoint;
     links_[*endpoint].queue.push_back(id);
     return;
@@ -240,6 +239,9 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
     if (request.phase == Phase::sent && (request.only_endpoint || request.is_admin())) {
       fail(id, ErrorCode::timeout,
            "the connection to " + options_.endpoints[endpoint] + " broke before the answer", now);
+    } else if (request.only_endpoint && link.obstacle && request.since <= link.obstacle->began) {
+      // Only a try that began after the call shows that its node cannot be reached.
+      fail(id, link.refused ? ErrorCode::unauthorized : ErrorCode::io, explain(request), now);
     } else {
       try_next_node(id, now);
     }

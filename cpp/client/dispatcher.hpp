@@ -68,6 +68,11 @@ class Dispatcher {
     return link.probe || (!link.queue.empty() && link.sent_bytes < kLinkBytesMax);
   }
 
+  // Whether a call has found the connection down since this was last asked.
+  [[nodiscard]] bool take_dial_wish(std::size_t endpoint) {
+    return std::exchange(links_[endpoint].is_wanted, false);
+  }
+
   // What happened on the connection to an endpoint.
   void replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now);
   // A node of another cluster has refused a request, which had no effect; `message` says so. It is
@@ -106,6 +111,7 @@ class Dispatcher {
     LinkState state = LinkState::untried;
     bool accepted = false;      // the last TCP connection, perhaps by a paused process
     bool is_old = false;        // this connection is to a node without views, history and outcomes
+    bool is_wanted = false;     // see take_dial_wish()
     bool refused = false;       // the last handshake, for want of a known key
     std::string other_cluster;  // not empty: a node of another cluster, as this text says
     std::deque<std::uint64_t> queue;  // may hold requests that have moved on

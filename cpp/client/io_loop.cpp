@@ -151,15 +151,17 @@ bool IoLoop::take_submitted() {
 
 void IoLoop::flush() {
   for (std::size_t endpoint = 0; endpoint < connections_.size(); ++endpoint) {
+    auto& dialer = connections_[endpoint].dialer;
+    if (dispatcher_.take_dial_wish(endpoint) && dialer) dialer->hurry();
     if (!dispatcher_.has_queued(endpoint)) continue;
-    if (!connections_[endpoint].dialer) open(endpoint);
+    if (!dialer) open(endpoint);
     while (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) {
       dispatcher_.fill_packet(endpoint, writer_, Clock::now());
       if (writer_.empty()) break;
       ++dispatcher_.counters().packets_sent;
       dispatcher_.counters().requests_sent += writer_.count();
       // What cannot be sent now counts as sent and not answered, and is tried elsewhere.
-      static_cast<void>(connections_[endpoint].dialer->send(writer_.finish()));
+      static_cast<void>(dialer->send(writer_.finish()));
     }
   }
 }

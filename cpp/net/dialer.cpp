@@ -112,6 +112,12 @@ std::optional<DialEvent> Dialer::next_event() {
   }
 }
 
+void Dialer::hurry() {
+  if (phase_ != Phase::pausing || due_ <= since_ + kRedialPauseMin) return;
+  const auto now = Clock::now();
+  wake_after(now, since_ + kRedialPauseMin - now);
+}
+
 std::optional<DialEvent> Dialer::on_monitor_event(MonitorEvent event, Clock::time_point now) {
   using Kind = DialEvent::Kind;
   switch (event.kind) {
@@ -156,6 +162,7 @@ std::optional<DialEvent> Dialer::on_time(Clock::time_point now) {
     case Phase::pausing:
       if (!round_.empty()) return dial(now);
       lookup_reported_ = false;
+      began_ = now;
       enter(Phase::resolving, now, Duration::zero());
       return std::nullopt;
     case Phase::resolving:
@@ -266,7 +273,7 @@ std::optional<DialEvent> Dialer::check_connection(Clock::time_point now) {
 
 std::optional<DialEvent> Dialer::fail(DialEvent::Kind kind, Clock::time_point now,
                                       std::string detail) {
-  if (!reason_ || !is_telling(*reason_)) reason_ = DialEvent{kind, std::move(detail)};
+  if (!reason_ || !is_telling(*reason_)) reason_ = DialEvent{kind, std::move(detail), began_};
   if (!round_.empty()) {
     enter(Phase::pausing, now, Duration::zero());
     return std::nullopt;

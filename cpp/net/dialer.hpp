@@ -50,6 +50,8 @@ struct DialEvent {
   };
   Kind kind = Kind::up;
   std::string detail;  // for people, with `unresolved` and `local_failure`
+  // Of an event that is_down(): when its round began. The other side may have started since.
+  std::chrono::steady_clock::time_point began = std::chrono::steady_clock::time_point::max();
 
   [[nodiscard]] bool is_down() const { return kind > Kind::up; }
 };
@@ -78,6 +80,8 @@ class Dialer {
   // For a Poller. Level-triggered, and the same for the dialer's whole life.
   [[nodiscard]] int descriptor() const { return alarm_.descriptor(); }
   [[nodiscard]] std::optional<DialEvent> next_event();
+  // Somebody waits for the connection: shortens the pause before the next round to 20 ms.
+  void hurry();
 
   [[nodiscard]] bool is_up() const { return phase_ == Phase::up; }
   // As send_packet; not_connected unless is_up().
@@ -127,6 +131,7 @@ class Dialer {
   std::vector<Target> round_;        // still to be tried, the next one last
   std::optional<DialEvent> reason_;  // the most telling failure of this round
   Phase phase_ = Phase::pausing;
+  Clock::time_point began_;  // of this round
   Clock::time_point since_;  // of phase_
   Clock::time_point due_;    // of on_time()
   Duration pause_;           // before the next round

@@ -318,18 +318,37 @@ TEST_F(DispatcherTest, AFixedEndpointIsAskedAndNoOther) {
   ASSERT_TRUE(call->end);
   EXPECT_EQ(call->end->code, ErrorCode::timeout);
   const auto other = get("a", 1);
-  ASSERT_TRUE(other->end) << "a connection that is known to be down fails at once";
+  EXPECT_TRUE(dispatcher_->take_dial_wish(1));
+  dispatcher_->dialled(1, {net::DialEvent::Kind::refused, {}, now_ - milliseconds(1)}, now_);
+  ASSERT_FALSE(other->end) << "the node may have started since that try began";
+  EXPECT_TRUE(dispatcher_->take_dial_wish(1));
+  dispatcher_->dialled(1, {net::DialEvent::Kind::refused, {}, now_}, now_);
+  ASSERT_TRUE(other->end) << "it does not wait for its deadline";
   EXPECT_EQ(other->end->code, ErrorCode::io);
+}
+
+TEST_F(DispatcherTest, ACallReachesANodeThatIsBack) {
+  for (const std::size_t endpoint : {0U, 1U, 2U})
+    dispatcher_->dialled(endpoint, {net::DialEvent::Kind::refused}, now_);
+  get("named", 1);
+  EXPECT_FALSE(dispatcher_->take_dial_wish(2));
+  get("any");
+  EXPECT_TRUE(dispatcher_->take_dial_wish(2));
+  dispatcher_->connected(1, now_);
+  pass(milliseconds(10));
+  EXPECT_EQ(ids(1).size(), 2U);
 }
 
 TEST_F(DispatcherTest, TellsANodeThatIsSilentFromAPlaceWhereNobodyListens) {
   using Kind = net::DialEvent::Kind;
+  const auto refused = get("a", 0);
+  const auto slow = get("a", 1);
   dispatcher_->dialled(0, {Kind::refused}, now_);
-  EXPECT_EQ(get("a", 0)->end->message, "cannot connect to tcp://a:1; nothing was read");
+  EXPECT_EQ(refused->end->message, "cannot connect to tcp://a:1; nothing was read");
   // Somebody takes the connection and never greets, as a paused process does.
   dispatcher_->dialled(1, {Kind::accepted}, now_);
   dispatcher_->dialled(1, {Kind::handshake_slow}, now_);
-  EXPECT_EQ(get("a", 1)->end->message,
+  EXPECT_EQ(slow->end->message,
             "no answer from tcp://b:1 (the handshake is too slow: a paused node, or a slow link); "
             "nothing was read");
   const auto call = get("a", 2);
