@@ -1,5 +1,8 @@
 #include "node/block_reads.hpp"
 
+#include <algorithm>
+#include <utility>
+
 #include "base/invariant.hpp"
 
 namespace paxledger::node {
@@ -15,15 +18,40 @@ void BlockReads::end_for_peer() {
   --peers_under_way_;
 }
 
-void BlockReads::add_for_client(ClientBlockRead read) {
-  invariant(has_room_for_client(), "a client's read is taken only where there is room");
-  waiting_.push_back(std::move(read));
+std::optional<RequestKey> BlockReads::add_for_client(ClientBlockRead read) {
+  Kind& kind = kinds_[read.history ? 1 + read.history->query.index() : 0];
+  auto& queue = kind.queues[read.connection];
+  queue.push_back(std::move(read));
+  ++kind.size;
+  if (has_room_for_client()) {
+    ++waiting_;
+    return std::nullopt;
+  }
+  Kind& fullest = *std::ranges::max_element(kinds_, {}, &Kind::size);
+  const auto longest = std::ranges::max_element(fullest.queues, {}, [](const auto& each) {
+    return std::pair(each.second.size(), each.second.back().request);
+  });
+  const RequestKey refused = longest->second.back().request;
+  longest->second.pop_back();
+  if (longest->second.empty()) fullest.queues.erase(longest);
+  --fullest.size;
+  return refused;
 }
 
 std::optional<ClientBlockRead> BlockReads::next_for_client() {
-  if (waiting_.empty() || clients_under_way_ >= kClientsAtOnce) return std::nullopt;
-  ClientBlockRead read = std::move(waiting_.front());
-  waiting_.pop_front();
+  if (waiting_ == 0 || clients_under_way_ >= kClientsAtOnce) return std::nullopt;
+  do {
+    turn_ = (turn_ + 1) % kinds_.size();
+  } while (kinds_[turn_].size == 0);
+  Kind& kind = kinds_[turn_];
+  auto next = kind.queues.upper_bound(kind.last);
+  if (next == kind.queues.end()) next = kind.queues.begin();
+  ClientBlockRead read = std::move(next->second.front());
+  next->second.pop_front();
+  if (next->second.empty()) kind.queues.erase(next);
+  kind.last = read.connection;
+  --kind.size;
+  --waiting_;
   ++clients_under_way_;
   return read;
 }

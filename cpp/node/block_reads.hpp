@@ -1,14 +1,18 @@
 // Limits how many reads of the block files run at the same time.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <optional>
 #include <variant>
 
 #include "base/ids.hpp"
+#include "base/time.hpp"
 #include "kv/change_page.hpp"
 #include "kv/past.hpp"
+#include "net/connection_id.hpp"
 
 namespace paxledger::node {
 
@@ -27,6 +31,8 @@ struct ClientBlockRead {
   std::size_t bytes_max = 0;
   bool with_outcomes = false;
   std::optional<HistoryRead> history;  // instead of the three fields before
+  net::ConnectionId connection;
+  Instant deadline;  // of the client
 };
 
 // The block thread reads in the order of its requests. Peers and clients have separate limits, and
@@ -36,7 +42,9 @@ struct ClientBlockRead {
 // Invariants:
 //  1. At most kPeersMax reads of peers and kClientsAtOnce of clients are running.
 //  2. At most kClientsMax reads of clients are running or waiting.
-//  3. Reads of clients start in the order of their arrival.
+//  3. Blocks, the history and watches take turns, and within each kind the connections do. The
+//  reads
+//     of one kind and connection start in the order of their arrival.
 class BlockReads {
  public:
   static constexpr std::size_t kPeersMax = 64;
@@ -48,18 +56,27 @@ class BlockReads {
   void end_for_peer();
 
   [[nodiscard]] bool has_room_for_client() const {
-    return clients_under_way_ + waiting_.size() < kClientsMax;
+    return clients_under_way_ + waiting_ < kClientsMax;
   }
-  // Precondition: has_room_for_client().
-  void add_for_client(ClientBlockRead read);
+  // If there is no room, returns the read to refuse: the newest of the longest queue, in the kind
+  // that has the most.
+  std::optional<RequestKey> add_for_client(ClientBlockRead read);
   // The next read to submit; nothing if it must wait.
   [[nodiscard]] std::optional<ClientBlockRead> next_for_client();
   void end_for_client();
 
  private:
+  struct Kind {
+    std::map<net::ConnectionId, std::deque<ClientBlockRead>> queues;  // none is empty
+    net::ConnectionId last;                                           // whose turn it was
+    std::size_t size = 0;                                             // of all queues
+  };
+
   std::size_t peers_under_way_ = 0;
   std::size_t clients_under_way_ = 0;
-  std::deque<ClientBlockRead> waiting_;
+  std::array<Kind, 3> kinds_;
+  std::size_t turn_ = 0;  // the kind that went last
+  std::size_t waiting_ = 0;
 };
 
 }  // namespace paxledger::node

@@ -183,7 +183,9 @@ void ClientService::take(net::ConnectionId connection, wire::HistoryRequest& req
                              engine::View{SharedBytes(read.encode())},
                              deadline_of(request.budget_ms, now)},
                             now);
-  if (key) past_queries_.emplace(*key, std::move(request.query));
+  if (key)
+    past_queries_.emplace(
+        *key, PastRead{std::move(request.query), connection, deadline_of(request.budget_ms, now)});
 }
 
 std::vector<engine::ClientCommand> ClientService::take_commands() {
@@ -282,9 +284,12 @@ void ClientService::answer(engine::Reply reply, ClusterTime now) {
     }
     const auto& [code, revision, results] = std::get<kv::CommandResult>(reply.what);
     if (code == ErrorCode::ok) {
-      history_reads_.push_back({.request = reply.request,
-                                .history = {{std::move(query.mapped()), reply.height, revision,
-                                             kv::first_entries(results)}}});
+      kv::PastQuery& asked = query.mapped();
+      history_reads_.push_back(
+          {.request = reply.request,
+           .history = {{std::move(asked), reply.height, revision, kv::first_entries(results)}},
+           .connection = query.mapped().connection,
+           .deadline = query.mapped().deadline});
       return;
     }
   }

@@ -95,6 +95,11 @@ class ClientService {
     net::ConnectionId connection;
     std::string key;  // of the client
     wire::WatchRequest request;
+    Instant deadline;
+  };
+  struct PastRead : kv::PastQuery {
+    net::ConnectionId connection;
+    Instant deadline;
   };
   struct LeaseRead {
     std::string key;  // of the client
@@ -132,7 +137,7 @@ class ClientService {
   ReplySink* sink_;
   PendingRequests pending_;
   std::vector<engine::ClientCommand> commands_;
-  std::unordered_map<RequestKey, kv::PastQuery> past_queries_;  // whose read is under way
+  std::unordered_map<RequestKey, PastRead> past_queries_;  // whose read is under way
   std::vector<ClientBlockRead> history_reads_;
   std::unordered_map<RequestKey, LeaseRead> lease_reads_;  // that are under way
   std::map<RequestKey, PendingPoll> polls_;

@@ -34,7 +34,8 @@ void ClientService::take(net::ConnectionId connection, wire::WatchRequest& reque
   new_polls_.push_back({name, kv::Consistency::linearizable,
                         engine::Poll{request.query, now + wait},
                         deadline_of(request.budget_ms, now)});
-  polls_.emplace(name, PendingPoll{connection, std::string(key), std::move(request)});
+  polls_.emplace(name, PendingPoll{connection, std::string(key), std::move(request),
+                                   new_polls_.back().deadline});
 }
 
 void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now) {
@@ -56,7 +57,9 @@ void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTi
   if (const auto name = add_pending({connection, id, false})) {
     history_reads_.push_back(
         {.request = *name,
-         .history = {{std::move(poll.request.query), reply.height, result->revision, {}}}});
+         .history = {{std::move(poll.request.query), reply.height, result->revision, {}}},
+         .connection = connection,
+         .deadline = poll.deadline});
   }
 }
 

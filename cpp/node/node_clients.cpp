@@ -52,18 +52,20 @@ void Node::begin_reads(engine::Output& out) {
 void Node::serve(net::ConnectionId connection, const wire::ChainRequest& request) {
   if (const auto request_id = service_->add_pending({connection, request.id, false})) {
     const std::uint32_t bytes = request.bytes_max == 0 ? kChainBytesDefault : request.bytes_max;
-    read_from_disk({*request_id, request.first,
+    read_from_disk({*request_id,
+                    request.first,
                     std::min<std::size_t>(bytes, wire::kChainReplyBytesMax),
-                    request.with_outcomes});
+                    request.with_outcomes,
+                    {},
+                    connection,
+                    deadline_of(request.budget_ms, now_)});
   }
 }
 
 void Node::read_from_disk(ClientBlockRead read) {
-  if (block_reads_.has_room_for_client()) {
-    block_reads_.add_for_client(std::move(read));
-    return begin_client_reads();
-  }
-  if (const auto request = service_->take_pending(read.request)) {
+  const auto refused = block_reads_.add_for_client(std::move(read));
+  if (!refused) return begin_client_reads();
+  if (const auto request = service_->take_pending(*refused)) {
     service_->refuse(
         request->connection, request->id,
         Error{ErrorCode::overloaded, "the node has " + std::to_string(BlockReads::kClientsMax) +
@@ -72,7 +74,19 @@ void Node::read_from_disk(ClientBlockRead read) {
 }
 
 void Node::begin_client_reads() {
-  while (auto read = block_reads_.next_for_client()) storage_->read_for_client(std::move(*read));
+  while (auto read = block_reads_.next_for_client()) {
+    if (now_ < read->deadline && clients_->wants_more(read->connection)) {
+      storage_->read_for_client(std::move(*read));
+      continue;
+    }
+    // Else a long queue would keep the disk busy with answers that nobody waits for.
+    block_reads_.end_for_client();
+    if (const auto request = service_->take_pending(read->request);
+        request && !service_->refuse_unread(request->connection, request->id)) {
+      service_->refuse(request->connection, request->id,
+                       {ErrorCode::overloaded, "the node was busy with other reads of its disk"});
+    }
+  }
 }
 
 void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request) {

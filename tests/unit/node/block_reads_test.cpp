@@ -46,5 +46,39 @@ TEST(BlockReads, OfClientsAreBoundedAndInOrder) {
   EXPECT_TRUE(reads.has_room_for_client());
 }
 
+template <class Query>
+ClientBlockRead read_of(std::uint64_t request, std::uint64_t connection) {
+  return {.request = RequestKey(request),
+          .history = HistoryRead{Query()},
+          .connection = net::ConnectionId(connection)};
+}
+
+std::vector<std::uint64_t> serve(BlockReads& reads, std::size_t count) {
+  std::vector<std::uint64_t> served;
+  for (; served.size() < count; reads.end_for_client())
+    served.push_back(reads.next_for_client().value().request.value());
+  return served;
+}
+
+TEST(BlockReads, KindsAndConnectionsTakeTurnsThoughOneFillsTheQueue) {
+  BlockReads reads;
+  for (std::uint64_t i = 1; reads.has_room_for_client(); ++i)
+    EXPECT_FALSE(reads.add_for_client(read_of<kv::ChangeQuery>(i, 1)));
+  EXPECT_EQ(reads.add_for_client(read_of<kv::ChangeQuery>(2000, 1)), RequestKey(2000));
+  EXPECT_EQ(reads.add_for_client(read_of<kv::ChangeQuery>(2001, 2)), RequestKey(1024));
+  EXPECT_EQ(reads.add_for_client(read_of<kv::PastQuery>(2002, 1)), RequestKey(1023));
+  EXPECT_EQ(reads.add_for_client({RequestKey(2003)}), RequestKey(1022));
+  EXPECT_EQ(serve(reads, 6), (std::vector<std::uint64_t>{2002, 1, 2003, 2001, 2, 3}));
+}
+
+TEST(BlockReads, WatchesOfManyConnectionsDoNotDelayTheHistory) {
+  BlockReads reads;
+  for (std::uint64_t i = 1; reads.has_room_for_client(); ++i)
+    reads.add_for_client(read_of<kv::ChangeQuery>(i, i));
+  reads.add_for_client(read_of<kv::PastQuery>(2000, 2000));
+  reads.add_for_client(read_of<kv::PastQuery>(2001, 2000));
+  EXPECT_EQ(serve(reads, 4), (std::vector<std::uint64_t>{2000, 1, 2001, 2}));
+}
+
 }  // namespace
 }  // namespace paxledger::node
