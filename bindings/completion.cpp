@@ -77,7 +77,9 @@ PythonOutcome convert(const client::Entries& entries) {
   return make_outcome({.revision = entries.revision, .height = entries.height}, items);
 }
 
-PythonOutcome convert(const wire::HistoryReply& reply) {
+PythonOutcome convert(const HistoryPage& page) {
+  if (!page.reply) return convert(page.reply.error());
+  const wire::HistoryReply& reply = *page.reply;
   py::list changes;
   for (const kv::PastChange& change : reply.page.changes) {
     changes.append(py::make_tuple(
@@ -88,7 +90,7 @@ PythonOutcome convert(const wire::HistoryReply& reply) {
   }
   py::object next = py::none();
   if (const auto& place = reply.page.next)
-    next = py::make_tuple(place->revision.value(), py::bytes(place->key));
+    next = py::make_tuple(place->revision.value(), py::bytes(place->key), page.tie);
   return make_outcome({.height = reply.height}, py::make_tuple(changes, next));
 }
 

@@ -29,10 +29,13 @@ struct ChainPage {
   Result<wire::ChainReply> page;
   std::string doubt;  // why it may lack acknowledged writes
 };
+struct HistoryPage {
+  Result<wire::HistoryReply> reply;
+  std::shared_ptr<client::ClusterTie> tie;  // for the next page
+};
 // A revision alone is a put that succeeded.
-using Completion =
-    std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
-                 Result<client::Entries>, Result<wire::HistoryReply>, Result<kv::LeasePage>>;
+using Completion = std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
+                                Result<client::Entries>, HistoryPage, Result<kv::LeasePage>>;
 
 // A revision, or the fields of `Outcome` in python/paxledger/_calls.py. Needs the GIL.
 using PythonOutcome = pybind11::typing::Union<

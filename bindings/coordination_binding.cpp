@@ -233,7 +233,7 @@ void define_hold(py::module_& module) {
 // Without a value, a delete.
 Begun write_key(ClientBinding& self, const py::bytes& key, const std::optional<py::bytes>& value,
                 MaybeNumber revision, std::uint64_t lease, std::uint64_t ttl_ms,
-                const std::optional<std::pair<py::bytes, std::uint64_t>>& guard,
+                const std::optional<std::tuple<py::bytes, std::uint64_t, std::uint64_t>>& guard,
                 const std::optional<std::filesystem::path>& receipt, double t, const Queue& q) {
   client::KeyWrite write{{.kind = value ? kv::Step::Kind::put : kv::Step::Kind::remove,
                           .keys = {std::string_view(key)},
@@ -242,8 +242,11 @@ Begun write_key(ClientBinding& self, const py::bytes& key, const std::optional<p
                           .ttl_ms = ttl_ms}};
   if (revision) write.if_revision = Revision(*revision);
   const recipes::Claim claim =
-      guard ? recipes::Claim{guard->first, Revision(guard->second)} : recipes::Claim();
+      guard ? recipes::Claim{std::get<0>(*guard), Revision(std::get<1>(*guard)),
+                             LeaseId(std::get<2>(*guard))}
+            : recipes::Claim();
   if (guard) write.guard = claim.guard();
+  write.guard_lease = claim.lease;
   const auto bytes = write.encode();
   return self.begin(call_of(t, -1, q), [&](const client::CallOptions& call, auto done) {
     if (!bytes)

@@ -96,14 +96,22 @@ Started await_spool(ClientBinding& self, client::Spool& spool, bool until_finish
   });
 }
 
+// `place` is a revision and a key; from an earlier page, also the tie to its cluster.
 Started history(ClientBinding& self, const py::bytes& from, const py::bytes& to,
-                const std::optional<std::pair<std::uint64_t, py::bytes>>& place,
+                const std::optional<py::typing::Tuple<py::object, py::ellipsis>>& place,
                 std::uint64_t after, std::uint32_t count_max, double t, int e, const Queue& q) {
   kv::PastQuery query{
       .range = {copy_of(from), copy_of(to)}, .after = Revision(after), .count_max = count_max};
-  if (place) query.from = {Revision(place->first), copy_of(place->second)};
+  if (place)
+    query.from = {Revision((*place)[0].cast<std::uint64_t>()), (*place)[1].cast<std::string>()};
   return self.begin(call_of(t, e, q), [&](const CallOptions& call, auto done) {
-    self.client().history(std::move(query), call, std::move(done));
+    CallOptions tied = call.tied();
+    if (place && place->size() > 2)
+      tied.tie = (*place)[2].cast<std::shared_ptr<client::ClusterTie>>();
+    self.client().history(std::move(query), tied,
+                          [tie = tied.tie, done](Result<wire::HistoryReply> reply) {
+                            done(HistoryPage{std::move(reply), tie});
+                          });
   });
 }
 
@@ -114,6 +122,7 @@ void define_many_keys(ClientClass& client) {
   const auto timeout = arg("timeout") = -1.0;
   const auto endpoint = arg("endpoint") = -1;
   const auto queue = arg("queue") = py::none();
+  const py::class_<client::ClusterTie, std::shared_ptr<client::ClusterTie>> tie(client, "_Tie");
   client.def("commit", &commit, arg("transaction"), arg("receipt"), timeout, queue)
       .def("put_batch", &put_batch, arg("source"), timeout, queue)
       .def("entry", &entry, arg("key"), arg("mode"), arg("revision"), arg("time"), timeout,

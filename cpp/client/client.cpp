@@ -216,7 +216,7 @@ void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& ca
   const auto wait_ms = std::chrono::ceil<milliseconds>(std::max(wait, Duration::zero()));
   loop_->submit(wire::WatchRequest{.query = std::move(query),
                                    .wait_ms = static_cast<std::uint32_t>(wait_ms.count())},
-                {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint},
+                {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie},
                 [done = std::move(done)](Ended ended) {
                   auto* page = std::get_if<wire::ChangesReply>(&ended.reply);
                   page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));

@@ -29,6 +29,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "client/cluster_tie.hpp"
 #include "kv/command.hpp"
 #include "kv/consistency.hpp"
 #include "wire/client_messages.hpp"
@@ -74,6 +75,12 @@ struct CallOptions {
   // Asks this node (an index into Options::endpoints) and no other. If a new try to connect fails,
   // the call ends with `io`; if the connection breaks while it answers, with `timeout`.
   std::optional<std::size_t> endpoint;
+  std::shared_ptr<ClusterTie> tie;
+
+  // The same, for several requests that must all reach one cluster.
+  [[nodiscard]] CallOptions tied() const {
+    return {deadline, endpoint, tie ? tie : std::make_shared<ClusterTie>()};
+  }
 };
 
 // The end of a call for one key, or of an admin request. It is not a Result<T> because a failed

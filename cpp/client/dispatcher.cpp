@@ -104,12 +104,23 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
   Link& link = links_[endpoint];
   if (link.probe && !packet.add(*link.probe)) return;
   link.probe.reset();
+  std::uint64_t count = 0;
   while (has_queued(endpoint)) {
+    if (link.question) {
+      if (!packet.add(*link.question)) break;
+      link.question.reset();
+      continue;
+    }
     const std::uint64_t id = link.queue.front();
     const auto found = requests_.find(id);
     const bool is_here = found != requests_.end() && found->second.phase == Phase::queued &&
                          found->second.endpoint == endpoint;
-    if (is_here && !packet.add(message_of(id, found->second, link, now))) return;
+    if (const auto* wanted = is_here ? obstructing_cluster(found->second, link) : nullptr) {
+      link.queue.pop_front();
+      divert(id, *wanted, now);
+      continue;
+    }
+    if (is_here && !packet.add(message_of(id, found->second, link, now))) break;
     link.queue.pop_front();
     if (!is_here) continue;
     Request& request = found->second;
@@ -125,7 +136,10 @@ void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
     }
     link.sent_bytes += request.command_bytes();
     if (request.is_poll()) park(endpoint, id, now);
+    ++count;
   }
+  counters_.requests_sent += count;
+  if (count > 0) ++counters_.packets_sent;
 }
 
 wire::ClientRequest Dispatcher::message_of(std::uint64_t id, const Request& request,
@@ -223,6 +237,9 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
   link.tcp.reset();
   link.probe.reset();
   link.probe_id = 0;
+  link.cluster = std::make_shared<KnownCluster>();
+  link.question.reset();
+  link.inquiry = {};
   prefer_another(endpoint);
   unpark_all(endpoint);
   std::vector<std::uint64_t> affected;
@@ -253,7 +270,8 @@ bool Dispatcher::takes_too_long(const Request& request, Clock::time_point now) c
   const Link& link = links_[request.endpoint];
   const auto waited = now - request.since;
   if (request.phase == Phase::queued) {
-    const bool is_stuck = link.state != LinkState::up || now < link.suspect_until;
+    const bool is_stuck =
+        link.state != LinkState::up || now < link.suspect_until || !link.inquiry.held.empty();
     return is_stuck && waited > request.attempt_timeout;
   }
   if (request.phase != Phase::sent || request.is_admin()) return false;
@@ -281,6 +299,7 @@ bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
 
 void Dispatcher::tick(Clock::time_point now) {
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);
+  for (Link& link : links_) tend_inquiry(link, now);
   std::vector<std::uint64_t> expired, slow, ready;
   for (const auto& [id, request] : requests_) {
     if (now >= request.deadline) {
@@ -305,7 +324,8 @@ void Dispatcher::tick(Clock::time_point now) {
     const auto found = requests_.find(id);
     if (found == requests_.end() || !may_copy(found->second, now)) continue;
     const std::size_t endpoint = found->second.endpoint;
-    if (links_[endpoint].state != LinkState::up) suspect(endpoint, now);
+    if (links_[endpoint].state != LinkState::up || links_[endpoint].inquiry.held.contains(id))
+      suspect(endpoint, now);
     try_next_node(id, now);
   }
   for (const std::uint64_t id : ready) {

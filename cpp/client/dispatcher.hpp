@@ -7,7 +7,8 @@
 //  2. A write first needs a session (Phase::needs_session). Once one is open and has room,
 //     give_sequence() makes the bytes that every attempt sends (dispatcher_session.cpp).
 //  3. dispatch() chooses a node and puts the request into its queue (Phase::queued).
-//  4. fill_packet() moves it from the queue into a packet (Phase::sent).
+//  4. fill_packet() moves it from the queue into a packet (Phase::sent), once the node is known
+//     to be of the cluster that the request builds on (dispatcher_clusters.cpp).
 //  5. replied() ends it with the first result, whichever node gives that.
 //  6. If the node refuses it without effect, refused() dispatches it to the next node. When all
 //     nodes have refused it, it waits a little first (Phase::backing_off).
@@ -21,7 +22,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -65,7 +68,7 @@ class Dispatcher {
   void fill_packet(std::size_t endpoint, wire::RequestWriter& packet, Clock::time_point now);
   [[nodiscard]] bool has_queued(std::size_t endpoint) const {
     const Link& link = links_[endpoint];
-    return link.probe || (!link.queue.empty() && link.sent_bytes < kLinkBytesMax);
+    return link.probe || link.question || (!link.queue.empty() && link.sent_bytes < kLinkBytesMax);
   }
 
   // Whether a call has found the connection down since this was last asked.
@@ -74,6 +77,9 @@ class Dispatcher {
   }
 
   // What happened on the connection to an endpoint.
+  void heard_from(std::size_t endpoint, ClusterId cluster) {
+    links_[endpoint].cluster->id = cluster;
+  }
   void replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now);
   // A node of another cluster has refused a request, which had no effect; `message` says so. It is
   // not asked again until the connection has been made anew. A call that finds no other node ends
@@ -106,6 +112,16 @@ class Dispatcher {
 
  private:
   enum class LinkState : std::uint8_t { untried, up, down };
+  // Finding out the cluster of one connection.
+  struct Inquiry {
+    std::optional<Clock::time_point> asked_at;
+    bool is_open = false;          // the last question has no answer yet
+    bool is_refused = false;       // the node serves no reads
+    std::string sought;            // the instance that caused the last linearizable question
+    std::string ruled_out;         // one that the cluster certainly is not
+    std::set<std::uint64_t> held;  // requests in Phase::queued that wait for the answer
+  };
+  enum class Match : std::uint8_t { same, other, unknown };
   // The connection to an endpoint.
   struct Link {
     LinkState state = LinkState::untried;
@@ -132,6 +148,10 @@ class Dispatcher {
     bool is_checking = false;
     bool received_during_check = false;  // bytes of any reply
     bool check_failed = false;
+    // dispatcher_clusters.cpp
+    std::shared_ptr<KnownCluster> cluster = std::make_shared<KnownCluster>();
+    std::optional<wire::GetRequest> question;  // for kInstanceKey, to be sent
+    Inquiry inquiry;
 
     [[nodiscard]] bool is_unreachable() const { return state == LinkState::down && !accepted; }
   };
@@ -166,6 +186,18 @@ class Dispatcher {
                                         Clock::time_point due_by = Clock::time_point::max());
   void tend_polls(std::size_t endpoint, Clock::time_point now);
 
+  // Clusters that replace each other (dispatcher_clusters.cpp).
+  [[nodiscard]] static Match match(const KnownCluster* wanted, const Link& link);
+  [[nodiscard]] static const KnownCluster* obstructing_cluster(const Request& request,
+                                                               const Link& link);
+  void divert(std::uint64_t id, const KnownCluster& wanted, Clock::time_point now);
+  static void ask_for_cluster(Link& link, kv::Consistency consistency, Clock::time_point now);
+  // Returns whether the reply is to such a question.
+  bool take_cluster(std::size_t endpoint, const wire::ValueReply& reply, Clock::time_point now);
+  void note_cluster(const Request& request, bool opened_session, Clock::time_point now);
+  void tend_inquiry(Link& link, Clock::time_point now);
+  static void end_inquiry(Link& link);
+
   // Replies and ends (dispatcher_replies.cpp).
   void on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
                 Clock::time_point now);
@@ -191,6 +223,12 @@ class Dispatcher {
   void give_sequence(Write& write);
   void session_was_used(const Request& request, ErrorCode code);
   void session_expired(std::uint64_t id, Clock::time_point now);
+  void drop_session_of(const Write& write);
+  void move_to_new_session(std::uint64_t id, Clock::time_point now);
+  // Two clusters may have given out the same id.
+  [[nodiscard]] bool is_in_session(const Write& write) const {
+    return write.session == session_.id() && write.cluster == session_cluster_;
+  }
   // Whether the cluster has certainly not ended the session yet. Half of its time to live is kept
   // for the way.
   [[nodiscard]] bool session_is_fresh(Clock::time_point now) const {
@@ -210,6 +248,7 @@ class Dispatcher {
 
   SessionState session_state_ = SessionState::none;
   Session session_;
+  std::shared_ptr<const KnownCluster> session_cluster_;
   Clock::time_point session_used_;  // the cluster applied a command of it after this
   std::uint64_t opening_ = 0;       // the request that opens it
   Answers session_answers_;         // to earlier requests to open it, while writes wait for it

@@ -28,6 +28,8 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
     link.last_probe_reply = now;
     return;
   }
+  auto* const value = std::get_if<wire::ValueReply>(&reply);
+  if (value != nullptr && take_cluster(endpoint, *value, now)) return;
   link.last_reply = now;
   if (!link.polls.empty()) unpark(endpoint, id);
   const auto found = requests_.find(id);
@@ -35,7 +37,9 @@ void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::t
   // One node must not answer in the name of another.
   if (found->second.only_endpoint.value_or(endpoint) != endpoint) return;
   found->second.answers.endpoint = endpoint;
-  if (auto* value = std::get_if<wire::ValueReply>(&reply)) {
+  if (value == nullptr || value->code == ErrorCode::ok)
+    note_cluster(found->second, id == opening_, now);
+  if (value != nullptr) {
     on_value(endpoint, id, std::move(*value), now);
   } else {
     finish(id, std::move(reply), now);
@@ -162,6 +166,8 @@ void Dispatcher::found_other_cluster(std::size_t endpoint, std::uint64_t id,
   links_[endpoint].last_reply = now;
   links_[endpoint].other_cluster = message;
   prefer_another(endpoint);
+  end_inquiry(links_[endpoint]);
+  unpark(endpoint, id);
   const auto found = requests_.find(id);
   if (found == requests_.end()) return;
   Request& request = found->second;
@@ -290,7 +296,7 @@ void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_p
   Request& request = node.mapped();
   end_attempt(request);
   if (const auto* write = std::get_if<Write>(&request.body)) {
-    const bool has_sequence = write->sequence != Sequence(0) && write->session == session_.id();
+    const bool has_sequence = write->sequence != Sequence(0) && is_in_session(*write);
     if (has_sequence) session_.settle(write->sequence);
   }
   if (id == opening_) {

@@ -90,6 +90,7 @@ void Dispatcher::release_waiting(Clock::time_point now) {
 void Dispatcher::give_sequence(Write& write) {
   const Sequence sequence = session_.take();
   write.set_session(session_.id(), sequence, session_.acknowledged());
+  write.cluster = session_cluster_;
 }
 
 // A result of a command proves that the session was open when the command was applied.
@@ -99,7 +100,7 @@ void Dispatcher::session_was_used(const Request& request, ErrorCode code) {
       code == ErrorCode::ok || code == ErrorCode::not_found || code == ErrorCode::compare_failed;
   if (write == nullptr || !was_applied) return;
   const bool opened = write->sender == kv::Sender::opener;
-  if (opened || write->session == session_.id()) {
+  if (opened || is_in_session(*write)) {
     session_used_ = std::max(session_used_, request.first_sent);
   }
 }
@@ -111,10 +112,7 @@ void Dispatcher::session_expired(std::uint64_t id, Clock::time_point now) {
     fail(id, ErrorCode::bad_request, "the node knows no session where none was named", now);
     return;
   }
-  if (write->session == session_.id()) {
-    session_ = Session();
-    session_state_ = SessionState::none;
-  }
+  drop_session_of(*write);
   if (request.changes_something()) {
     // Another copy may have been applied before the session ended, so it is never sent again in a
     // new one.
@@ -122,9 +120,21 @@ void Dispatcher::session_expired(std::uint64_t id, Clock::time_point now) {
     fail(id, ErrorCode::timeout, "the session expired before an answer came", now);
     return;
   }
+  move_to_new_session(id, now);
+}
+
+void Dispatcher::drop_session_of(const Write& write) {
+  if (!is_in_session(write)) return;
+  session_ = Session();
+  session_state_ = SessionState::none;
+}
+
+void Dispatcher::move_to_new_session(std::uint64_t id, Clock::time_point now) {
+  Request& request = requests_.at(id);
+  Write& write = std::get<Write>(request.body);
   end_attempt(request);
-  write->session = SessionId(0);
-  write->sequence = Sequence(0);
+  write.session = SessionId(0);
+  write.sequence = Sequence(0);
   need_session(id, now);
 }
 

@@ -23,7 +23,15 @@ Result<std::string> KeyWrite::encode() const {
         .otherwise({.keys = step.keys, .keys_only = true});
   }
   writer.then(step);
-  return guard ? guarded(*guard, writer.encode()) : writer.encode();
+  if (!guard) return writer.encode();
+  kv::TransactionWriter outer;
+  outer.when(*guard);
+  if (guard_lease != kNoLease) {
+    outer.when({.target = kv::Condition::Target::lease,
+                .keys = guard->keys,
+                .number = guard_lease.value()});
+  }
+  return outer.then({kv::Step::Kind::transaction, {}, writer.encode()}).encode();
 }
 
 Outcome key_outcome(std::string_view transaction, Outcome outcome) {

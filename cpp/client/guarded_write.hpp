@@ -16,6 +16,8 @@ struct KeyWrite {
   kv::Step step;
   std::optional<Revision> if_revision;
   std::optional<kv::Condition> guard;
+  // If set, the key of the guard must have it too. A wiped cluster repeats keys and tokens.
+  LeaseId guard_lease;
 
   // Errors: those of check_sizes(); bad_request, for a lease and a time to live.
   [[nodiscard]] Result<std::string> encode() const;

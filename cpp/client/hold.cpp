@@ -25,7 +25,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
     return done(outcome_from(client_was_closed()));
   stage_ = Stage::waiting;
   done_ = std::move(done);
-  call_ = call;
+  call_ = call.tied();
   is_sending_ = true;
   const auto granted = [self = shared_from_this(), ttl_ms,
                         sent = Clock::now()](const Outcome& outcome) {
@@ -40,7 +40,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
     self->stage_ = Stage::held;
     self->settle({});
   };
-  background_->client()->execute(kv::GrantLease(ttl_ms), call, background_->locked(granted));
+  background_->client()->execute(kv::GrantLease(ttl_ms), call_, background_->locked(granted));
 }
 
 void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> patience,
@@ -50,7 +50,7 @@ void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> 
   stage_ = Stage::waiting;
   recipe_ = std::move(recipe);
   if (patience) until_ = Clock::now() + *patience;
-  call_ = call;
+  call_ = call.tied();
   done_ = std::move(done);
   start_over();
 }
@@ -204,6 +204,7 @@ void Hold::watch_own_key(Revision after) {
     background_->client()->commit(
         guard, call_, background_->locked([self = shared_from_this()](const Outcome& outcome) {
           if (self->stage_ == Stage::ended || self->runs_out()) return;
+          if (outcome.code == ErrorCode::pruned) return self->end("its cluster was replaced", {});
           if (!outcome.ok() || kv::choices_of(outcome.value.view()).empty()) {
             const Revision seen = outcome.ok() ? outcome.revision : self->claim_.token;
             return self->later(kHoldRetryPause,

@@ -69,6 +69,7 @@ void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended
   Request request;
   request.body = std::move(body);
   request.only_endpoint = call.endpoint;
+  request.tie = call.tie;
   request.deadline = Clock::now() + std::clamp<Duration>(call.deadline.value_or(options_.deadline),
                                                          Duration::zero(), std::chrono::hours(24));
   request.done = [this, weight, done = std::move(done)](Ended ended) {
@@ -158,8 +159,6 @@ void IoLoop::flush() {
     while (dispatcher_.has_queued(endpoint) && is_writable(endpoint)) {
       dispatcher_.fill_packet(endpoint, writer_, Clock::now());
       if (writer_.empty()) break;
-      ++dispatcher_.counters().packets_sent;
-      dispatcher_.counters().requests_sent += writer_.count();
       // What cannot be sent now counts as sent and not answered, and is tried elsewhere.
       static_cast<void>(dialer->send(writer_.finish()));
     }
@@ -250,6 +249,7 @@ bool IoLoop::receive(std::size_t endpoint) {
       continue;
     }
     const auto now = Clock::now();
+    dispatcher_.heard_from(endpoint, packet->cluster);
     if (options_.cluster && packet->cluster != *options_.cluster) {
       refused_by_other_cluster(endpoint, *packet);
       continue;

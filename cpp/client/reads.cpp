@@ -128,7 +128,7 @@ void read_entry_at(Client& client, std::string_view key, Moment moment, const Ca
   if (const auto fits = check_sizes(key, {}); !fits) return done(failed(fits.error()));
   kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};
   if (moment.revision) query.from = {*moment.revision, {}};
-  look_up(client, std::move(query), Budget(client.options(), call), std::move(done));
+  look_up(client, std::move(query), Budget(client.options(), call.tied()), std::move(done));
 }
 
 void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mode,
@@ -138,7 +138,7 @@ void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mod
   reading->keys = std::move(keys);
   reading->mode = mode;
   reading->revision = revision;
-  reading->call = call;
+  reading->call = call.tied();
   reading->done = std::move(done);
   reading->ask();
 }

@@ -28,7 +28,9 @@ void Renewals::revoke(LeaseId id, const CallOptions& call, Client::Callback done
       kv::RevokeLease(id), call,
       background_->locked([this, id, done = std::move(done)](Outcome outcome) {
         revoking_.erase(id);
-        done(outcome.code == ErrorCode::not_found ? Outcome() : std::move(outcome));
+        done(outcome.code == ErrorCode::not_found || outcome.code == ErrorCode::pruned
+                 ? Outcome()
+                 : std::move(outcome));
       }));
 }
 

@@ -25,13 +25,16 @@ using Clock = std::chrono::steady_clock;
 class Budget {
  public:
   Budget(const Options& options, const CallOptions& call)
-      : until_(Clock::now() + call.deadline.value_or(options.deadline)), endpoint_(call.endpoint) {}
+      : until_(Clock::now() + call.deadline.value_or(options.deadline)),
+        endpoint_(call.endpoint),
+        tie_(call.tie) {}
   // For the next request.
-  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_}; }
+  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_, tie_}; }
 
  private:
   Clock::time_point until_;
   std::optional<std::size_t> endpoint_;
+  std::shared_ptr<ClusterTie> tie_;
 };
 
 // How the message for is_too_old() begins.
@@ -47,7 +50,7 @@ struct Write {
         sender(kv::sender_of(operation)),
         only_reads(kv::only_reads(operation)) {}
 
-  // Fills `bytes`. Only a read ever gets another session.
+  // Fills `bytes`. It gets another session only if it cannot have changed anything.
   void set_session(SessionId id, Sequence position, Sequence acknowledged) {
     if (unsent.empty()) unsent = bytes.view();
     session = id;
@@ -62,6 +65,8 @@ struct Write {
   bool only_reads;
   SessionId session;
   Sequence sequence;
+  std::shared_ptr<const KnownCluster> cluster;  // of the session
+  bool has_moved = false;                       // to a session of another cluster
 };
 
 // What is to be sent; ids and budgets of the messages are filled in when they are sent.
@@ -111,6 +116,7 @@ struct Request {
   Clock::time_point deadline;
   std::optional<std::size_t> only_endpoint;  // asks this node and no other
   Clock::duration attempt_timeout{};         // how long one node may be silent
+  std::shared_ptr<ClusterTie> tie;           // may be null
 
   Phase phase = Phase::backing_off;
   std::size_t endpoint = 0;                    // where it is queued or was sent

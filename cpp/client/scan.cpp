@@ -29,13 +29,13 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
               int restarts)
       : client_(client),
         query_(std::move(query)),
-        call_(call),
+        call_(call.tied()),
         done_(std::move(done)),
         restarts_(restarts) {}
 
   void ask() {
     if (!query_.verifier && !is_old_) return ask_for_view();
-    const CallOptions call{call_.deadline, endpoint_ ? endpoint_ : call_.endpoint};
+    const CallOptions call{call_.deadline, endpoint_ ? endpoint_ : call_.endpoint, call_.tie};
     const auto self = shared_from_this();
     if (query_.verifier) {
       const auto done = [self](Result<Proven> page) { self->take_proven(std::move(page)); };

@@ -64,7 +64,8 @@ void Watch::ask() {
   if (background_->client() == nullptr) return end(client_was_closed());
   is_asking_ = true;
   background_->client()->changes(
-      {query_.range, next_, query_.previous}, poll_wait(this), {.endpoint = call_.endpoint},
+      {query_.range, next_, query_.previous}, poll_wait(this),
+      {.endpoint = call_.endpoint, .tie = call_.tie},
       background_->locked([weak = weak_from_this()](Result<wire::ChangesReply> reply) {
         if (const auto self = weak.lock()) self->take(std::move(reply));
       }));

@@ -33,12 +33,13 @@ class Watch : public std::enable_shared_from_this<Watch> {
  public:
   // The deadline of `call` is for the start, and for each page of present keys.
   Watch(Client& client, WatchQuery query, const CallOptions& call)
-      : background_(client.background()), query_(std::move(query)), call_(call) {}
+      : background_(client.background()), query_(std::move(query)), call_(call.tied()) {}
 
   // Calls `done` once no later change can be missed. Call it once.
   void start(const Client::Callback& done);
 
-  // The next page; nothing if none has arrived. An error is final: pruned, unauthorized, or
+  // The next page; nothing if none has arrived. An error is final: pruned (also if another
+  // cluster has replaced its own), unauthorized, or
   // shutting_down once the watch or its client is closed.
   [[nodiscard]] Result<std::optional<WatchPage>> pop();
   // Calls `ready` when pop() may have something.

@@ -235,7 +235,7 @@ bool Client::revoke(std::uint64_t lease, const CallOptions& options) {
 
 std::vector<LeaseStatus> Client::leases(const CallOptions& options) {
   client::Client& client = *usable().client;
-  const client::CallOptions call = call_of(options.timeout);
+  const client::CallOptions call = call_of(options.timeout).tied();
   std::vector<LeaseStatus> all;
   kv::LeaseQuery query;
   do {

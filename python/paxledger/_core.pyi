@@ -148,6 +148,9 @@ class Client:
     """
     The client of the C++ library.
     """
+    class _Tie:
+        pass
+
     def __init__(
         self,
         *,
@@ -250,7 +253,7 @@ class Client:
         self,
         start: bytes,
         stop: bytes,
-        place: tuple[int, bytes] | None,
+        place: tuple[typing.Any, ...] | None,
         after: int,
         count_max: int,
         timeout: float = -1.0,
@@ -328,7 +331,7 @@ class Client:
         revision: int | None,
         lease: int,
         ttl_ms: int,
-        guard: tuple[bytes, int] | None,
+        guard: tuple[bytes, int, int] | None,
         receipt: os.PathLike[str] | str | bytes | None,
         timeout: float = -1.0,
         queue: CompletionQueue | None = None,

@@ -113,20 +113,20 @@ def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
     return 0 if lease is None else lease_id(lease), 0 if ttl is None else ttl_ms(ttl)
 
 
-def guard_of(guard: Held) -> tuple[bytes, int]:
-    """Return the key of a lock or a message, and the revision that must have created it."""
+def guard_of(guard: Held) -> tuple[bytes, int, int]:
+    """Return the key of a lock or a message, the revision that created it, and its lease."""
     if not isinstance(guard, Held):
         raise TypeError(f"guard must be a lock or a message, not {type(guard).__qualname__}")
     if not guard._claim.key:
         raise BadRequest("guard must be a lock that was acquired, or a message of a group")
-    return guard._claim.key, guard._claim.token
+    return guard._claim.key, guard._claim.token, guard._claim.lease
 
 
 def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int]]:
-    """The same for any number of them."""
+    """Return the keys and revisions of any number of them."""
     if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
-        return list(map(guard_of, guard))
-    return [] if guard is None else [guard_of(guard)]
+        return [guard_of(each)[:2] for each in guard]
+    return [] if guard is None else [guard_of(guard)[:2]]
 
 
 def lock_lost(key: bytes) -> LockLost:

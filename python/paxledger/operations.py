@@ -117,7 +117,7 @@ class _LeasedPut(_Put):
     """One with a lease, a time to live or a guard."""
 
     lease = (0, 0)
-    guard: tuple[bytes, int] | None = None
+    guard: tuple[bytes, int, int] | None = None
 
     def start(self, queue: _core.CompletionQueue | None = None) -> Any:
         write = self.stored, self.data, self.expected, *self.lease, self.guard

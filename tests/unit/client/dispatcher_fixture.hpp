@@ -61,6 +61,7 @@ class DispatcherTest : public testing::Test {
     request.body = std::move(body);
     request.deadline = now_ + deadline;
     request.only_endpoint = endpoint;
+    request.tie = tie_;
     request.done = [call](Ended ended) {
       ASSERT_FALSE(call->end) << "a call ends once";
       call->end = std::get<wire::ValueReply>(std::move(ended.reply));
@@ -146,6 +147,7 @@ class DispatcherTest : public testing::Test {
   Clock::time_point now_ = Clock::time_point(std::chrono::hours(1));
   std::optional<Dispatcher> dispatcher_;
   SessionId session_;
+  std::shared_ptr<ClusterTie> tie_;  // of the next calls
 };
 
 }  // namespace paxledger::client

@@ -13,6 +13,7 @@
 #include <vector>
 #include <zmq.hpp>
 
+#include "client/cluster_tie.hpp"
 #include "kv/command.hpp"
 #include "net/curve.hpp"
 #include "wire/client_codec.hpp"
@@ -87,7 +88,10 @@ class FakeNode {
           const std::lock_guard lock(mutex_);
           commands_.emplace_back(execute->command.view());
         }
-        const auto reply = behaviour_(request);
+        const auto* const get = std::get_if<wire::GetRequest>(&request);
+        const bool asks_for_cluster = get != nullptr && get->key.view() == kInstanceKey;
+        const auto reply =
+            asks_for_cluster ? always(ErrorCode::not_found)(request) : behaviour_(request);
         if (reply) (void)writer.add(*reply);
       }
       if (writer.empty()) continue;

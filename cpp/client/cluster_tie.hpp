@@ -1,0 +1,27 @@
+// Tells a cluster from a later one at the same addresses (docs/decisions/0053).
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/ids.hpp"
+
+namespace paxledger::client {
+
+// From cluster version 3 on, its value is random and never changes.
+inline constexpr std::string_view kInstanceKey = "\xffpaxledger/state/id_base";
+
+// What one connection has shown of its cluster. Only the I/O thread looks into it.
+struct KnownCluster {
+  ClusterId id;          // of its name, which a restore changes; 0 before the first reply
+  std::string instance;  // the value of kInstanceKey, which a wipe changes too; empty if unknown
+};
+
+// Shared by requests that build on each other. The first one that succeeds sets the cluster, and
+// later ones go only to nodes of that cluster. If they find only others, they end with `pruned`.
+struct ClusterTie {
+  std::shared_ptr<const KnownCluster> cluster;
+};
+
+}  // namespace paxledger::client
