@@ -14,7 +14,7 @@ void Background::after(Duration delay, std::function<void()> task) {
 
 std::vector<LeaseId> Background::begin_close() {
   const auto held = lock();
-  client_ = nullptr;
+  if (std::exchange(client_, nullptr) == nullptr) return {};
   return renewals_.close();
 }
 

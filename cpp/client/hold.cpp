@@ -233,22 +233,23 @@ void Hold::end(const std::string& reason, Outcome outcome) {
 
 void Hold::release(Client::Callback done) {
   const auto held = background_->lock();
-  if (is_sending_) {
-    released_ = [earlier = std::move(released_), done = std::move(done)] {
-      if (earlier) earlier();
-      done({});
+  if (released_) {
+    done = [earlier = std::exchange(released_, nullptr),
+            last = std::move(done)](const Outcome& outcome) {
+      earlier(outcome);
+      last(outcome);
     };
-  } else if (const LeaseId lease = claim_.lease;
-             lease != kNoLease && !std::exchange(is_revoked_, true)) {
+  }
+  if (is_sending_) {
+    released_ = std::move(done);
+  } else if (claim_.lease == kNoLease || is_revoked_) {
+    done({});
+  } else {
     background_->renewals().revoke(
-        lease, call_,
-        [earlier = std::exchange(released_, nullptr), done = std::move(done)](Outcome outcome) {
-          if (earlier) earlier();
+        claim_.lease, call_, [self = shared_from_this(), done = std::move(done)](Outcome outcome) {
+          self->is_revoked_ |= outcome.ok();
           done(std::move(outcome));
         });
-  } else {
-    if (const auto earlier = std::exchange(released_, nullptr)) earlier();
-    done({});
   }
   end("it was released", {.code = ErrorCode::shutting_down, .message = "the wait was cancelled"});
 }

@@ -27,7 +27,7 @@ class Hold : public std::enable_shared_from_this<Hold> {
   void run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> patience,
            const CallOptions& call, Client::Callback done);
 
-  // Also ends a wait. Idempotent. If it fails, the lease expires.
+  // Also ends a wait. If it fails, the client tries on, and so does another call.
   void release(Client::Callback done);
   // Its key was deleted, and with that its lease.
   void forget();
@@ -67,10 +67,10 @@ class Hold : public std::enable_shared_from_this<Hold> {
   CallOptions call_;
   Client::Callback done_;
   Stage stage_ = Stage::unused;
-  std::uint64_t round_ = 0;  // steps of earlier rounds are dropped
-  bool is_sending_ = false;  // a request that may grant a lease
-  bool is_revoked_ = false;
-  Step released_;  // waits for that request
+  std::uint64_t round_ = 0;    // steps of earlier rounds are dropped
+  bool is_sending_ = false;    // a request that may grant a lease
+  bool is_revoked_ = false;    // for certain, or it is lost
+  Client::Callback released_;  // waits for that request
   recipes::Claim claim_;
   std::string ending_;
   Waiters waiters_;

@@ -5,6 +5,11 @@
 #include "client/background.hpp"
 
 namespace paxledger::client {
+namespace {
+
+constexpr Duration kRevokePause = std::chrono::milliseconds(200);
+
+}  // namespace
 
 void Renewals::keep(LeaseId id, Kept kept) {
   // Often enough that the session is open when the client closes and revokes.
@@ -22,16 +27,44 @@ void Renewals::forget(LeaseId id) {
 void Renewals::revoke(LeaseId id, const CallOptions& call, Client::Callback done) {
   forget(id);
   if (!done) done = [](const Outcome&) {};
-  if (background_->client() == nullptr) return done({});
+  if (background_->client() == nullptr) {
+    if (!overdue_.contains(id)) return done({});
+    return done(
+        {.code = ErrorCode::shutting_down,
+         .message = "the client was closed before a node confirmed it; the lease will expire"});
+  }
   revoking_.insert(id);
   background_->client()->execute(
       kv::RevokeLease(id), call,
-      background_->locked([this, id, done = std::move(done)](Outcome outcome) {
-        revoking_.erase(id);
-        done(outcome.code == ErrorCode::not_found || outcome.code == ErrorCode::pruned
-                 ? Outcome()
-                 : std::move(outcome));
+      background_->locked([this, id, call, done = std::move(done)](Outcome outcome) {
+        revoked(id, call, outcome.code);
+        const bool is_gone =
+            outcome.code == ErrorCode::not_found || outcome.code == ErrorCode::pruned;
+        done(is_gone ? Outcome() : std::move(outcome));
       }));
+}
+
+void Renewals::revoked(LeaseId id, const CallOptions& call, ErrorCode code) {
+  if (!is_passing(code)) {
+    revoking_.erase(id);
+    overdue_.erase(id);
+  } else if (revoking_.contains(id)) {
+    overdue_[id] = {.tie = call.tie};
+    if (!std::exchange(is_retrying_, true)) revoke_again(kRevokePause);
+  }
+}
+
+// One at a time, so that an outage does not fill the client with them.
+void Renewals::revoke_again(Duration pause) {
+  if (background_->client() == nullptr) return;
+  background_->after(pause, [this] {
+    is_retrying_ = !overdue_.empty();
+    if (!is_retrying_) return;
+    const auto [id, call] = *overdue_.begin();
+    revoke(id, call, [this](const Outcome& outcome) {
+      revoke_again(outcome.ok() ? Duration() : kRevokePause);
+    });
+  });
 }
 
 Duration Renewals::left(LeaseId id) const {
@@ -42,7 +75,6 @@ Duration Renewals::left(LeaseId id) const {
 
 std::vector<LeaseId> Renewals::close() {
   std::vector<LeaseId> ids(revoking_.begin(), revoking_.end());
-  revoking_.clear();
   while (!leases_.empty())
     lose(ids.emplace_back(leases_.begin()->first), client_was_closed().message);
   return ids;

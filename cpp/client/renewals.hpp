@@ -33,13 +33,14 @@ class Renewals {
   // Precondition: the client is open.
   void keep(LeaseId id, Kept kept);
   void forget(LeaseId id);
-  // Forgets it too. Its absence is no error.
+  // Forgets it too. Its absence is no error. If no node answers, `done` gets the error, and the
+  // client tries on for as long as it is open.
   void revoke(LeaseId id, const CallOptions& call, Client::Callback done = {});
   [[nodiscard]] bool keeps(LeaseId id) const { return leases_.contains(id); }
   // For how long it is certain to last; zero if it is not kept.
   [[nodiscard]] Duration left(LeaseId id) const;
 
-  // All are lost. Returns them, and those that are being revoked.
+  // All are lost. Returns them, and those that are being revoked. Call it once.
   std::vector<LeaseId> close();
 
  private:
@@ -50,6 +51,8 @@ class Renewals {
     [[nodiscard]] Clock::time_point end() const { return sent + ttl / 10 * 9; }
   };
 
+  void revoked(LeaseId id, const CallOptions& call, ErrorCode code);
+  void revoke_again(Duration pause);
   void schedule(LeaseId id, State& state, Clock::time_point at);
   void arm();
   void tick();
@@ -62,6 +65,8 @@ class Renewals {
   std::set<std::pair<Clock::time_point, LeaseId>> by_time_;
   std::set<Clock::time_point> armed_;  // timers
   std::set<LeaseId> revoking_;
+  std::map<LeaseId, CallOptions> overdue_;  // those of them for which a try has failed
+  bool is_retrying_ = false;
 };
 
 }  // namespace paxledger::client

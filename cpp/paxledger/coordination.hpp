@@ -78,7 +78,7 @@ class Lease {
   [[nodiscard]] std::chrono::duration<double> remaining() const;
   // Returns whether it has ended within that time.
   bool wait_lost(std::optional<std::chrono::duration<double>> timeout = {}) const;
-  // Deletes its keys. If no node answers, it throws, and the lease expires.
+  // Deletes its keys. If no node answers, it throws, and the client tries on.
   void revoke();
 
  private:

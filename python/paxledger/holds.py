@@ -85,7 +85,7 @@ class Held:
                 raise error_from(outcome, what)
 
     def _leave(self) -> Steps[None]:
-        """End a `with`. It stays the parent's in a fork, and expires if no node answers."""
+        """End a `with`. It stays the parent's in a fork, and an outage raises nothing."""
         if self._hold is not None and not self._hold.forked:
             with contextlib.suppress(Error):
                 yield from self._release("")

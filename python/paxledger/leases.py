@@ -87,7 +87,7 @@ class Lease(BaseLease):
         run_blocking(self._grant())
 
     def revoke(self) -> None:
-        """End it, and delete its keys. If no node answers, this raises, and the lease expires."""
+        """End it, and delete its keys. If no node answers, this raises; the client tries on."""
         run_blocking(self._release("revoke"))
 
     def wait_lost(self, timeout: float | None = None) -> bool:

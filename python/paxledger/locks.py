@@ -100,7 +100,7 @@ class Lock(BaseLock):
         return run_blocking(self._acquire(timeout))
 
     def release(self) -> None:
-        """Let the next one have it. If no node answers, this raises, and the lock expires."""
+        """Let the next one have it. If no node answers, this raises, and the client tries on."""
         run_blocking(self._release("release"))
 
     def wait_lost(self, timeout: float | None = None) -> bool:
