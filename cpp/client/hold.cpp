@@ -10,6 +10,8 @@ namespace {
 constexpr auto kHoldRetryPause = std::chrono::milliseconds(100);
 // Most locks and messages are gone before a watch of their key would pay.
 constexpr auto kUnwatchedTime = std::chrono::milliseconds(50);
+// How long a caller whose time is up waits for an answer. Even a mere try needs some.
+constexpr Duration kAnswerGrace = std::chrono::seconds(1);
 
 Outcome outcome_from(const Error& error) {
   return {.code = error.code, .message = error.message};
@@ -53,6 +55,7 @@ void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> 
   call_ = call.tied();
   done_ = std::move(done);
   start_over();
+  if (until_) watch_the_time();
 }
 
 void Hold::start_over() {
@@ -84,6 +87,7 @@ void Hold::take(const std::string& transaction, Clock::time_point sent, const Ou
     return end(client_was_closed().message, outcome_from(client_was_closed()));
   }
   if (!outcome.ok()) return fail(transaction, outcome);
+  answered_at_ = Clock::now();
   if (may_claim && claim_.lease != kNoLease) keep(sent, recipe_->ttl_ms());
   if (move) return proceed(std::move(*move), outcome.revision);
   if (move.error().code == ErrorCode::compare_failed) return start_over();
@@ -138,11 +142,31 @@ bool Hold::runs_out() {
     end(client_was_closed().message, outcome_from(client_was_closed()));
   } else if (stage_ == Stage::waiting && until_ && Clock::now() >= *until_) {
     // The caller goes on only when its place in the queue is gone.
-    release([done = std::exchange(done_, nullptr)](const Outcome&) {
-      done({.code = ErrorCode::not_found});
+    leaving_ = std::exchange(done_, nullptr);
+    release([self = shared_from_this()](const Outcome&) {
+      if (const auto done = std::exchange(self->leaving_, nullptr))
+        done({.code = ErrorCode::not_found});
     });
   }
   return stage_ == Stage::ended;
+}
+
+// Requests keep their own deadlines: a late answer names a lease, which is then revoked.
+void Hold::watch_the_time() {
+  if ((!done_ && !leaving_) || background_->client() == nullptr) return;
+  const Duration rest = std::max(*until_, answered_at_) + kAnswerGrace - Clock::now();
+  if (rest > Duration::zero()) {
+    // In short steps, for a timer cannot be cancelled.
+    return background_->after(std::min(rest, kAnswerGrace), [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->watch_the_time();
+    });
+  }
+  if (leaving_) return std::exchange(leaving_, nullptr)({.code = ErrorCode::not_found});
+  const bool has_begun = recipe_->on_failure() != recipes::Recipe::OnFailure::give_up;
+  end("its time was up", has_begun ? Outcome{.code = ErrorCode::not_found}
+                                   : Outcome{.code = ErrorCode::timeout,
+                                             .message = "no answer from the cluster in time",
+                                             .outcome_unknown = true});
 }
 
 void Hold::later(Duration pause, Step step) {

@@ -23,7 +23,8 @@ class Hold : public std::enable_shared_from_this<Hold> {
 
   void grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback done);
   // `call` is for each request. The code is not_found if it would have to wait for others beyond
-  // `patience`. The revision is Claim::message, or else Claim::token.
+  // `patience`. From then on the cluster has a second for each answer; if it never gave one, the
+  // code is timeout. The revision is Claim::message, or else Claim::token.
   void run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> patience,
            const CallOptions& call, Client::Callback done);
 
@@ -58,6 +59,7 @@ class Hold : public std::enable_shared_from_this<Hold> {
   void later(Duration pause, Step step);
   // If the time is up, ends this and returns true.
   [[nodiscard]] bool runs_out();
+  void watch_the_time();
   void settle(Outcome outcome);
   void end(const std::string& reason, Outcome outcome);
 
@@ -66,6 +68,8 @@ class Hold : public std::enable_shared_from_this<Hold> {
   std::optional<Clock::time_point> until_;
   CallOptions call_;
   Client::Callback done_;
+  Client::Callback leaving_;       // that of a caller whose time is up
+  Clock::time_point answered_at_;  // the last transaction
   Stage stage_ = Stage::unused;
   std::uint64_t round_ = 0;    // steps of earlier rounds are dropped
   bool is_sending_ = false;    // a request that may grant a lease

@@ -71,7 +71,9 @@ class Call(Generic[T]):
     A result that is a `Call` is run next, in its place.
     """
 
-    __slots__ = ("_finish", "start")
+    __slots__ = ("_finish", "patience", "start")
+
+    patience: float  # the argument `timeout`; unset without one
 
     def __init__(self, start: Callable[..., Any], finish: Callable[[Outcome], T]) -> None:
         self.start = start
@@ -116,9 +118,15 @@ def operation(build: Callable[Concatenate[Any, P], Call[T]]) -> _Operation[P, T]
 
     @functools.wraps(build)
     def method(self: Caller, /, *args: P.args, **kwargs: P.kwargs) -> Any:
-        if kwargs and "deadline" in kwargs:
+        if not kwargs:
+            return self._run(build(self, *args, **kwargs))
+        if "deadline" in kwargs:
             kwargs = adapter("renamed.keywords")(build.__name__, kwargs, {"deadline": "timeout"})
-        return self._run(build(self, *args, **kwargs))
+        call = build(self, *args, **kwargs)
+        timeout: Any = kwargs.get("timeout")
+        if timeout is not None:
+            call.patience = timeout_of(timeout)
+        return self._run(call)
 
     vars(method)["_old_keywords"] = ("deadline",)
     result = str(build.__annotations__["return"]).removeprefix("Call[").removesuffix("]")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from types import TracebackType
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING
 from paxledger import _core, _old_names, transactions
 from paxledger._calls import Call, Key, Outcome, RawOutcome, T
 from paxledger._connection import Connection
+from paxledger._turns import NO_TURN, Progress
 from paxledger._waits import Wait
 from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
@@ -42,6 +44,7 @@ class LoopBridge:
         self._ended: deque[tuple[int, RawOutcome]] = deque()  # taken from the queue
         self._waits: set[int] = set()  # pending, but not counted
         self._is_reading = True
+        self._progress = Progress()
         loop.add_reader(self._queue.fileno(), self.complete)
 
     async def run(self, call: Call[T]) -> T:
@@ -49,8 +52,8 @@ class LoopBridge:
         while True:
             if self._free:
                 self._free -= 1
-            else:
-                await self._turn()
+            elif not await self._turn(call):
+                return call.result(NO_TURN)
             try:
                 token = call.start(self._queue)
             except BaseException:
@@ -76,16 +79,20 @@ class LoopBridge:
         finally:
             self._pending.pop(token, None)
 
-    async def _turn(self) -> None:
-        """Wait until another call may be pending."""
+    async def _turn(self, call: Call[T]) -> bool:
+        """Wait until another call may be pending. Return False if its time is up first."""
+        since = time.monotonic()
         turn = self._loop.create_future()
         self._waiting.append(turn)
         try:
-            await turn
+            while not turn.done() and (left := self._progress.left(call, since)) != 0:
+                await (turn if left is None else asyncio.wait([turn], timeout=left))
         except asyncio.CancelledError:
+            turn.cancel()
             if not turn.cancelled():
                 self._release(1)
             raise
+        return not turn.cancel()
 
     def _release(self, count: int) -> None:
         self._free += count
@@ -99,6 +106,8 @@ class LoopBridge:
         ended = self._queue.drain()
         self._ended.extend(ended)
         try:
+            if self._waiting:
+                self._progress.note(ended)
             waits = len(self._waits)
             if waits:
                 self._waits.difference_update(token for token, _ in ended)
@@ -230,7 +239,7 @@ class AsyncClient(Asynchronous, CoordinatesAsync):
         """Yield the changes of a key or a prefix, the newest first; see `Client.history`."""
         cursor = HistoryCursor(key, prefix, revision, after, limit)
         while cursor.left:
-            for change in await self._history_page(cursor, node, codec, timeout):
+            for change in await self._history_page(cursor, node, codec, timeout=timeout):
                 yield change
 
     async def transact(

@@ -14,6 +14,7 @@ from typing import Any
 from paxledger import _core, transactions
 from paxledger._calls import Call, RawOutcome, T
 from paxledger._connection import Connection
+from paxledger._turns import NO_TURN, Progress
 from paxledger.codecs import Codec
 from paxledger.holds import Held
 from paxledger.operations import Blocking, Futures
@@ -77,6 +78,7 @@ class PendingFutures(Futures):
         super().__init__(connection, codec)
         self._queue = _core.CompletionQueue()
         self._check = connection.core.check
+        self._progress = Progress()
         self._lock = threading.RLock()  # guards what follows
         self._pending: dict[int, _LazyFuture[Any]] = {}
         self._thread: threading.Thread | None = None
@@ -84,11 +86,16 @@ class PendingFutures(Futures):
     def _run(self, call: Call[T]) -> Future[T]:
         self._check()  # in a fork, the lock may be locked for ever
         future = _LazyFuture(self._lock, call)
+        since = 0.0
         # Ctrl-C could leave a condition variable locked. A callback must not wait for its thread.
         while (
             len(self._pending) >= self._connection.pending_max
             and threading.current_thread() is not self._thread
         ):
+            since = since or time.monotonic()
+            if self._progress.left(call, since) == 0:
+                call.complete(future, NO_TURN)
+                return future
             time.sleep(_FULL_S)
         with self._lock:
             if self._thread is None:
@@ -143,7 +150,9 @@ class PendingFutures(Futures):
     def _take_ended(self) -> list[tuple[_LazyFuture[Any], Call[Any], RawOutcome]]:
         """Complete the puts that nobody watches, and return the other calls that have ended."""
         ended = []
-        for token, outcome in self._queue.drain():
+        drained = self._queue.drain()
+        self._progress.note(drained)
+        for token, outcome in drained:
             if (future := self._pending.pop(token, None)) is None or future.call is None:
                 continue  # Ctrl-C kept the call from being remembered
             call, future.call = future.call, None

@@ -12,8 +12,8 @@ PACKAGE = ROOT / "python/paxledger"
 # From low to high.
 LAYERS = (
     "_core _old_names _old_results errors _paths programs ports audit codecs display "
-    "status chain _connection _calls _waits entries holds leases locks watches block_reader op "
-    "subscriptions topics coordination commits many_keys transactions operations "
+    "status chain _connection _calls _turns _waits entries holds leases locks watches "
+    "block_reader op subscriptions topics coordination commits many_keys transactions operations "
     "futures client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__ "
     "compat"
 ).split()
