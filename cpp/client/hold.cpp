@@ -30,7 +30,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
   call_ = call.tied();
   is_sending_ = true;
   const auto granted = [self = shared_from_this(), ttl_ms,
-                        sent = Clock::now()](const Outcome& outcome) {
+                        sent = LeaseClock::now()](const Outcome& outcome) {
     self->is_sending_ = false;
     const auto ids = kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "");
     if (!ids.empty()) self->claim_.lease = ids.front();
@@ -71,12 +71,13 @@ void Hold::send(const std::string& transaction) {
   background_->client()->commit(
       transaction, call_,
       background_->locked([self = shared_from_this(), round = round_, transaction,
-                           sent = Clock::now()](const Outcome& outcome) {
+                           sent = LeaseClock::now()](const Outcome& outcome) {
         if (self->round_ == round) self->take(transaction, sent, outcome);
       }));
 }
 
-void Hold::take(const std::string& transaction, Clock::time_point sent, const Outcome& outcome) {
+void Hold::take(const std::string& transaction, LeaseClock::time_point sent,
+                const Outcome& outcome) {
   const bool may_claim = std::exchange(is_sending_, false);
   auto move =
       outcome.ok() ? recipe_->take(outcome.value.view(), outcome.revision) : outcome.error();
@@ -104,7 +105,7 @@ void Hold::fail(const std::string& transaction, const Outcome& outcome) {
         [this, remedy, transaction] { remedy == repeat ? send(transaction) : this->start_over(); });
 }
 
-void Hold::keep(Clock::time_point sent, std::uint64_t ttl_ms) {
+void Hold::keep(LeaseClock::time_point sent, std::uint64_t ttl_ms) {
   const Duration ttl = std::chrono::milliseconds(ttl_ms);
   // A new member of a group waits until it has seen the others renew.
   const Duration longest = claim_.open_key.empty() ? ttl : std::chrono::seconds(1);

@@ -47,9 +47,9 @@ class Hold : public std::enable_shared_from_this<Hold> {
 
   void start_over();
   void send(const std::string& transaction);
-  void take(const std::string& transaction, Clock::time_point sent, const Outcome& outcome);
+  void take(const std::string& transaction, LeaseClock::time_point sent, const Outcome& outcome);
   void fail(const std::string& transaction, const Outcome& outcome);
-  void keep(Clock::time_point sent, std::uint64_t ttl_ms);
+  void keep(LeaseClock::time_point sent, std::uint64_t ttl_ms);
   void proceed(recipes::Move move, Revision revision);
   void probe(std::vector<LeaseId> leases, const std::map<LeaseId, ClusterTime>& deadlines,
              const Step& then);

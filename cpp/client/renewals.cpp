@@ -8,6 +8,8 @@ namespace paxledger::client {
 namespace {
 
 constexpr Duration kRevokePause = std::chrono::milliseconds(200);
+// Timers stand still while the machine is suspended, so this is how late they are afterwards.
+constexpr Duration kLeaseSleepMax = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -70,7 +72,7 @@ void Renewals::revoke_again(Duration pause) {
 Duration Renewals::left(LeaseId id) const {
   const auto lease = leases_.find(id);
   if (lease == leases_.end()) return {};
-  return std::max<Duration>(lease->second.end() - Clock::now(), Duration::zero());
+  return std::max<Duration>(lease->second.end() - LeaseClock::now(), Duration::zero());
 }
 
 std::vector<LeaseId> Renewals::close() {
@@ -86,24 +88,25 @@ void Renewals::lose(LeaseId id, const std::string& reason) {
   lost(reason);
 }
 
-void Renewals::schedule(LeaseId id, State& state, Clock::time_point at) {
+void Renewals::schedule(LeaseId id, State& state, LeaseClock::time_point at) {
   by_time_.erase({state.at, id});
   by_time_.emplace(state.at = std::min(at, state.end()), id);
 }
 
 void Renewals::arm() {
   if (by_time_.empty()) return;
-  const Clock::time_point at = by_time_.begin()->first;
+  const LeaseClock::time_point at =
+      std::min(by_time_.begin()->first, LeaseClock::now() + kLeaseSleepMax);
   if (!armed_.empty() && *armed_.begin() <= at) return;
   armed_.insert(at);
-  background_->after(at - Clock::now(), [this, at] {
+  background_->after(at - LeaseClock::now(), [this, at] {
     armed_.erase(at);
     tick();
   });
 }
 
 void Renewals::tick() {
-  const Clock::time_point now = Clock::now();
+  const LeaseClock::time_point now = LeaseClock::now();
   std::vector<LeaseId> due;
   while (!by_time_.empty()) {
     const auto [at, id] = *by_time_.begin();
@@ -124,7 +127,7 @@ void Renewals::tick() {
   arm();
 }
 
-void Renewals::renew(std::vector<LeaseId> ids, Clock::time_point now) {
+void Renewals::renew(std::vector<LeaseId> ids, LeaseClock::time_point now) {
   // With a short deadline, the client tries the next node sooner.
   Duration deadline = background_->client()->options().deadline;
   for (const LeaseId id : ids) {
@@ -139,10 +142,10 @@ void Renewals::renew(std::vector<LeaseId> ids, Clock::time_point now) {
       }));
 }
 
-void Renewals::renewed(const std::vector<LeaseId>& ids, Clock::time_point sent,
+void Renewals::renewed(const std::vector<LeaseId>& ids, LeaseClock::time_point sent,
                        const Outcome& outcome) {
   constexpr auto kRetryPause = std::chrono::milliseconds(20);
-  const Clock::time_point now = Clock::now();
+  const LeaseClock::time_point now = LeaseClock::now();
   for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "")) {
     if (leases_.contains(id)) lose(id, "it has expired, or was revoked");
   }

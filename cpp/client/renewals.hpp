@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/lease_clock.hpp"
 #include "client/request.hpp"
 
 namespace paxledger::client {
@@ -27,7 +28,7 @@ class Renewals {
   struct Kept {
     Duration ttl;
     Duration interval;
-    Clock::time_point sent;  // the request that granted or renewed it last
+    LeaseClock::time_point sent;  // the request that granted or renewed it last
     std::function<void(const std::string& reason)> lost;  // it is forgotten by then
   };
   // Precondition: the client is open.
@@ -45,25 +46,26 @@ class Renewals {
 
  private:
   struct State : Kept {
-    Clock::time_point at;  // of its next renewal; during one, when it is lost
+    LeaseClock::time_point at;  // of its next renewal; during one, when it is lost
     bool is_renewing = false;
 
-    [[nodiscard]] Clock::time_point end() const { return sent + ttl / 10 * 9; }
+    [[nodiscard]] LeaseClock::time_point end() const { return sent + ttl / 10 * 9; }
   };
 
   void revoked(LeaseId id, const CallOptions& call, ErrorCode code);
   void revoke_again(Duration pause);
-  void schedule(LeaseId id, State& state, Clock::time_point at);
+  void schedule(LeaseId id, State& state, LeaseClock::time_point at);
   void arm();
   void tick();
-  void renew(std::vector<LeaseId> ids, Clock::time_point now);
-  void renewed(const std::vector<LeaseId>& ids, Clock::time_point sent, const Outcome& outcome);
+  void renew(std::vector<LeaseId> ids, LeaseClock::time_point now);
+  void renewed(const std::vector<LeaseId>& ids, LeaseClock::time_point sent,
+               const Outcome& outcome);
   void lose(LeaseId id, const std::string& reason);
 
   Background* background_;
   std::map<LeaseId, State> leases_;
-  std::set<std::pair<Clock::time_point, LeaseId>> by_time_;
-  std::set<Clock::time_point> armed_;  // timers
+  std::set<std::pair<LeaseClock::time_point, LeaseId>> by_time_;
+  std::set<LeaseClock::time_point> armed_;  // timers
   std::set<LeaseId> revoking_;
   std::map<LeaseId, CallOptions> overdue_;  // those of them for which a try has failed
   bool is_retrying_ = false;
