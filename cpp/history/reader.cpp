@@ -36,7 +36,11 @@ Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range,
                            const ChangeVisitor& visit) {
   if (part + 1 == store_.part_count()) return store_.table().visit(range, visit), Result<void>();
   const auto opened = segment(part);
-  return opened ? (*opened)->visit(range, visit) : opened.error();
+  if (!opened) return opened.error();
+  const std::size_t before = (*opened)->bytes_read();
+  auto visited = (*opened)->visit(range, visit);
+  searched_bytes_ += (*opened)->bytes_read() - before;
+  return visited;
 }
 
 Result<std::optional<BlockSummary>> Reader::find_block(
@@ -232,7 +236,7 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
            block_bytes_ >= kBlockBytesMax;
   };
   std::size_t parts = 0;
-  for (; from.revision > after && parts < kPartsMax && !is_full(); ++parts) {
+  for (; from.revision > after && may_search_after(parts) && !is_full(); ++parts) {
     const std::size_t part = part_of(from.revision);
     const auto found =
         search(part, query.range, {from, after}, query.count_max - page.changes.size());

@@ -39,6 +39,7 @@ class Reader {
   static constexpr std::size_t kPageBytesMax = std::size_t{1} << 20;
   static constexpr std::size_t kBlockBytesMax = std::size_t{16} << 20;
   static constexpr std::size_t kPartsMax = 512;
+  static constexpr std::size_t kSearchedBytesMax = std::size_t{2} << 20;  // and one more segment
 
   Reader(const Store& store, Blocks blocks) : store_(store), blocks_(std::move(blocks)) {}
 
@@ -90,6 +91,9 @@ class Reader {
 
   static Error pruned_through(Revision floor);
 
+  [[nodiscard]] bool may_search_after(std::size_t parts) const {
+    return parts == 0 || (parts < kPartsMax && searched_bytes_ < kSearchedBytesMax);
+  }
   Result<Segment*> segment(std::size_t part);
   Result<void> visit(std::size_t part, const kv::KeyRange& range, const ChangeVisitor& visit);
   // The last block for which `has` holds, as a span of one. It must hold for spans that contain
@@ -120,7 +124,8 @@ class Reader {
   BlockPage page_;
   std::vector<BlockSummary> page_blocks_;
   OpenBlock block_;
-  std::size_t block_bytes_ = 0;  // that were read
+  std::size_t block_bytes_ = 0;     // that were read
+  std::size_t searched_bytes_ = 0;  // of segments
 };
 
 }  // namespace paxledger::history

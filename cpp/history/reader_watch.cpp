@@ -68,7 +68,8 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
   Reader earlier(store_, blocks_);  // keeps its own block open
   kv::ChangePageWriter writer(bytes_goal);
   Revision through(from.revision.value() - 1);
-  for (std::size_t parts = 0; through < newest && parts < kPartsMax && writer.empty(); ++parts) {
+  for (std::size_t parts = 0; through < newest && may_search_after(parts) && writer.empty();
+       ++parts) {
     const std::size_t part = part_of(through.next());
     const auto found = search(part, query.range, {from, newest.next(), true}, kChangesMax);
     if (!found) return found.error();

@@ -229,6 +229,7 @@ Result<std::string> Segment::read(Place place) {
   std::string bytes(place.bytes + kCrcBytes, '\0');
   const auto count = file_->read_at(place.at, bytes);
   if (!count) return count.error();
+  bytes_read_ += *count;
   const auto crc = read_le<std::uint32_t>(bytes, place.bytes);
   bytes.resize(place.bytes);
   if (*count != place.bytes + kCrcBytes || crc != storage::crc32c(bytes)) return damaged(place.at);

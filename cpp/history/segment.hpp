@@ -61,6 +61,8 @@ class Segment {
   // Its blocks up to `last`, with their changes.
   Result<Table> load(Height last);
 
+  [[nodiscard]] std::size_t bytes_read() const { return bytes_read_; }
+
  private:
   struct Place {
     std::uint64_t at = 0;
@@ -76,6 +78,7 @@ class Segment {
   std::unique_ptr<storage::File> file_;
   std::string path_;
   SegmentHeader header_;
+  std::size_t bytes_read_ = 0;
   // After read_directory().
   std::unique_ptr<std::string> directory_;
   std::vector<std::pair<std::string_view, Place>> key_pages_;  // with their first keys

@@ -256,5 +256,25 @@ TEST(History, RefusesAFutureRevision) {
       ErrorCode::bad_request);
 }
 
+TEST(HistoryPages, EndEarlyBetweenLargeSegmentsThatHaveNothing) {
+  constexpr std::uint64_t kSegments = 8;
+  HistoryNode node(1);
+  Store store = *Store::open(node.disk, "/node/large", {}, 1);
+  for (std::uint64_t block = 1; block <= kSegments; ++block) {
+    engine::BlockRecord record{.height = Height(block), .revision = Revision(block)};
+    for (int key = 0; key < 300; ++key)
+      record.changes.add({std::to_string(key) + std::string(4000, 'k'), Revision(block)});
+    ASSERT_TRUE(store.add(std::move(record)).ok());
+  }
+  const auto range = kv::KeyRange::of_prefix("other");
+  const auto watched =
+      Reader(store, {}).follow({range, kv::PastPlace{Revision(1), {}}}, Revision(kSegments));
+  const auto listed = Reader(store, {}).answer({.range = range}, {Revision(kSegments), {}});
+  for (const Revision next : {watched->next.revision, listed->next.value().revision}) {
+    EXPECT_GT(next, Revision(1));
+    EXPECT_LT(next, Revision(kSegments));
+  }
+}
+
 }  // namespace
 }  // namespace paxledger::history
