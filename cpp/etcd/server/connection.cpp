@@ -201,6 +201,12 @@ void Connection::drain() {
   flush_later();
 }
 
+void Connection::time_out_calls() {
+  for (const std::shared_ptr<Exchange>& exchange : exchanges_) {
+    exchange->finish({Code::unavailable, "etcdserver: request timed out"});
+  }
+}
+
 void Connection::linger() {
   if (state_ != State::serving) return;
   state_ = State::lingering;

@@ -43,6 +43,8 @@ class Connection final : public Loop::Watcher {
   // Enforces the limits of time.
   void sweep();
   void drain();
+  // Tells open calls that their outcome is unknown.
+  void time_out_calls();
   void close();
   // Closes, and logs why.
   void drop(const std::string& reason);

@@ -50,7 +50,12 @@ bool ConnectionPool::close_idle() {
 
 void ConnectionPool::drain(Duration time_max, std::function<void()> done) {
   on_drained_ = std::move(done);
-  drain_deadline_ = loop_.after(time_max, [this] { close_all(); });
+  drain_deadline_ = loop_.after(time_max, [this] {
+    // Some HTTP clients silently repeat a request if a reused connection closes without a reply.
+    for (const auto& [each, owner] : connections_) each->time_out_calls();
+    flush();
+    close_all();
+  });
   for (const auto& [each, owner] : connections_) each->drain();
   request_flush();
 }

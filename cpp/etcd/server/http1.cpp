@@ -113,6 +113,7 @@ const http_parser_settings& Http1::settings() {
 // Returns how many bytes are used up.
 std::size_t Http1::parse(std::string_view bytes) {
   if (bytes.empty() || has_whole_request_ || refusal_ != 0) return 0;
+  if (is_last_ && exchange_ == nullptr) return 0;  // the connection may close before the reply
   const std::size_t count = http_parser_execute(&parser_, &settings(), bytes.data(), bytes.size());
   const http_errno error = HTTP_PARSER_ERRNO(&parser_);
   if (error != HPE_OK && error != HPE_PAUSED && refusal_ == 0) refusal_ = 400;

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <limits>
+#include <optional>
 
 #include "etcd/server/connection.hpp"
 #include "etcd/server/connection_pool.hpp"
@@ -47,8 +48,9 @@ class Http2 final : public Protocol {
     return nghttp2_session_get_outbound_queue_size(session_) * kQueuedFrameBytes;
   }
   void drain() override {
-    nghttp2_submit_goaway(session_, 0, nghttp2_session_get_last_proc_stream_id(session_),
-                          NGHTTP2_NO_ERROR, nullptr, 0);
+    if (last_stream_) return;
+    last_stream_ = nghttp2_session_get_last_proc_stream_id(session_);
+    nghttp2_submit_goaway(session_, 0, *last_stream_, NGHTTP2_NO_ERROR, nullptr, 0);
   }
 
  private:
@@ -76,7 +78,8 @@ class Http2 final : public Protocol {
 
   Connection& connection_;
   nghttp2_session* session_ = nullptr;
-  RequestHead head_;  // the frames of one header block follow each other
+  RequestHead head_;                         // the frames of one header block follow each other
+  std::optional<std::int32_t> last_stream_;  // that GOAWAY names
 };
 
 Http2::Http2(Connection& connection) : connection_(connection) {
@@ -141,6 +144,9 @@ int Http2::on_frame(nghttp2_session* session, const nghttp2_frame* frame, void* 
   if (header.type == NGHTTP2_SETTINGS) http.connection_.note_established();
   if (header.type != NGHTTP2_HEADERS && header.type != NGHTTP2_DATA) return 0;
   if (header.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+    // The client sends such a call again (RFC 9113 §6.8). nghttp2 ignores it only once GOAWAY has
+    // left its queue.
+    if (http.last_stream_ && header.stream_id > *http.last_stream_) return 0;
     Exchange& exchange = http.connection_.open(http.head_);
     exchange.slot.stream = header.stream_id;
     nghttp2_session_set_stream_user_data(session, header.stream_id, &exchange);

@@ -110,5 +110,19 @@ TEST(EtcdGateway, RefusesMalformedAndOversizedRequestsAndCloses) {
   EXPECT_TRUE(rig.service.held.empty());
 }
 
+TEST(EtcdGateway, ADrainAnswersEachWriteThatHasBegunAndBeginsNoOther) {
+  Rig rig;
+  const std::string put = post("/v3/kv/put", "{}");
+  RawClient busy(rig);
+  busy.write(put + put);
+  RawClient late(rig);
+  late.ask(post("/v3/kv/range", "{}"));
+  rig.pool.drain(std::chrono::milliseconds(20), [] {});
+  EXPECT_EQ(late.ask(put), "");
+  rig.run_until([&] { return !rig.service.held.at(0)->is_open(); });
+  EXPECT_THAT(busy.read(), testing::HasSubstr("etcdserver: request timed out"));
+  EXPECT_EQ(rig.service.held.size(), 1U);
+}
+
 }  // namespace
 }  // namespace paxledger::etcd

@@ -114,5 +114,26 @@ TEST(EtcdGrpc, DrainEndsWatchesAndWaitsForOtherCalls) {
   rig.run_until([&] { return is_drained; });
 }
 
+TEST(EtcdGrpc, NoCallRunsThatAQueuedGoawayCallsUnprocessed) {
+  Rig rig;
+  GrpcClient client(rig);
+  client.start(Method::range, RangeRequest{.limit = 4'000'000});  // fills the socket
+  rig.pool.drain(std::chrono::hours(1), [] {});
+  client.start(Method::put, PutRequest{});
+  EXPECT_EQ(client.stream(1).status(), "0 ");
+  EXPECT_TRUE(client.has_goaway);
+  EXPECT_TRUE(rig.service.held.empty());
+  EXPECT_TRUE(client.has_ended());
+}
+
+TEST(EtcdGrpc, AWriteThatOutlastsTheDrainHasAnUnknownOutcome) {
+  Rig rig;
+  GrpcClient client(rig);
+  client.start(Method::put, PutRequest{});
+  rig.pool.drain(Duration::zero(), [] {});
+  rig.run_until([&] { return !rig.service.held.at(0)->is_open(); });
+  EXPECT_EQ(client.stream().status(), "14 etcdserver: request timed out");
+}
+
 }  // namespace
 }  // namespace paxledger::etcd
