@@ -1,6 +1,7 @@
 // What a connection uses of the server's limits.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <memory>
@@ -51,12 +52,14 @@ class Account {
     const std::size_t before = std::exchange(charged, wanted);
     own_.unread_bytes = own_.unread_bytes - before + wanted;
     total_->unread_bytes = total_->unread_bytes - before + wanted;
+    unread_weight_ -= std::min(before, limits_.unread_weight_per_call);
+    unread_weight_ += std::min(wanted, limits_.unread_weight_per_call);
   }
   [[nodiscard]] std::size_t unread_bytes() const { return own_.unread_bytes; }
   [[nodiscard]] bool is_lagging() const { return own_.unread_bytes > limits_.reserved_bytes; }
   [[nodiscard]] Instant lagging_since() const { return lagging_since_; }
   [[nodiscard]] bool has_room() const {
-    return !is_lagging() || (own_.unread_bytes < limits_.unread_bytes_per_connection &&
+    return !is_lagging() || (unread_weight_ < limits_.unread_bytes_per_connection &&
                              total_->unread_bytes < limits_.unread_bytes / 2);
   }
 
@@ -80,6 +83,7 @@ class Account {
   std::shared_ptr<Usage> total_;
   const ServerLimits& limits_;
   Instant lagging_since_;
+  std::size_t unread_weight_ = 0;
   std::size_t collected_bytes_ = 0;
 };
 

@@ -20,6 +20,12 @@ Status too_many_requests() {
   return {Code::resource_exhausted, "etcdserver: too many requests"};
 }
 
+// Holding these back would save little memory, and would cost a client its leases.
+bool has_short_replies(Method method) {
+  return method == Method::lease_keep_alive || method == Method::lease_grant ||
+         method == Method::lease_revoke || method == Method::status;
+}
+
 Framing framing_of(const RequestHead& head, Method method) {
   if (head.is_grpc) return Framing::grpc;
   return streams_requests(method) ? Framing::json_stream : Framing::json_body;
@@ -125,7 +131,7 @@ void Exchange::finish(Status status) {
 bool Exchange::has_room() const {
   if (!is_open_) return false;
   if (reply_.body.view().size() < connection_->pool().limits().unread_bytes_per_call &&
-      account_->has_room()) {
+      (has_short_replies(method_) || account_->has_room())) {
     return true;
   }
   wants_room_ = true;

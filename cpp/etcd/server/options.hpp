@@ -41,6 +41,9 @@ struct ServerLimits {
   // Above these, and above half of `unread_bytes`, a call has no room.
   std::size_t unread_bytes_per_call = 256 * kKiB;
   std::size_t unread_bytes_per_connection = 16 * kMiB;
+  // A call counts with at most this towards its connection's limit: a long list stops no other
+  // call.
+  std::size_t unread_weight_per_call = kMiB;
   // Above this, connections that lag are closed. A single message may have half of it.
   std::size_t unread_bytes = 512 * kMiB;
   // What a connection may use even if others have used up the totals.

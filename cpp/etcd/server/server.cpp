@@ -35,6 +35,8 @@ Result<int> open_listener(const net::Address& address) {
     set_socket_option(descriptor, SOL_SOCKET, SO_REUSEADDR, 1);
     if (address.is_ipv6()) set_socket_option(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     set_socket_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
+    // Replies take turns only until the kernel has them, and it would queue megabytes.
+    set_socket_option(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, 256 * 1024);
     // The watches of a machine that has vanished end after two minutes.
     set_socket_option(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1);
     set_socket_option(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, 60);

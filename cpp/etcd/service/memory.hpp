@@ -25,9 +25,10 @@ class Memory {
     // Returns whether there was room. Small shares still get some when large ones have had all.
     [[nodiscard]] bool grow(std::size_t bytes) {
       constexpr std::size_t kSmall = std::size_t{1} << 20;
-      const std::size_t total = bytes_ + bytes <= kSmall ? kBytes : kBytes - kBytes / 8;
-      if (*connection_ + bytes > kConnectionBytesMax || memory_->used_ + bytes > total)
-        return false;
+      const bool is_small = bytes_ + bytes <= kSmall;
+      const std::size_t total = is_small ? kBytes : kBytes - kBytes / 8;
+      const std::size_t own = kConnectionBytesMax + (is_small ? 16 * kSmall : 0);
+      if (*connection_ + bytes > own || memory_->used_ + bytes > total) return false;
       bytes_ += bytes;
       *connection_ += bytes;
       memory_->used_ += bytes;

@@ -99,6 +99,23 @@ TEST(EtcdLimits, CallsWaitWhileTheirConnectionIsNotRead) {
   EXPECT_EQ(rig.service.ranges, 20);
 }
 
+TEST(EtcdLimits, OneLongReplyHoldsBackNoOtherCall) {
+  Rig rig;
+  GrpcClient client(rig, 1000);
+  client.start(Method::watch, WatchRequest{});
+  client.start(Method::range, RangeRequest{.limit = 20'000'000});
+  EXPECT_TRUE(is_served(client));
+  EXPECT_TRUE(rig.service.stream->has_room());
+}
+
+TEST(EtcdLimits, LeasesAreRenewedWhileOtherCallsWait) {
+  Rig rig({.unread_bytes_per_connection = 100'000});
+  GrpcClient client(rig, 1000);
+  client.start(Method::range, RangeRequest{.limit = 200'000});
+  EXPECT_FALSE(is_served(client));
+  EXPECT_NE(client.call(Method::lease_keep_alive, LeaseKeepAliveRequest{1}).body, "");
+}
+
 TEST(EtcdLimits, PipelinedRequestsThatAreNotReadAreNotTaken) {
   Rig rig;
   RawClient client(rig);
