@@ -96,7 +96,8 @@ Error run_front(const Flags& flags) {
   if (flags.common.timeout == Duration::zero()) cluster->deadline = kRequestTime;
   // The server limits the calls, and is fair about it.
   const ServerLimits limits;
-  cluster->outstanding_max = 2 * (limits.calls + limits.connections * limits.reserved_calls);
+  cluster->outstanding_max = 2 * (limits.calls + 2 * limits.lasting_calls +
+                                  3 * limits.connections * limits.reserved_calls);
   const auto options = front_options(flags, *address, *cluster);
   if (!options) return options.error();
 

@@ -5,6 +5,7 @@ The limits are those of the real program. tests/unit/etcd_server tests each with
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import random
 import re
@@ -13,6 +14,7 @@ import socket
 import struct
 from pathlib import Path
 
+import grpc
 import pytest
 from aetcd.rpc import rpc_pb2
 
@@ -201,3 +203,26 @@ def test_garbage_does_not_flood_the_log(front, connect):
             garbage.sendall(start + generator.randbytes(200))
     assert_serves(front, connect)
     assert 1 <= front.log_text().count("closed the connection") < 25
+
+
+def test_a_connection_with_thousands_of_watch_streams_still_writes(front):
+    async def run():
+        async with grpc.aio.insecure_channel(
+            front.address, [("grpc.enable_http_proxy", 0)]
+        ) as channel:
+            watch = channel.unary_stream(
+                "/etcdserverpb.Watch/Watch",
+                rpc_pb2.WatchRequest.SerializeToString,
+                rpc_pb2.WatchResponse.FromString,
+            )
+            requests = [
+                rpc_pb2.WatchRequest(create_request={"key": b"%d" % n}) for n in range(5000)
+            ]
+            streams = [watch(request, timeout=scaled(60)) for request in requests]
+            for stream in streams:
+                assert (await stream.read()).created
+            put = channel.unary_unary("/etcdserverpb.KV/Put", rpc_pb2.PutRequest.SerializeToString)
+            await put(rpc_pb2.PutRequest(key=b"4999"), timeout=scaled(30))
+            assert (await streams[-1].read()).events
+
+    asyncio.run(run())

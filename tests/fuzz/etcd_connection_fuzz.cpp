@@ -150,6 +150,8 @@ void run(FuzzedDataProvider& script) {
                             .message_bytes = 60,
                             .calls_per_connection = 6,
                             .calls = 8,
+                            .lasting_calls_per_connection = 6,
+                            .lasting_calls = 8,
                             .request_bytes_per_connection = 700,
                             .request_bytes = 900,
                             .unread_bytes_per_call = 8000,
@@ -198,7 +200,8 @@ void run(FuzzedDataProvider& script) {
   for (const auto& call : service.calls) invariant(!call->is_open(), "calls end with their client");
   service.calls.clear();
   const Usage& usage = pool.usage();
-  invariant(usage.calls == 0 && usage.request_bytes == 0 && usage.unread_bytes == 0,
+  invariant(usage.calls + usage.watch_calls + usage.keep_alive_calls == 0 &&
+                usage.request_bytes == 0 && usage.unread_bytes == 0,
             "nothing is left in the accounts");
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/time.hpp"
+#include "etcd/api/methods.hpp"
 #include "etcd/server/options.hpp"
 
 namespace paxledger::etcd {
@@ -15,6 +16,8 @@ namespace paxledger::etcd {
 struct Usage {
   // A call may be dropped on any thread.
   std::atomic<std::size_t> calls = 0;
+  std::atomic<std::size_t> watch_calls = 0;
+  std::atomic<std::size_t> keep_alive_calls = 0;
   std::atomic<std::size_t> request_bytes = 0;
   std::atomic<std::size_t> kept_bytes = 0;
   std::size_t unread_bytes = 0;
@@ -27,9 +30,11 @@ class Account {
       : total_(std::move(total)), limits_(limits) {}
 
   // These add nothing and return false beyond a limit.
-  [[nodiscard]] bool add_call() {
-    return add(&Usage::calls, 1, limits_.reserved_calls, limits_.calls_per_connection,
-               limits_.calls);
+  [[nodiscard]] bool add_call(Method method) {
+    const bool lasts = streams_requests(method);
+    return add(calls_of(method), 1, limits_.reserved_calls,
+               lasts ? limits_.lasting_calls_per_connection : limits_.calls_per_connection,
+               lasts ? limits_.lasting_calls : limits_.calls);
   }
   [[nodiscard]] bool add_request_bytes(std::size_t count) {
     return add(&Usage::request_bytes, count, limits_.reserved_bytes,
@@ -40,7 +45,7 @@ class Account {
                limits_.kept_bytes);
   }
   void drop_kept_bytes(std::size_t count) { drop(&Usage::kept_bytes, count); }
-  void drop_call() { drop(&Usage::calls, 1); }
+  void drop_call(Method method) { drop(calls_of(method), 1); }
   void drop_request_bytes(std::size_t count) { drop(&Usage::request_bytes, count); }
 
   // Also after the connection.
@@ -66,6 +71,10 @@ class Account {
  private:
   using Counter = std::atomic<std::size_t> Usage::*;
 
+  static Counter calls_of(Method method) {
+    if (method == Method::watch) return &Usage::watch_calls;
+    return method == Method::lease_keep_alive ? &Usage::keep_alive_calls : &Usage::calls;
+  }
   bool add(Counter counter, std::size_t count, std::size_t reserved, std::size_t own_max,
            std::size_t total_max) {
     const std::size_t own = own_.*counter + count;

@@ -47,7 +47,7 @@ Exchange::Exchange(Connection& connection, const RequestHead& head, const Route&
 }
 
 Exchange::~Exchange() {
-  if (is_counted_) account_->drop_call();
+  if (is_counted_) account_->drop_call(method_);
   account_->drop_request_bytes(charged_request_bytes_);
 }
 
@@ -69,7 +69,7 @@ void Exchange::start(Route route, std::optional<Duration> timeout) {
     case Kind::call:
       break;
   }
-  is_counted_ = account_->add_call();
+  is_counted_ = account_->add_call(method_);
   if (!is_counted_) return finish(too_many_requests());
   ConnectionPool& pool = connection_->pool();
   if (timeout) {

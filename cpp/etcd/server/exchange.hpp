@@ -43,6 +43,8 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   void end_request();
   // Whether the client should send no more for now.
   [[nodiscard]] bool is_holding() const { return is_holding_ && is_open_; }
+  // Whether it was admitted as a call that has no end of its own.
+  [[nodiscard]] bool is_lasting() const { return is_counted_ && streams_requests(method_); }
   [[nodiscard]] const Reply& reply() const { return reply_; }
   void take_reply(std::size_t count);
 

@@ -72,6 +72,7 @@ class Http2 final : public Protocol {
   [[nodiscard]] int outcome() const {
     return connection_.is_closed() ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
   }
+  void add_lasting_stream();
   void credit(Exchange& exchange);
   void submit_head(Exchange& exchange);
   void submit_status(Exchange& exchange);
@@ -80,6 +81,8 @@ class Http2 final : public Protocol {
   nghttp2_session* session_ = nullptr;
   RequestHead head_;                         // the frames of one header block follow each other
   std::optional<std::int32_t> last_stream_;  // that GOAWAY names
+  std::size_t lasting_streams_ = 0;
+  std::size_t extra_streams_ = 0;  // announced for those
 };
 
 Http2::Http2(Connection& connection) : connection_(connection) {
@@ -96,6 +99,7 @@ Http2::Http2(Connection& connection) : connection_(connection) {
       callbacks, [](nghttp2_session*, std::int32_t stream, std::uint32_t, void* self) {
         if (Exchange* exchange = of(self).exchange_of(stream)) {
           nghttp2_session_set_stream_user_data(of(self).session_, stream, nullptr);
+          if (exchange->is_lasting()) --of(self).lasting_streams_;
           of(self).connection_.release(*exchange);
         }
         return 0;
@@ -150,6 +154,7 @@ int Http2::on_frame(nghttp2_session* session, const nghttp2_frame* frame, void* 
     Exchange& exchange = http.connection_.open(http.head_);
     exchange.slot.stream = header.stream_id;
     nghttp2_session_set_stream_user_data(session, header.stream_id, &exchange);
+    if (exchange.is_lasting()) http.add_lasting_stream();
   }
   if ((header.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
     if (Exchange* exchange = http.exchange_of(header.stream_id)) exchange->end_request();
@@ -184,6 +189,18 @@ int Http2::on_frame_sent(nghttp2_session* session, const nghttp2_frame* frame, v
     }
   }
   return 0;
+}
+
+// At the announced limit, clients queue their calls without an error. That paces a burst of short
+// calls, but behind watches they would wait for ever. So the limit grows with lasting streams. It
+// never falls, which would refuse calls that are on their way.
+void Http2::add_lasting_stream() {
+  const std::size_t base = connection_.pool().limits().streams_per_connection;
+  if (++lasting_streams_ < extra_streams_ + base / 2) return;
+  extra_streams_ = lasting_streams_;
+  const nghttp2_settings_entry limit{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+                                     static_cast<std::uint32_t>(base + extra_streams_)};
+  nghttp2_submit_settings(session_, 0, &limit, 1);
 }
 
 void Http2::credit(Exchange& exchange) {

@@ -24,14 +24,17 @@ struct ServerLimits {
   static constexpr std::size_t kKiB = 1024;
   static constexpr std::size_t kMiB = 1024 * kKiB;
 
-  std::size_t connections = 4096;  // fewer if the process lacks descriptors
-  std::size_t streams_per_connection = 2048;
+  std::size_t connections = 4096;             // fewer if the process lacks descriptors
+  std::size_t streams_per_connection = 2048;  // beside lasting ones
   std::size_t header_bytes = 16 * kKiB;
   std::size_t message_bytes = 2 * kMiB;  // in protobuf form; as JSON, half as much again
 
   // Calls that are open, or that the service still holds.
   std::size_t calls_per_connection = 4096;
   std::size_t calls = 32'768;
+  // Lasting calls are counted apart: those of Watch, and again those of LeaseKeepAlive.
+  std::size_t lasting_calls_per_connection = 16'384;
+  std::size_t lasting_calls = 32'768;
   // Requests that are incomplete, wait, or belong to a unary call that the service still holds.
   std::size_t request_bytes_per_connection = 96 * kMiB;
   std::size_t request_bytes = 256 * kMiB;

@@ -55,6 +55,18 @@ TEST(EtcdLimits, StreamsAndHeadersAreBounded) {
   EXPECT_EQ(rig.service.held.size(), 3U);
 }
 
+TEST(EtcdLimits, LastingStreamsAreRefusedBeforeTheyStopOtherCalls) {
+  Rig rig(
+      {.streams_per_connection = 4, .calls_per_connection = 8, .lasting_calls_per_connection = 20});
+  GrpcClient client(rig);
+  for (int i = 0; i < 20; ++i) client.start(Method::watch, WatchRequest{});
+  EXPECT_EQ(client.call(Method::watch, WatchRequest{}).status(), kTooMany);
+  for (int i = 0; i < 20; ++i) client.start(Method::lease_keep_alive, LeaseKeepAliveRequest{1});
+  EXPECT_EQ(client.call(Method::lease_keep_alive, LeaseKeepAliveRequest{1}).status(), kTooMany);
+  EXPECT_EQ(rig.service.events, std::string(40, 'r'));
+  EXPECT_TRUE(is_served(client));
+}
+
 TEST(EtcdLimits, RequestsCountFromTheirFirstByteUntilTheyAreDropped) {
   Rig rig({.request_bytes_per_connection = 150'000, .request_bytes = 200'000});
   const PutRequest large{.value = std::string(100'000, 'v')};
