@@ -226,3 +226,20 @@ def test_a_connection_with_thousands_of_watch_streams_still_writes(front):
             assert (await streams[-1].read()).events
 
     asyncio.run(run())
+
+
+def test_a_page_that_does_not_fit_is_shorter_and_other_ranges_are_refused(front, connect):
+    client = connect(front)
+    keys = [b"k/%02d" % number for number in range(20)]
+    for key in keys:
+        client.call("KV/Put", key=key, value=bytes(MIB))
+    everything = {"key": b"k/", "range_end": b"k0"}
+
+    def after_240_mib(**options):
+        return [{"request_range": everything}] * 12 + [{"request_range": everything | options}]
+
+    page = client.call("KV/Txn", success=after_240_mib(limit=500)).responses[-1].response_range
+    assert page.more and page.count == 20 and 0 < len(page.kvs) < 20
+    assert [kv.key for kv in page.kvs] == keys[: len(page.kvs)]
+    for options in {}, {"limit": 500, "sort_target": "MOD"}:
+        assert "no memory left" in client.refusal("KV/Txn", success=after_240_mib(**options))

@@ -39,7 +39,8 @@ constexpr std::array<KnownError, static_cast<std::size_t>(Refusal::no_memory) + 
     {Code::unimplemented,
      "paxledger: nodes raise and clear alarms by themselves; see `paxledger status`"},
     {Code::resource_exhausted,
-     "paxledger: the front has no memory left for this reply; use a limit, or RangeStream"},
+     "paxledger: the front has no memory left for this reply; use a limit in the order of the "
+     "keys, or RangeStream"},
 }};
 
 std::optional<Refusal> refusal_for(const Error& error) {

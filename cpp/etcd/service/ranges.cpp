@@ -99,6 +99,11 @@ void Selection::sort_and_cut() {
     bytes_ -= bytes_of(entries_.back());
 }
 
+void Selection::shorten(std::size_t bytes_max) {
+  for (; bytes_ > bytes_max && entries_.size() > 1; entries_.pop_back())
+    bytes_ -= bytes_of(entries_.back());
+}
+
 RangeResponse Selection::finish(std::uint64_t count) {
   RangeResponse response{.count = static_cast<std::int64_t>(count)};
   if (request_->count_only) return response;
@@ -128,8 +133,14 @@ Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& re
     if (!page) co_return page.error();
     for (KeyValue& entry : *page) selection.add(std::move(entry));
     if (selection.bytes() <= held) continue;
-    if (!context.share.grow(selection.bytes() - held)) co_return refuse(Refusal::no_memory);
-    held = selection.bytes();
+    if (context.share.grow(selection.bytes() - held)) {
+      held = selection.bytes();
+      continue;
+    }
+    // With all that fits, the reply would leave other calls no room until it is read.
+    if (selection.is_page()) selection.shorten(held / 2);
+    if (selection.bytes() <= held || context.share.grow(selection.bytes() - held)) break;
+    co_return refuse(Refusal::no_memory);
   }
   RangeResponse response = selection.finish(reader.count());
   response.header = context.backend.header(reader.revision());

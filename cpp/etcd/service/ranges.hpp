@@ -29,6 +29,10 @@ class Selection {
   void add(KeyValue entry);
   [[nodiscard]] bool is_complete() const { return !sorts_ && limit_ != 0 && passed_ > limit_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  // Whether the client reads page by page, and can continue after any key.
+  [[nodiscard]] bool is_page() const { return limit_ != 0 && !sorts_; }
+  // Drops the last entries, but keeps one. Precondition: is_page().
+  void shorten(std::size_t bytes_max);
   // `count`: of all keys in the range. Leaves out the header.
   [[nodiscard]] RangeResponse finish(std::uint64_t count);
 
