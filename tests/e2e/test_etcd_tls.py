@@ -22,16 +22,17 @@ from waiting import scaled, wait_until
 class Authority:
     """Signs certificates, which are the files NAME.crt and NAME.key of a folder."""
 
-    def __init__(self, folder: Path, name: str) -> None:
+    def __init__(self, folder: Path, name: str, issuer: str = "") -> None:
         self.folder, self.name = folder, name
         self.certificate = folder / f"{name}.crt"
-        self._new(name)
+        signer = f"-CA {issuer}.crt -CAkey {issuer}.key" if issuer else ""
+        self._new(name, f"-addext keyUsage=keyCertSign,cRLSign {signer}")
 
     def _openssl(self, arguments: str) -> None:
         command = ["openssl", *arguments.split()]
         subprocess.run(command, cwd=self.folder, check=True, capture_output=True)
 
-    def _new(self, name: str, more: str = "-addext keyUsage=keyCertSign,cRLSign") -> None:
+    def _new(self, name: str, more: str) -> None:
         self._openssl(
             "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
             f"-subj /CN={name} -keyout {name}.key -out {name}.crt {more}"
@@ -160,6 +161,27 @@ def test_a_revoked_client_is_refused(front, authority):
     authority.revoke("client")
     assert not gets_in(front, front.tls)
     assert gets_in(front, other)
+
+
+@pytest.mark.parametrize("trusted", ["authority", "authority site team", "site"])
+def test_clients_of_a_revoked_authority_are_refused(front, authority, tmp_path, trusted):
+    def join(names):
+        return "".join((tmp_path / f"{name}.crt").read_text() for name in names.split())
+
+    site = Authority(tmp_path, "site", "authority")
+    team = Authority(tmp_path, "team", "site")
+    certificate, key = team.issue("member")
+    certificate.write_text(join("member team site"))
+    assert front.stop() == 0
+    (tmp_path / "trusted.crt").write_text(join(trusted))
+    lists, of_issuer = tmp_path / "all.crl", team.revoke().read_text()
+    lists.write_text(of_issuer)
+    front.arguments += ["--client-crl-file", lists]
+    front.tls = authority.context((certificate, key))
+    front.start()  # the list of the client's issuer is enough
+    for signer, revoked in (authority, "site"), (site, "team"), (authority, "client"):
+        lists.write_text(of_issuer + signer.revoke(revoked).read_text())
+        assert gets_in(front, front.tls) == (revoked == "client")
 
 
 def test_a_key_of_another_certificate_stops_the_start(front, tmp_path):

@@ -37,6 +37,44 @@ Error unusable(std::string_view flag, const std::string& path) {
           "cannot use " + std::string(flag) + ' ' + path + ": " + take_tls_error()};
 }
 
+bool is_listed_as_revoked(X509_STORE_CTX* check, X509* certificate) {
+  auto* const lists = X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(certificate));
+  bool is_listed = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists) && !is_listed; ++i) {
+    is_listed = X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), nullptr, certificate) == 1;
+  }
+  sk_X509_CRL_pop_free(lists, X509_CRL_free);
+  return is_listed;
+}
+
+bool has_revoked_authority(X509_STORE_CTX* check) {
+  const auto* const chain = X509_STORE_CTX_get0_chain(check);
+  X509* last = nullptr;
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    last = sk_X509_value(chain, i);
+    if (i > 0 && is_listed_as_revoked(check, last)) return true;
+  }
+  // The chain ends at the first trusted certificate, but the file may have its issuers, too.
+  constexpr int kIssuersMax = 16;  // authorities may sign each other
+  for (int i = 0; i < kIssuersMax && X509_self_signed(last, 0) == 0; ++i) {
+    X509* issuer = nullptr;
+    if (X509_STORE_CTX_get1_issuer(&issuer, check, last) != 1) break;
+    last = issuer;
+    X509_free(issuer);  // the store still holds it
+    if (is_listed_as_revoked(check, last)) return true;
+  }
+  return false;
+}
+
+// X509_V_FLAG_CRL_CHECK_ALL would demand a current list of every authority, also of an offline
+// root.
+int verify_client(X509_STORE_CTX* check, void*) {
+  if (X509_verify_cert(check) != 1) return 0;
+  if (!has_revoked_authority(check)) return 1;
+  X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+  return 0;
+}
+
 Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
   const char* authorities = files.trusted_ca_file.c_str();
   if (SSL_CTX_load_verify_file(context, authorities) != 1) {
@@ -56,6 +94,7 @@ Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
     return unusable("--client-crl-file", files.client_crl_file);
   }
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+  SSL_CTX_set_cert_verify_callback(context, verify_client, nullptr);
   return {};
 }
 
