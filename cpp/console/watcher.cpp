@@ -203,7 +203,7 @@ void Watcher::add_health() {
   const control::Health health = control::assess(reports.dump());
   const bool is_unseen = std::ranges::any_of(health.attention, [](const auto& problem) {
     return problem.kind == "lost_writes" || problem.kind == "history_differs" ||
-           problem.kind == "disk_full" || problem.kind.starts_with("data_");
+           problem.kind.starts_with("disk_") || problem.kind.starts_with("data_");
   });
   Json event{{"survives", health.takes_writes == true ? Json(health.survives) : Json(nullptr)},
              {"warning", is_unseen ? Json::array({health.verdict, health.advice}) : Json(nullptr)}};

@@ -20,10 +20,12 @@ constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
 
 // The worst first.
-constexpr std::array<std::string_view, 13> kProblemKinds = {
-    "lost_writes", "history_differs", "disk_full",  "data_full", "down",
-    "cut_off",     "repairing",       "non_voting", "behind",    "data_near_limit",
-    "unreachable", "unheard",         "old_version"};
+constexpr std::array<std::string_view, 14> kProblemKinds = {
+    "lost_writes",  "history_differs", "disk_full",
+    "disk_stalled", "data_full",       "down",
+    "cut_off",      "repairing",       "non_voting",
+    "behind",       "data_near_limit", "unreachable",
+    "unheard",      "old_version"};
 
 template <class Value>
 std::optional<Value> reported(const Json& json, const char* name) {
@@ -167,6 +169,7 @@ class Assessment {
       add("history_differs", node, "another history than " + node_list(others));
     }
     if (says(answer, "disk_full")) add("disk_full", node, "disk full");
+    if (says(answer, "disk_stalled")) add("disk_stalled", node, "disk stalled");
     if (answer.contains("version") && !answer.contains("lost_writes")) {
       add("old_version", node, "an older version, which reports fewer problems");
     }
@@ -210,6 +213,7 @@ class Assessment {
     const auto full = has_full_disk(node);
     const bool votes = !says(best, "non_voting");
     const bool differs = says(seen, "conflicting") || says(view(witness_, node), "conflicting");
+    const bool stalls = says(best, "disk_stalled");
     bool works = false;
     if (says(best, "repairing")) {
       if (!is_disputed(node)) add("repairing", node, "repairing");
@@ -218,13 +222,14 @@ class Assessment {
     } else if (lag > kHearsayLagMax || (leader_ != 0 && best.value("ready", Json()) == false)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
     } else {
-      works = !differs && full != true;
+      works = !differs && full != true && !stalls;
     }
     if (leader_ != 0 && differs && best.value("lost_writes", Json()).is_null()) {
       add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
     }
     if (full == true && !says(answer_of(node), "disk_full")) add("disk_full", node, "disk full");
     voting_ += votes ? 1 : 0;
+    stalled_ += votes && stalls ? 1 : 0;
     full_ += full == true ? 1 : 0;
     with_room_ += votes && full != true ? 1 : 0;
     with_known_room_ += votes && full == false ? 1 : 0;
@@ -296,6 +301,9 @@ class Assessment {
     if (full_ > 0 && voters - full_ < quorum) {
       return refuse(fmt::format("the disks of {} of {} voters are full", full_, voters));
     }
+    if (stalled_ > 0 && voting_ - stalled_ < quorum) {
+      return refuse("the majority needs a voter with a stalled disk");
+    }
     if (is_disputed(witness_)) return refuse("no majority confirms one history");
     if (leader_ == 0) return refuse("it has no leader");
     if (full_ > 0 && with_room_ < quorum) {
@@ -352,6 +360,7 @@ class Assessment {
   std::uint32_t leader_ = 0;
   // Numbers of voters that are in touch.
   std::size_t voting_ = 0;
+  std::size_t stalled_ = 0;  // of the voting ones
   std::size_t full_ = 0;
   std::size_t with_room_ = 0;        // voting, and not known to be full
   std::size_t with_known_room_ = 0;  // voting, and known not to be

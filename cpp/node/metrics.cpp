@@ -185,6 +185,10 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
   text.gauge("disk_full", "1 if the node has no room for writes.",
              as_number(report.status.disk_full));
+  text.gauge("disk_stalled", "1 if a write or sync has not finished for 5 seconds.",
+             as_number(log.is_disk_stalled()));
+  text.gauge("disk_wait_seconds", "Age of the oldest unfinished write or sync.",
+             std::chrono::duration<double>(log.disk_wait).count());
   text.gauge("derives_history", "1 while the node derives the history of its older blocks.",
              as_number(report.derives_history));
   text.gauge("lost_writes", "1 if the node keeps blocks that the majority lacks.",

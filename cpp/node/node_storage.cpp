@@ -385,6 +385,8 @@ LogReport NodeStorage::log_report() const {
   using storage::SyncCounters;
   const SyncCounters& counters = log_->counters();
   LogReport report;
+  report.disk_wait = std::chrono::duration_cast<Duration>(
+      std::max(counters.current_wait(), blocks_->counters().current_wait()));
   report.syncs = counters.syncs;
   report.records = counters.records;
   report.bytes = counters.bytes;

@@ -162,6 +162,8 @@ std::string status_json(const Report& report) {
   json["damage"] = report.damage;
   json["derives_history"] = report.derives_history;
   json["disk_full"] = status.disk_full;
+  json["disk_stalled"] = report.log.is_disk_stalled();
+  json["disk_wait_ms"] = milliseconds_in(report.log.disk_wait);
   json["lost_writes"] = nullptr;
   if (const Height through = report.lost_writes.through; through > Height(0)) {
     json["lost_writes"] = {{"height", through.value()}};

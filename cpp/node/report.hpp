@@ -27,6 +27,9 @@ struct LogReport {
   std::uint64_t bytes = 0;
   double seconds_total = 0;              // spent in writes and syncs
   std::vector<LatencyBucket> latencies;  // rising bounds; slower ones are syncs minus their sum
+  Duration disk_wait{0};                 // age of the oldest unfinished write of the log or blocks
+
+  [[nodiscard]] bool is_disk_stalled() const { return disk_wait >= std::chrono::seconds(5); }
 };
 
 // Blocks that this node had and the majority lacks (storage/lost_blocks.hpp).

@@ -187,7 +187,8 @@ bool BlockThread::run_task(Append& task) {
   // Skip blocks that were written before the disk was full.
   const std::uint64_t done =
       store_->height().next().value() - task.blocks.front().header.height.value();
-  const auto appended = store_->append(std::span(task.blocks).subspan(done));
+  const auto appended =
+      counters_.timed([&] { return store_->append(std::span(task.blocks).subspan(done)); });
   if (!dirty_) dirty_since_ = start;
   dirty_ = true;
   // Also for a part, if the disk is full.
@@ -249,7 +250,7 @@ bool BlockThread::run_task(Quarantine& task) {
 
 void BlockThread::sync_store() {
   const auto start = Clock::now();
-  const auto height = store_->sync();
+  const auto height = counters_.timed([this] { return store_->sync(); });
   if (!height) return fail(height.error());
   dirty_ = false;
   counters_.observe_sync(start);

@@ -107,7 +107,7 @@ bool LogThread::write_group(std::vector<paxos::DurableRecord> records, Ticket hi
 // Repeats the operation while the disk is full. False if the thread must end.
 bool LogThread::write(const std::function<Result<void>()>& operation) {
   for (;;) {
-    const auto written = operation();
+    const auto written = counters_.timed(operation);
     writer_full_ = !written && written.error().code == ErrorCode::disk_full;
     if (written) return true;
     if (!writer_full_) return fail(written.error());

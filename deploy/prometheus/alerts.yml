@@ -14,7 +14,7 @@ groups:
 
       - alert: PaxledgerOneFailureFromStop
         expr: |
-          sum by (job) (paxledger_ready * (1 - paxledger_non_voting))
+          sum by (job) (paxledger_ready * (1 - paxledger_non_voting) unless paxledger_disk_stalled == 1)
             <= floor(max by (job) (paxledger_voters) / 2) + 1
         for: 5m
         labels: {severity: critical}
@@ -61,6 +61,14 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full"
           description: Make room, and the node continues. While a majority is full, the cluster takes no writes.
+
+      - alert: PaxledgerDiskStalled
+        expr: paxledger_disk_stalled == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} does not finish its writes"
+          description: Check the device and the kernel's log. While the majority needs this node, the cluster takes no writes.
 
       - alert: PaxledgerDataNearLimit
         expr: paxledger_data_bytes / (paxledger_data_limit_bytes > 0) > 0.8

@@ -122,3 +122,22 @@ tests:
           - {labels: '{alertname="PaxledgerDiskFull"}', value: 1}
           - {labels: '{alertname="PaxledgerDataNearLimit"}', value: 1}
           - {labels: '{alertname="PaxledgerDataFull"}', value: 1}
+
+  - name: a node with a stalled disk is no reserve
+    interval: 1m
+    input_series:
+      - {series: 'paxledger_ready{job="paxledger", instance="a"}', values: 1x10}
+      - {series: 'paxledger_ready{job="paxledger", instance="b"}', values: 1x10}
+      - {series: 'paxledger_ready{job="paxledger", instance="c"}', values: 1x10}
+      - {series: 'paxledger_non_voting{job="paxledger", instance="a"}', values: 0x10}
+      - {series: 'paxledger_non_voting{job="paxledger", instance="b"}', values: 0x10}
+      - {series: 'paxledger_non_voting{job="paxledger", instance="c"}', values: 0x10}
+      - {series: 'paxledger_voters{job="paxledger", instance="a"}', values: 3x10}
+      - {series: 'paxledger_disk_stalled{job="paxledger", instance="a"}', values: 0x10}
+      - {series: 'paxledger_disk_stalled{job="paxledger", instance="c"}', values: 1x10}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerDiskStalled"}', value: 1}
+          - {labels: '{alertname="PaxledgerOneFailureFromStop"}', value: 1}

@@ -40,6 +40,10 @@ std::string state_text(const Json& node) {
   std::string text = is_ready(node) ? "ready" : get_or(node, "not_ready_reason", std::string("?"));
   if (get_or(node, "non_voting", false)) text += ", non-voting";
   if (get_or(node, "disk_full", false)) text += ", disk full";
+  if (get_or(node, "disk_stalled", false)) {
+    text += fmt::format(", disk stalled for {} s",
+                        get_or(node, "disk_wait_ms", std::uint64_t{0}) / 1000);
+  }
   if (const Json lost = node.value("lost_writes", Json()); !lost.is_null()) {
     text += fmt::format(", keeps blocks up to height {} that the majority lacks",
                         get_or(lost, "height", std::uint64_t{0}));

@@ -84,6 +84,7 @@ TEST_F(HealthTest, AVoterThatRunsIsNoReserveUnlessItWorks) {
         {"ready", false, "behind"},
         {"height", 10, "behind"},
         {"leader", 0, "cut_off"},
+        {"disk_stalled", true, "disk_stalled"},
         {"disk_full", true, "disk_full"}}) {
     begin(3);
     node(3)[field] = value;
@@ -91,6 +92,13 @@ TEST_F(HealthTest, AVoterThatRunsIsNoReserveUnlessItWorks) {
     EXPECT_EQ(health().survives, 0U) << field;
     EXPECT_THAT(problems(), ElementsAre(kind + " 3"));
   }
+}
+
+TEST_F(HealthTest, AMajorityThatNeedsAStalledDiskTakesNoWrites) {
+  node(2)["disk_stalled"] = true;
+  stop(3);
+  EXPECT_EQ(health().takes_writes, false);
+  EXPECT_THAT(problems(), ElementsAre("disk_stalled 2", "down 3"));
 }
 
 TEST_F(HealthTest, ANodeThatIsNoVoterNeitherHelpsNorHarms) {
