@@ -200,10 +200,16 @@ void Watcher::add_health() {
     const Json silent = {{"node", node.event["node"]}, {"process", node.event["state"]}};
     reports.push_back(answers ? node.status : silent);
   }
+  for (const auto& [id, state] : control::front_states(configuration_)) {
+    for (Json& report : reports) {
+      if (report["node"] == id.value()) report["etcd_front"] = control::to_string(state);
+    }
+  }
   const control::Health health = control::assess(reports.dump());
   const bool is_unseen = std::ranges::any_of(health.attention, [](const auto& problem) {
     return problem.kind == "lost_writes" || problem.kind == "history_differs" ||
-           problem.kind.starts_with("disk_") || problem.kind.starts_with("data_");
+           problem.kind == "front_down" || problem.kind.starts_with("disk_") ||
+           problem.kind.starts_with("data_");
   });
   Json event{{"survives", health.takes_writes == true ? Json(health.survives) : Json(nullptr)},
              {"warning", is_unseen ? Json::array({health.verdict, health.advice}) : Json(nullptr)}};

@@ -198,6 +198,21 @@ std::vector<std::string> etcd_urls(const config::Configuration& configuration) {
   return urls;
 }
 
+std::map<NodeId, ProcessState> front_states(const config::Configuration& configuration) {
+  std::map<NodeId, ProcessState> states;
+  for (const NodeId node : configuration.nodes_here()) {
+    const auto address = configuration.etcd.addresses.find(node);
+    if (address == configuration.etcd.addresses.end()) continue;
+    if (const auto process = read_pid_file(front_file(configuration, node, "pid"))) {
+      states[node] = process->state();
+    } else {
+      const bool is_open = !listening_sockets(::getpid(), address->second.port).empty();
+      states[node] = is_open ? ProcessState::running : ProcessState::stopped;
+    }
+  }
+  return states;
+}
+
 Result<void> EtcdFronts::start(bool anew) const {
   std::vector<NodeId> nodes = configuration.nodes_here();
   std::erase_if(nodes,

@@ -7,12 +7,14 @@
 #include <cstddef>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "config/configuration.hpp"
+#include "control/process.hpp"
 
 namespace paxledger::control {
 
@@ -25,6 +27,11 @@ inline constexpr const char* kEtcdBuildCommand =
 
 // Those of all fronts, but for loopback addresses of other machines.
 [[nodiscard]] std::vector<std::string> etcd_urls(const config::Configuration& configuration);
+
+// Of the fronts of this machine. One without a pid file, such as a service, runs if its port is
+// open.
+[[nodiscard]] std::map<NodeId, ProcessState> front_states(
+    const config::Configuration& configuration);
 
 // Has no state of its own. Precondition of all methods: no other command starts or stops fronts.
 struct EtcdFronts {

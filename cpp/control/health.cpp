@@ -20,12 +20,10 @@ constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
 
 // The worst first.
-constexpr std::array<std::string_view, 14> kProblemKinds = {
-    "lost_writes",  "history_differs", "disk_full",
-    "disk_stalled", "data_full",       "down",
-    "cut_off",      "repairing",       "non_voting",
-    "behind",       "data_near_limit", "unreachable",
-    "unheard",      "old_version"};
+constexpr std::array<std::string_view, 15> kProblemKinds = {
+    "lost_writes", "history_differs", "disk_full",   "disk_stalled", "data_full",
+    "down",        "front_down",      "cut_off",     "repairing",    "non_voting",
+    "behind",      "data_near_limit", "unreachable", "unheard",      "old_version"};
 
 template <class Value>
 std::optional<Value> reported(const Json& json, const char* name) {
@@ -65,6 +63,8 @@ class Assessment {
       }
       listed_[node] = reported<std::string>(report, "process").value_or("");
       all_are_stopped_ = all_are_stopped_ && listed_[node] == "stopped";
+      const auto front = reported<std::string>(report, "etcd_front").value_or("running");
+      if (front != "running") add("front_down", node, "etcd front " + front);
       if (!report.contains("height")) continue;
       answers_[node] = report;
       for (const Json& peer : reported<std::vector<Json>>(report, "peers").value_or(kNoPeers)) {

@@ -41,7 +41,8 @@ struct Health {
 
 // `reports` is a JSON array with an object for each node that was asked: its answer to `status`
 // (docs/reference/http.md), or else only "node", if that is known. "process" may say that the node
-// is "stopped" or "paused". Fields that are missing or have another type count as unknown.
+// is "stopped" or "paused", and "etcd_front" the same of its front. Fields that are missing or have
+// another type count as unknown.
 [[nodiscard]] Health assess(std::string_view reports);
 
 // An object with takes_writes, survives, voters, cluster_version, attention and summary.

@@ -179,6 +179,23 @@ bool Process::is_stopping() const {
   return stopping || ProcessStat(pid).exiting;
 }
 
+std::vector<std::string> listening_sockets(pid_t pid, std::uint16_t port) {
+  std::vector<std::string> sockets;
+  for (const char* table : {"net/tcp", "net/tcp6"}) {
+    std::ifstream in(fmt::format("/proc/{}/{}", pid, table));
+    for (std::string line; std::getline(in, line);) {
+      // `slot local remote state queues timer retransmits uid timeout inode …`
+      std::istringstream row(line);
+      const std::vector<std::string> words{std::istream_iterator<std::string>(row), {}};
+      if (words.size() < 10 || words[3] != "0A") continue;  // TCP_LISTEN
+      if (words[1].ends_with(fmt::format(":{:04X}", port))) {
+        sockets.push_back("socket:[" + words[9] + "]");
+      }
+    }
+  }
+  return sockets;
+}
+
 bool Process::listens_on(std::uint16_t port) const {
   const std::string folder = fmt::format("/proc/{}/", pid);
   std::set<std::string> opened;  // e.g. "socket:[1362]"
@@ -188,20 +205,8 @@ bool Process::listens_on(std::uint16_t port) const {
     std::error_code closed;
     opened.insert(std::filesystem::read_symlink(each->path(), closed));
   }
-  for (const char* table : {"net/tcp", "net/tcp6"}) {
-    std::ifstream in(folder + table);
-    for (std::string line; std::getline(in, line);) {
-      // `slot local remote state queues timer retransmits uid timeout inode …`
-      std::istringstream row(line);
-      const std::vector<std::string> words{std::istream_iterator<std::string>(row), {}};
-      if (words.size() < 10 || words[3] != "0A") continue;  // TCP_LISTEN
-      if (words[1].ends_with(fmt::format(":{:04X}", port)) &&
-          opened.contains("socket:[" + words[9] + "]")) {
-        return true;
-      }
-    }
-  }
-  return false;
+  return std::ranges::any_of(listening_sockets(pid, port),
+                             [&](const std::string& each) { return opened.contains(each); });
 }
 
 std::optional<std::string> Process::reap() const {

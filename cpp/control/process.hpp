@@ -45,6 +45,9 @@ struct Process {
   [[nodiscard]] std::optional<std::string> reap() const;
 };
 
+// All that listen on this TCP port in the network namespace of a process, as /proc names them.
+[[nodiscard]] std::vector<std::string> listening_sockets(pid_t pid, std::uint16_t port);
+
 // Nothing if there is no valid file of this boot.
 [[nodiscard]] std::optional<Process> read_pid_file(const std::filesystem::path& file);
 // The process that `lock_file` names, if spawn() has started it for `pid_file`.

@@ -128,6 +128,7 @@ class ClusterStatus(tuple[NodeStatus, ...]):
                 **(report if report["state"] == "running" else {}),
                 "node": report["id"],
                 "process": report["state"],
+                "etcd_front": report.get("etcd_front"),
             }
             for report in self._reports
         ]

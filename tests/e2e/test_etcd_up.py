@@ -1,8 +1,10 @@
 """`paxledger etcd`, and the fronts that `paxledger up` and Python start for a cluster.yaml."""
 
 import contextlib
+import os
 import re
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -81,6 +83,33 @@ def test_fronts_start_and_stop_with_the_cluster(make_cluster, add_fronts):
     cluster.config.write_text(re.sub(r"etcd: \S+", "", text))
     assert cluster.json("down")["stopped"] == 3
     assert not fronts_of(cluster) and not runs(restarted[1])
+
+
+def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_console):
+    def problems():
+        return [(each["kind"], each["text"]) for each in cluster.json("status")["attention"]]
+
+    cluster = make_cluster(1)
+    add_fronts(cluster, 1)
+    cluster.json("up")
+    assert cluster.json("status")["nodes"][0]["etcd_front"] == "running"
+    pid = fronts_of(cluster)[1]
+    os.kill(pid, signal.SIGSTOP)
+    wait_until("it is paused", lambda: problems() == [("front_down", "etcd front paused")])
+    os.kill(pid, signal.SIGKILL)
+    wait_until("it is dead", lambda: problems() == [("front_down", "etcd front stopped")])
+    assert "node 1: etcd front stopped" in cluster.command("status").stdout
+    open_console(cluster).events().wait("health", lambda event: "front" in str(event["warning"]))
+    cluster.json("up")
+    assert problems() == []
+
+
+def test_status_knows_a_front_that_a_service_runs_by_its_port(make_cluster, add_fronts):
+    cluster = make_cluster(1).start()
+    (port,) = add_fronts(cluster, 1)
+    assert cluster.json("status")["nodes"][0]["etcd_front"] == "stopped"
+    with socket.create_server(("127.0.0.1", port)):
+        assert cluster.json("status")["attention"] == []
 
 
 def test_a_busy_port_is_reported_and_keeps_nothing_else_from_starting(make_cluster, add_fronts):

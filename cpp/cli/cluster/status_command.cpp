@@ -132,12 +132,15 @@ std::vector<Json> node_status(Connection& connection) {
     const auto here = connection.configuration->nodes_here();
     return std::find(here.begin(), here.end(), id) != here.end();
   };
+  std::map<NodeId, control::ProcessState> fronts;
+  if (local) fronts = control::front_states(*connection.configuration);
   std::vector<Json> nodes;
   for (const std::size_t endpoint : endpoints) {
     Json& node = nodes.emplace_back(connection.identity(endpoint));
     if (local) {
       const NodeId id = connection.configuration->nodes[endpoint].id;
       if (is_here(id)) node["process"] = control::to_string(local->process(id).state);
+      if (fronts.contains(id)) node["etcd_front"] = control::to_string(fronts.at(id));
     }
     node["reachable"] = answers[endpoint].ok();
     if (answers[endpoint].ok()) {
