@@ -12,6 +12,8 @@
 #include <system_error>
 
 #include "base/text.hpp"
+#include "config/credentials.hpp"
+#include "control/client_options.hpp"
 #include "control/process.hpp"
 
 namespace paxledger::control {
@@ -67,6 +69,49 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
   return flags;
 }
 
+// ok, not_found, or why the cluster does not tell.
+ErrorCode look_up_user(const config::Configuration& configuration, const std::string& key) {
+  const auto options = client_options(configuration);
+  const auto client = options ? client::Client::connect(*options) : options.error();
+  return client ? (*client)->get(key).get().code : client.error().code;
+}
+
+bool is_in_folder(const std::filesystem::path& file, const std::filesystem::path& folder) {
+  std::error_code unknown;
+  return std::filesystem::equivalent(std::filesystem::canonical(file, unknown).parent_path(),
+                                     folder, unknown);
+}
+
+// A front would listen with any credentials. Those from before a restore are renewed.
+Result<void> prepare_credentials(const EtcdFronts& fronts) {
+  const config::Configuration& configuration = fronts.configuration;
+  const std::filesystem::path& file = configuration.etcd.credentials;
+  const Error no_user{
+      ErrorCode::configuration,
+      fmt::format("the etcd front needs a user. Run `paxledger user add etcd --role write "
+                  "-f {} > {}`, and then this command again",
+                  shell_word(configuration.file.string()), shell_word(file.string()))};
+  std::error_code missing;
+  if (!std::filesystem::exists(file, missing)) return no_user;
+  const auto credentials = config::read_configuration(file);
+  if (!credentials || credentials->secret_key.empty()) return {};  // the front judges the file
+  const ErrorCode found = look_up_user(configuration, config::user_key_of(*credentials));
+  if (found == ErrorCode::not_found) return no_user;
+  if (credentials->cluster == configuration.cluster) return {};
+  // A file elsewhere may still serve the old cluster, if this restore is a rehearsal.
+  const bool is_ours = is_in_folder(file, configuration.data_dir) ||
+                       is_in_folder(file, configuration.file.parent_path());
+  if (found != ErrorCode::ok || !is_ours) {
+    return Error{ErrorCode::configuration,
+                 fmt::format("{} is for the cluster {}, not {}. Keep its line `secret:`, replace "
+                             "the rest by {}, and run `paxledger up`",
+                             file.string(), credentials->cluster, configuration.cluster,
+                             configuration.nodes_file().string())};
+  }
+  fronts.tell(fmt::format("renewing {} for the cluster {}", file.string(), configuration.cluster));
+  return config::move_credentials(*credentials, configuration);
+}
+
 // The program, if it is there and has a user to act as.
 Result<std::filesystem::path> prepare_fronts(const EtcdFronts& fronts) {
   const config::Configuration& configuration = fronts.configuration;
@@ -76,14 +121,9 @@ Result<std::filesystem::path> prepare_fronts(const EtcdFronts& fronts) {
                  fmt::format("{} names an etcd front, but {} is not built; run: {}",
                              configuration.file.string(), kEtcdProgram, kEtcdBuildCommand)};
   }
-  std::error_code missing;
-  const std::filesystem::path& credentials = configuration.etcd.credentials;
-  if (!configuration.has_keys() || std::filesystem::exists(credentials, missing)) return program;
-  return Error{
-      ErrorCode::configuration,
-      fmt::format("the etcd front needs a user. Run `paxledger user add etcd --role write "
-                  "-f {} > {}`, and then this command again",
-                  shell_word(configuration.file.string()), shell_word(credentials.string()))};
+  if (!configuration.has_keys()) return program;
+  if (auto prepared = prepare_credentials(fronts); !prepared) return prepared.error();
+  return program;
 }
 
 // Ends the processes of these pid files at the same time, and removes the files.

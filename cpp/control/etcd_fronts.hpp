@@ -43,7 +43,7 @@ struct EtcdFronts {
 
   // Starts those that do not run, and waits until they listen. With `anew`, it replaces those that
   // run, one after the other, and stops those that the configuration no longer names. Errors name
-  // every front with a problem: io, configuration (no credentials).
+  // every front with a problem: io, configuration (no credentials for this cluster).
   [[nodiscard]] Result<void> start(bool anew) const;
   // Stops all, also those that the configuration no longer names: SIGTERM, and SIGKILL after 10 s,
   // or at once with `kill`. Errors: io.
