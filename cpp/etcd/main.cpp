@@ -1,21 +1,24 @@
 // paxledger-etcd, which `paxledger etcd` starts: serves etcd's API for a cluster.
+#include <poll.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <thread>
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/end_signals.hpp"
 #include "cli/terminal/streams.hpp"
 #include "config/argument_checks.hpp"
 #include "etcd/server/server.hpp"
 #include "etcd/service/front.hpp"
 #include "net/curve.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -87,8 +90,48 @@ Result<FrontOptions> front_options(const Flags& flags, const net::Address& addre
                       flags.advertised, flags.progress_interval, log_line};
 }
 
+bool has_piped_file(const cli::CommonOptions& common) {
+  std::error_code missing;
+  return common.file == net::kStandardInput || std::filesystem::is_other(common.file, missing);
+}
+
+// A file says which cluster is meant. Without one that can be read again, the nodes do.
+bool is_replaced(const cli::CommonOptions& common, const client::Options& used) {
+  if (common.file.empty() ? common.endpoints.empty() : !has_piped_file(common)) {
+    const auto named = cli::client_options(common);
+    return named && (named->cluster != used.cluster || named->secret_key != used.secret_key);
+  }
+  if (!used.cluster) return false;
+  client::Options any = used;
+  any.cluster.reset();
+  any.deadline = std::chrono::seconds(1);
+  const auto client = client::Client::connect(any);
+  const auto name = client ? cluster_name_in((*client)->admin("status").get()) : client.error();
+  return name && *name != used.cluster_name;
+}
+
+// Returns a descriptor that is readable after SIGINT or SIGTERM. Nobody reads it, so the signal
+// stays pending, also across start_anew(). Precondition: there is no other thread yet.
+int block_end_signals() {
+  sigset_t signals{};
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGTERM);
+  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  return ::signalfd(-1, &signals, SFD_CLOEXEC);
+}
+
+// A new process image has nothing of the old cluster, but the same pid for `up` and for services.
+[[noreturn]] void start_anew(const Flags& flags, char** arguments) {
+  std::error_code unknown;
+  const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  if (!has_piped_file(flags.common)) ::execv(program.c_str(), arguments);
+  log_line("cannot read its configuration or its program again; start the front anew");
+  std::_Exit(static_cast<int>(cli::ExitCode::other));
+}
+
 // Returns only an error.
-Error run_front(const Flags& flags) {
+Error run_front(const Flags& flags, char** arguments) {
   const auto address = net::parse_address(flags.listen, kEtcdPort);
   if (!address) return bad_flag("--listen", address.error().message);
   auto cluster = cli::client_options(flags.common);
@@ -98,25 +141,43 @@ Error run_front(const Flags& flags) {
   const ServerLimits limits;
   cluster->outstanding_max = 2 * (limits.calls + 2 * limits.lasting_calls +
                                   3 * limits.connections * limits.reserved_calls);
-  const auto options = front_options(flags, *address, *cluster);
+  auto options = front_options(flags, *address, *cluster);
   if (!options) return options.error();
 
-  const cli::EndSignals signals;
+  const int signals = block_end_signals();
+  if (signals < 0) return {ErrorCode::io, "cannot wait for signals: no descriptor is free"};
   Loop loop;
+  Server* listening = nullptr;
+  const auto stop = [&] { listening->drain(kDrainTime, [&] { loop.stop(); }); };
+  bool is_told_to_end = false;
+  options->is_replaced = [&](const client::Options& used) {
+    return is_replaced(flags.common, used);
+  };
+  options->on_replaced = [&] {
+    log_line("the cluster or the user was replaced; restarting");
+    loop.post(stop);
+  };
   const auto client = client::Client::connect(*cluster);
   if (!client) return client.error();
   Front front(loop, **client, *options);
   const auto server =
       Server::listen(loop, front, {.address = *address, .tls = flags.tls, .log = log_line});
   if (!server) return server.error();
+  listening = server->get();
   log_line("serves " + options->own_url);
 
   std::thread([&] {
-    signals.wait();
-    loop.post([&] { (*server)->drain(kDrainTime, [&] { loop.stop(); }); });
+    pollfd pending{signals, POLLIN, 0};
+    while (::poll(&pending, 1, -1) <= 0) {
+    }
+    loop.post([&] {
+      is_told_to_end = true;
+      stop();
+    });
   }).detach();
   loop.run();
-  (*client)->close();
+  front.close();
+  if (!is_told_to_end) start_anew(flags, arguments);
   // Coroutines still wait for the loop, and hold parts of the front.
   std::_Exit(EXIT_SUCCESS);
 }
@@ -141,5 +202,5 @@ int main(int argc, char** argv) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != flags.parent) return 0;  // it has ended already
   }
-  return static_cast<int>(cli::report(flags.common, etcd::run_front(flags)));
+  return static_cast<int>(cli::report(flags.common, etcd::run_front(flags, argv)));
 }

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import re
+import shutil
 
 import pytest
 
 from etcd_front import Gateway
 from test_backup import back_up
+from test_etcd_database import credentials_of
 from test_etcd_up import USAGE, add_fronts  # noqa: F401
 from typed_input import shell
+from waiting import scaled, wait_until
 
 
 def follow_the_advice(cluster, command):
@@ -58,3 +61,55 @@ def test_up_asks_for_the_user_that_a_wiped_cluster_lacks(start_keyed):
     lose(cluster)
     follow_the_advice(cluster, "paxledger up --new")
     assert "kvs" not in front.call("kv/range", key=b"a")
+
+
+@pytest.mark.parametrize("source", ["file", "addresses"])
+@pytest.mark.parametrize("event", ["restore", "recover", "wipe"])
+def test_a_running_front_ends_its_watches_and_serves_the_new_cluster(
+    make_cluster, make_front, connect, source, event
+):
+    cluster = make_cluster(3 if event == "recover" else 1).start()
+    front = make_front(cluster)
+    if source == "addresses":
+        assert front.stop() == 0
+        front.arguments[2:4] = ["--endpoint", cluster.node(1).endpoint]
+        front.start()
+    front.call("kv/put", key=b"a", value=b"saved")
+    backup = back_up(cluster)
+    lease = front.call("lease/grant", TTL=600)["ID"]
+    old = front.call("kv/put", key=b"b", lease=lease)["header"]
+    watch = connect(front).watch(key=b"a", range_end=b"z")
+    cluster.wait_same_heads()
+    cluster.stop()
+    front.pause()  # it meets the new cluster only when that is complete
+    if event == "recover":
+        for node in cluster.nodes[1:]:
+            node.wipe()
+        cluster.json("recover", "--yes")
+    else:
+        shutil.rmtree(cluster.data_dir)
+        cluster.json(*(["restore", backup] if event == "restore" else ["up"]))
+    front.resume()
+
+    last = next(watch)
+    assert last.canceled and last.compact_revision and not last.events
+    front.wait_healthy()
+    new = front.call("kv/put", key=b"c")["header"]
+    assert (new["cluster_id"] == old["cluster_id"]) == (event == "wipe")
+    assert last.compact_revision <= new["revision"] == cluster.json("get", "c")["revision"]
+    keys = [kv["key"] for kv in front.call("kv/range", key=b"a", range_end=b"z")["kvs"]]
+    assert keys == ([b"c"] if event == "wipe" else [b"a", b"c"])
+    assert front.call("lease/timetolive", ID=lease)["TTL"] == -1
+
+
+def test_a_running_front_waits_for_new_credentials(make_cluster, make_front):
+    cluster = make_cluster(1, with_keys=True).start()
+    file = credentials_of(cluster, "etcd", "--role", "write")
+    front = make_front(cluster, "--timeout", f"{scaled(1):g}s", credentials=file)
+    cluster.stop()
+    cluster.node(1).wipe()
+    cluster.start()
+    wait_until("it says that it fails", lambda: not front.healthy())
+    credentials_of(cluster, "etcd", "--role", "write")
+    front.wait_healthy()
+    front.call("kv/put", key=b"a")

@@ -1,13 +1,22 @@
 #include "etcd/service/backend.hpp"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "kv/compaction.hpp"
 #include "kv/transaction_results.hpp"
+#include "ledger/block.hpp"
 
 namespace paxledger::etcd {
+
+Result<std::string> cluster_name_in(const client::Outcome& status) {
+  if (!status.ok()) return status.error();
+  const auto json = nlohmann::json::parse(status.value.view(), nullptr, false);
+  if (!json.contains("cluster")) return Error{ErrorCode::io, "the node names no cluster"};
+  return json.value("cluster", "");
+}
 
 Result<void> Present::check(Revision wanted) const {
   if (wanted > revision) return refuse(Refusal::future_revision);
@@ -24,9 +33,44 @@ ResponseHeader Backend::header(Revision revision) const {
   return header;
 }
 
+Async<Result<void>> Backend::pin_cluster() {
+  Callback<client::Outcome> answer(*loop_);
+  client_->admin("status", {}, {}, answer.function());
+  const client::Outcome outcome = co_await answer.result();
+  if (pinned_) co_return {};
+  const auto name = cluster_name_in(outcome);
+  if (!name) co_return name.error();
+  client::Options named = options();
+  named.cluster = ledger::cluster_id(*name);
+  named.cluster_name = *name;
+  auto client = client::Client::connect(named);
+  if (!client) co_return client.error();
+  pinned_ = *std::move(client);
+  client_ = pinned_.get();
+  prefer(outcome.endpoint);
+  identity.cluster_id = named.cluster->value();
+  co_return {};
+}
+
+void Backend::abandon() {
+  if (client_->is_closing()) return;
+  client_->begin_close(true);  // the id of its session means nothing in the new cluster
+  for (const auto& each : on_abandon) each();
+}
+
+Async<bool> Backend::off_loop(const std::function<bool()>& work) {
+  Callback<bool> answer(*loop_);
+  client_->on_file_thread([&work, done = answer.function()] { done(work()); });
+  co_return co_await answer.result();
+}
+
 Async<Result<void>> Backend::begin() {
   const auto found = co_await present();
   if (!found) co_return found.error();
+  if (!options().cluster) {
+    const auto pinned = co_await pin_cluster();
+    if (!pinned) co_return pinned.error();
+  }
   if (has_begun()) co_return {};
   const kv::Operation raise = kv::RaiseRevision{Revision(1)};
   const client::Outcome raised = co_await execute(raise);
@@ -72,8 +116,12 @@ Async<client::Outcome> Backend::view(const SharedBytes& transaction, const ViewO
     const bool lags = options.revision ? outcome.code == ErrorCode::bad_request
                                        : outcome.ok() && outcome.revision < known;
     if (is_local && lags) continue;
-    // Only a cluster that was founded anew goes back.
-    if (outcome.ok()) newest_ = lags ? outcome.revision : std::max(newest_, outcome.revision);
+    if (outcome.ok() && lags) {  // only a cluster that was founded anew goes back
+      newest_ = outcome.revision;
+      abandon();
+      outcome.code = ErrorCode::shutting_down;
+    }
+    if (outcome.ok()) newest_ = std::max(newest_, outcome.revision);
     co_return outcome;
   }
 }

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +22,9 @@ struct ViewOptions {
   bool is_page = false;
 };
 
+// Of the node that gave this answer to `status`.
+[[nodiscard]] Result<std::string> cluster_name_in(const client::Outcome& status);
+
 // The state of the cluster at one moment.
 struct Present {
   Revision revision;
@@ -28,7 +34,9 @@ struct Present {
   [[nodiscard]] Result<void> check(Revision wanted) const;
 };
 
-// Invariant: no read sees an older state than an earlier reply, whichever node answers.
+// Invariants:
+//  1. No read sees an older state than an earlier reply, whichever node answers.
+//  2. After begin(), all replies come from a cluster of one name.
 class Backend {
  public:
   // `own_key`: the public key of the client, or empty.
@@ -36,11 +44,21 @@ class Backend {
 
   [[nodiscard]] Loop& loop() const { return *loop_; }
   [[nodiscard]] Memory& memory() { return memory_; }
+  [[nodiscard]] const client::Options& options() const { return client_->options(); }
   [[nodiscard]] bool has_keys() const { return !client_->options().secret_key.empty(); }
 
   // An empty etcd has the revision 1, and an empty Paxledger 0. This raises that.
   Async<Result<void>> begin();
-  [[nodiscard]] bool has_begun() const { return newest_ != Revision(0); }
+  [[nodiscard]] bool has_begun() const {
+    return newest_ != Revision(0) && client_->options().cluster;
+  }
+
+  // Another cluster has replaced this one. Calls `on_abandon`; all later requests fail.
+  void abandon();
+  std::list<std::function<void()>> on_abandon;
+  void close() { client_->close(); }
+  // Runs a function that may block, on another thread.
+  Async<bool> off_loop(const std::function<bool()>& work);
 
   Async<client::Outcome> execute(const kv::Operation& operation);
   Async<client::Outcome> commit(std::string_view transaction);
@@ -60,8 +78,11 @@ class Backend {
   ResponseHeader identity;  // all but the revision
 
  private:
+  Async<Result<void>> pin_cluster();
+
   Loop* loop_;
   client::Client* client_;
+  std::unique_ptr<client::Client> pinned_;  // replaces a client that accepts any cluster
   std::string own_mark_;
   Memory memory_;
   Revision newest_;

@@ -40,11 +40,22 @@ Front::Front(Loop& loop, client::Client& client, FrontOptions options)
       feed_(backend_),
       monitor_(backend_, [this](const Error& error) {
         log(error);
+        look_for_successor();
         if (monitor_.has_leader()) return;
         for (Call* const call : need_leader_) fail(*call, refuse(Refusal::no_leader));
       }) {
   backend_.identity = {client.options().cluster.value_or(ClusterId()).value(), own_member_id(), 0,
                        1};
+  backend_.on_abandon.push_back(options_.on_replaced);
+}
+
+Detached Front::look_for_successor() {
+  if (std::exchange(looks_for_successor_, true)) co_return;
+  const client::Options& used = backend_.options();
+  const std::function<bool()> look = [this, &used] { return options_.is_replaced(used); };
+  const bool is_replaced = co_await backend_.off_loop(look);
+  if (is_replaced) co_return backend_.abandon();
+  looks_for_successor_ = false;
 }
 
 void Front::fail(Call& call, const Error& error) {

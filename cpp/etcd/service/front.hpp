@@ -21,6 +21,11 @@ struct FrontOptions {
   std::vector<std::string> advertised_urls;
   Duration progress_interval = std::chrono::minutes(10);
   std::function<void(const std::string& line)> log;
+  // Whether a new front would serve another cluster than this client. It is asked on another
+  // thread, while the cluster does not serve.
+  std::function<bool(const client::Options& client)> is_replaced;
+  // From then on, this front serves nothing.
+  std::function<void()> on_replaced;
 };
 
 // Must live as long as its loop runs.
@@ -31,12 +36,15 @@ class Front final : public Service {
   void on_call(std::shared_ptr<Call> call, Request request, std::size_t request_bytes) override;
   std::unique_ptr<StreamHandler> on_stream(std::shared_ptr<Call> call) override;
   void check_health(std::function<void(std::string problem)> done) override;
+  // After the loop has stopped.
+  void close() { backend_.close(); }
 
  private:
   template <class Kind>
   Detached answer(std::shared_ptr<Call> call, Kind request);
   Detached run_stream(std::shared_ptr<Stream> stream);
   Detached run_health_check(std::function<void(std::string problem)> done);
+  Detached look_for_successor();
   void fail(Call& call, const Error& error);
   // At most one line per second.
   void log(const Error& error);
@@ -55,6 +63,7 @@ class Front final : public Service {
   Monitor monitor_;
   std::set<Call*> need_leader_;  // streams
   Instant logs_from_;
+  bool looks_for_successor_ = false;
 };
 
 }  // namespace paxledger::etcd

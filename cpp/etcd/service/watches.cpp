@@ -42,6 +42,11 @@ class Watches : public std::enable_shared_from_this<Watches> {
     co_return {};
   }
 
+  // A client that only lost its stream would resume at a revision of the old cluster.
+  void abandon() {
+    while (!watches_.empty()) give_up(watches_.begin()->first, {ErrorCode::pruned, "replaced"});
+  }
+
   void clear() {
     watches_.clear();
     ticker_.cancel();
@@ -173,6 +178,8 @@ class Watches : public std::enable_shared_from_this<Watches> {
     if (may_be_future) query.from.reset();
     const auto page = co_await backend.changes(query, Duration::zero());
     const auto changes = page ? kv::decode_changes(page->changes.view()) : page.error();
+    // The revision may be in the future of a wiped cluster, which a read finds out.
+    if (!page && page.error().code == ErrorCode::bad_request) (void)co_await backend.present();
     if (weak.expired()) co_return false;
     if (!changes && !client::is_passing(changes.error().code))
       co_return give_up(id, changes.error());
@@ -186,14 +193,14 @@ class Watches : public std::enable_shared_from_this<Watches> {
         may_be_future ? std::min(known, Revision(page->next.revision.value() - 1)) : known);
   }
 
-  // After `pruned`, the client must read the keys again, as after a compaction.
+  // After `pruned`, the client must read the keys again, as after a compaction. So it must after
+  // `bad_request`, which is the answer of another cluster.
   bool give_up(std::int64_t id, const Error& error) {
     WatchResponse last = response(id);
-    if (error.code == ErrorCode::pruned) {
+    if (error.code == ErrorCode::pruned || error.code == ErrorCode::bad_request) {
       last.compact_revision = last.header.revision + 1;
-    } else {
-      last.cancel_reason = reason_of(error);
     }
+    if (error.code != ErrorCode::pruned) last.cancel_reason = reason_of(error);
     cancel(std::move(last));
     return false;
   }
@@ -245,7 +252,10 @@ Async<Result<void>> serve_watches(Backend& backend, Feed& feed,
                                   const std::shared_ptr<Stream>& stream,
                                   Duration progress_interval) {
   const auto watches = std::make_shared<Watches>(backend, feed, stream, progress_interval);
+  const auto listener =
+      backend.on_abandon.emplace(backend.on_abandon.begin(), [&watches] { watches->abandon(); });
   auto served = co_await watches->serve_requests();
+  backend.on_abandon.erase(listener);
   watches->clear();
   co_return served;
 }
