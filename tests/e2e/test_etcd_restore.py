@@ -113,3 +113,12 @@ def test_a_running_front_waits_for_new_credentials(make_cluster, make_front):
     credentials_of(cluster, "etcd", "--role", "write")
     front.wait_healthy()
     front.call("kv/put", key=b"a")
+
+
+def test_recover_keeps_the_user_of_its_fronts(start_keyed):
+    cluster, front = start_keyed(3)
+    cluster.json("down")
+    for node in cluster.nodes[1:]:
+        node.wipe()
+    cluster.json("recover", "--yes")
+    front.call("kv/put", key=b"b")

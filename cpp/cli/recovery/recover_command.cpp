@@ -16,6 +16,7 @@
 #include "cli/connection.hpp"
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal/escape.hpp"
+#include "config/credentials.hpp"
 #include "engine/snapshot.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
@@ -235,6 +236,11 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
   data.revision = state->store().revision();
   data.origin = kv::Origin::of(state->store().tree());
   data.copy = [&](const auto& put) {
+    // The etcd fronts that start with the new cluster keep their user, with its rights.
+    if (const auto front = config::read_configuration(old.etcd.credentials)) {
+      const auto user = state->store().tree().find(config::user_key_of(*front));
+      if (auto written = user ? put(*user, std::nullopt) : Result<void>(); !written) return written;
+    }
     return copy_keys(state->store().tree(), put, keys, leased_keys);
   };
   const auto name = found_cluster(old, data);
