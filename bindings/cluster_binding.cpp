@@ -346,6 +346,17 @@ void define_cluster(py::module_& module) {
                  self.look([](const LocalCluster& cluster) { return cluster.faults(); });
              return to_python(record, processes_of(self));
            })
+      .def("fronts",
+           [](ClusterBinding& self) {
+             using States = std::map<NodeId, control::ProcessState>;
+             const States states = self.look([](const LocalCluster& cluster) {
+               return Result<States>(control::front_states(cluster.configuration()));
+             });
+             py::list list;
+             for (const auto& [node, state] : states)
+               list.append(py::make_tuple(node.value(), std::string(to_string(state))));
+             return list;
+           })
       .def("processes", &processes, "[(node, \"stopped\" | \"running\" | \"paused\", pid)…]");
 }
 

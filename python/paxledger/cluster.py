@@ -340,6 +340,8 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
             addresses = {"endpoint": settings["client"], "http": settings["http"]}
             reports[node] = {"id": node, "state": state, "pid": pids.get(node), **addresses}
             reports[node]["directory"] = Directory(settings["directory"])
+        for node, state in self._usable.fronts():
+            reports[node]["etcd_front"] = state
         # An older connection may not know yet that a node restarted.
         with Client(self._address) as db:
             core, endpoint_of = db._connection.core, db._connection.endpoint_of

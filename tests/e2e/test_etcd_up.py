@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+import paxledger
 from cluster import BIN_DIR, ROOT
 from etcd_front import Gateway, require_front
 from ports import PortBlock
@@ -99,6 +100,7 @@ def test_status_shows_a_front_that_does_not_run(make_cluster, add_fronts, open_c
     os.kill(pid, signal.SIGKILL)
     wait_until("it is dead", lambda: problems() == [("front_down", "etcd front stopped")])
     assert "node 1: etcd front stopped" in cluster.command("status").stdout
+    assert "etcd front stopped" in paxledger.Cluster(cluster.config).status().summary
     open_console(cluster).events().wait("health", lambda event: "front" in str(event["warning"]))
     cluster.json("up")
     assert problems() == []
