@@ -101,7 +101,7 @@ bool is_replaced(const cli::CommonOptions& common, const client::Options& used) 
     const auto named = cli::client_options(common);
     return named && (named->cluster != used.cluster || named->secret_key != used.secret_key);
   }
-  if (!used.cluster) return false;
+  if (!used.cluster) return false;  // the backend finds that out
   client::Options any = used;
   any.cluster.reset();
   any.deadline = std::chrono::seconds(1);

@@ -174,3 +174,23 @@ def test_many_waiting_calls_fail_no_call_of_another_client(make_cluster, make_fr
         call.exception()
     assert put.result().header.revision == 2
     assert next(watches).created
+
+
+def test_no_watch_continues_in_a_wiped_cluster_with_higher_revisions(
+    make_cluster, make_front, connect
+):
+    cluster = make_cluster(1).start()
+    front = make_front(cluster)
+    watch = connect(front).watch(key=b"a")
+    front.call("kv/put", key=b"a", value=b"old")
+    watch.events(1)
+    front.pause()
+    cluster.kill()
+    shutil.rmtree(cluster.data_dir)
+    cluster.start()
+    for _ in range(5):
+        cluster.json("put", "a", "new")
+    front.resume()
+    last = next(watch)
+    assert last.canceled and last.compact_revision and not last.events
+    front.wait_healthy()

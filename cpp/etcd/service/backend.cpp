@@ -7,7 +7,6 @@
 #include "etcd/service/keys.hpp"
 #include "kv/compaction.hpp"
 #include "kv/transaction_results.hpp"
-#include "ledger/block.hpp"
 
 namespace paxledger::etcd {
 
@@ -33,28 +32,16 @@ ResponseHeader Backend::header(Revision revision) const {
   return header;
 }
 
-Async<Result<void>> Backend::pin_cluster() {
-  Callback<client::Outcome> answer(*loop_);
-  client_->admin("status", {}, {}, answer.function());
-  const client::Outcome outcome = co_await answer.result();
-  if (pinned_) co_return {};
-  const auto name = cluster_name_in(outcome);
-  if (!name) co_return name.error();
-  client::Options named = options();
-  named.cluster = ledger::cluster_id(*name);
-  named.cluster_name = *name;
-  auto client = client::Client::connect(named);
-  if (!client) co_return client.error();
-  pinned_ = *std::move(client);
-  client_ = pinned_.get();
-  prefer(outcome.endpoint);
-  identity.cluster_id = named.cluster->value();
-  co_return {};
+ErrorCode Backend::abandon_if_pruned(ErrorCode code) {
+  if (code != ErrorCode::pruned) return code;
+  abandon();
+  return ErrorCode::shutting_down;
 }
 
 void Backend::abandon() {
   if (client_->is_closing()) return;
   client_->begin_close(true);  // the id of its session means nothing in the new cluster
+  newest_ = Revision(0);
   for (const auto& each : on_abandon) each();
 }
 
@@ -67,10 +54,6 @@ Async<bool> Backend::off_loop(const std::function<bool()>& work) {
 Async<Result<void>> Backend::begin() {
   const auto found = co_await present();
   if (!found) co_return found.error();
-  if (!options().cluster) {
-    const auto pinned = co_await pin_cluster();
-    if (!pinned) co_return pinned.error();
-  }
   if (has_begun()) co_return {};
   const kv::Operation raise = kv::RaiseRevision{Revision(1)};
   const client::Outcome raised = co_await execute(raise);
@@ -80,8 +63,9 @@ Async<Result<void>> Backend::begin() {
 
 Async<client::Outcome> Backend::execute(const kv::Operation& operation) {
   Callback<client::Outcome> answer(*loop_);
-  client_->execute(operation, {}, answer.function());
+  client_->execute(operation, tied_, answer.function());
   client::Outcome outcome = co_await answer.result();
+  outcome.code = abandon_if_pruned(outcome.code);
   newest_ = std::max(newest_, outcome.revision);
   co_return outcome;
 }
@@ -89,7 +73,7 @@ Async<client::Outcome> Backend::execute(const kv::Operation& operation) {
 Async<client::Outcome> Backend::commit(std::string_view transaction) {
   for (int attempts = 1;; ++attempts) {
     Callback<client::Outcome> answer(*loop_);
-    client_->commit(transaction, {}, answer.function());
+    client_->commit(transaction, tied_, answer.function());
     client::Outcome outcome = co_await answer.result();
     newest_ = std::max(newest_, outcome.revision);
     // It ran, but its reads are lost. To the client, its outcome is unknown.
@@ -102,25 +86,41 @@ Async<client::Outcome> Backend::commit(std::string_view transaction) {
   }
 }
 
+// Nodes can send faster than the loop works. A large answer that would only pile up is read again.
+Async<client::Outcome> Backend::read(const wire::ViewRequest& request) {
+  constexpr std::size_t kArrivedBytesMax = std::size_t{64} << 20;
+  constexpr std::size_t kSmallBytes = std::size_t{16} << 10;
+  for (;;) {
+    Callback<std::optional<client::Outcome>> answer(*loop_);
+    client_->view(request, tied_, [this, done = answer.function()](client::Outcome arrived) {
+      if (arrived.value.size() > kSmallBytes && arrived_bytes_ > kArrivedBytesMax)
+        return done(std::nullopt);
+      arrived_bytes_ += arrived.value.size();
+      done(std::move(arrived));
+    });
+    auto outcome = co_await answer.result();
+    if (!outcome) continue;
+    arrived_bytes_ -= outcome->value.size();
+    co_return std::move(*outcome);
+  }
+}
+
 Async<client::Outcome> Backend::view(const SharedBytes& transaction, const ViewOptions& options) {
   const Revision known = newest_;
   // A node that lags may not have the revision yet.
   for (bool is_local = options.is_local;; is_local = false) {
-    Callback<client::Outcome> answer(*loop_);
-    client_->view({.consistency = is_local ? kv::Consistency::local : kv::Consistency::linearizable,
-                   .transaction = transaction,
-                   .revision = options.revision,
-                   .is_page = options.is_page},
-                  {}, answer.function());
-    client::Outcome outcome = co_await answer.result();
+    const wire::ViewRequest request{
+        .consistency = is_local ? kv::Consistency::local : kv::Consistency::linearizable,
+        .transaction = transaction,
+        .revision = options.revision,
+        .is_page = options.is_page};
+    client::Outcome outcome = co_await read(request);
     const bool lags = options.revision ? outcome.code == ErrorCode::bad_request
                                        : outcome.ok() && outcome.revision < known;
     if (is_local && lags) continue;
-    if (outcome.ok() && lags) {  // only a cluster that was founded anew goes back
-      newest_ = outcome.revision;
-      abandon();
-      outcome.code = ErrorCode::shutting_down;
-    }
+    // Below cluster version 3, only its revision tells a wiped cluster from the old one.
+    if (outcome.ok() && lags) outcome.code = ErrorCode::pruned;
+    if (!options.revision) outcome.code = abandon_if_pruned(outcome.code);
     if (outcome.ok()) newest_ = std::max(newest_, outcome.revision);
     co_return outcome;
   }
@@ -147,7 +147,7 @@ Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys)
 
 Async<Result<kv::ChangePage>> Backend::changes(const kv::ChangeQuery& query, Duration wait) {
   Callback<Result<wire::ChangesReply>> answer(*loop_);
-  client_->changes(query, wait, {}, answer.function());
+  client_->changes(query, wait, tied_, answer.function());
   auto reply = co_await answer.result();
   if (!reply) co_return reply.error();
   const kv::PastPlace& next = reply->page.next;
@@ -157,9 +157,10 @@ Async<Result<kv::ChangePage>> Backend::changes(const kv::ChangeQuery& query, Dur
 
 Async<Result<kv::LeasePage>> Backend::leases(const kv::LeaseQuery& query) {
   Callback<Result<kv::LeasePage>> answer(*loop_);
-  client_->leases(query, {}, answer.function());
+  client_->leases(query, tied_, answer.function());
   auto page = co_await answer.result();
-  if (page) newest_ = std::max(newest_, page->revision);
+  if (!page) co_return Error{abandon_if_pruned(page.error().code), page.error().message};
+  newest_ = std::max(newest_, page->revision);
   co_return page;
 }
 

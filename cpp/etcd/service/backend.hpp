@@ -1,10 +1,10 @@
 // The cluster behind the front, as calls that a coroutine can await.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <list>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -36,7 +36,7 @@ struct Present {
 
 // Invariants:
 //  1. No read sees an older state than an earlier reply, whichever node answers.
-//  2. After begin(), all replies come from a cluster of one name.
+//  2. All replies but those of status() come from one cluster.
 class Backend {
  public:
   // `own_key`: the public key of the client, or empty.
@@ -49,9 +49,7 @@ class Backend {
 
   // An empty etcd has the revision 1, and an empty Paxledger 0. This raises that.
   Async<Result<void>> begin();
-  [[nodiscard]] bool has_begun() const {
-    return newest_ != Revision(0) && client_->options().cluster;
-  }
+  [[nodiscard]] bool has_begun() const { return newest_ != Revision(0); }
 
   // Another cluster has replaced this one. Calls `on_abandon`; all later requests fail.
   void abandon();
@@ -78,13 +76,16 @@ class Backend {
   ResponseHeader identity;  // all but the revision
 
  private:
-  Async<Result<void>> pin_cluster();
+  Async<client::Outcome> read(const wire::ViewRequest& request);
+  // For requests that need no old state: there, `pruned` means that the cluster is another one.
+  [[nodiscard]] ErrorCode abandon_if_pruned(ErrorCode code);
 
   Loop* loop_;
   client::Client* client_;
-  std::unique_ptr<client::Client> pinned_;  // replaces a client that accepts any cluster
+  client::CallOptions tied_ = client::CallOptions().tied();
   std::string own_mark_;
   Memory memory_;
+  std::atomic<std::size_t> arrived_bytes_ = 0;  // of reads that wait for the loop
   Revision newest_;
 };
 

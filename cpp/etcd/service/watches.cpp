@@ -178,8 +178,8 @@ class Watches : public std::enable_shared_from_this<Watches> {
     if (may_be_future) query.from.reset();
     const auto page = co_await backend.changes(query, Duration::zero());
     const auto changes = page ? kv::decode_changes(page->changes.view()) : page.error();
-    // The revision may be in the future of a wiped cluster, which a read finds out.
-    if (!page && page.error().code == ErrorCode::bad_request) (void)co_await backend.present();
+    // The cluster may have been replaced, which a read finds out.
+    if (!page && !client::is_passing(page.error().code)) (void)co_await backend.present();
     if (weak.expired()) co_return false;
     if (!changes && !client::is_passing(changes.error().code))
       co_return give_up(id, changes.error());
