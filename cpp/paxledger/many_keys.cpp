@@ -159,10 +159,10 @@ void Client::visit_history(const op::Keys& keys, const std::function<void(const 
     throw BadRequest(context + "invalid key: must not be empty");
   kv::PastQuery query{.range = keys_of(keys).range(), .after = Revision(options.after)};
   if (options.revision) query.from = {Revision(*options.revision), {}};
+  const client::CallOptions call = call_of(options.timeout).tied();
   for (std::size_t left = options.limit.value_or(SIZE_MAX); left > 0;) {
     query.count_max = static_cast<std::uint32_t>(std::min<std::size_t>(left, 1000));
-    auto reply =
-        value_or_throw(usable().client->history(query, call_of(options.timeout)).get(), context);
+    auto reply = value_or_throw(usable().client->history(query, call).get(), context);
     for (const kv::PastChange& change : reply.page.changes) visit(change_of(change));
     left = reply.page.next ? left - std::min(left, reply.page.changes.size()) : 0;
     query.from = std::move(reply.page.next);

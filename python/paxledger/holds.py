@@ -122,11 +122,11 @@ def guard_of(guard: Held) -> tuple[bytes, int, int]:
     return guard._claim.key, guard._claim.token, guard._claim.lease
 
 
-def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int]]:
-    """Return the keys and revisions of any number of them."""
+def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int]]:
+    """The same for any number of them."""
     if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
-        return [guard_of(each)[:2] for each in guard]
-    return [] if guard is None else [guard_of(guard)[:2]]
+        return list(map(guard_of, guard))
+    return [] if guard is None else [guard_of(guard)]
 
 
 def lock_lost(key: bytes) -> LockLost:

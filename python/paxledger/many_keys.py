@@ -127,8 +127,9 @@ class ManyKeys(Caller):
         chosen = self._choose(codec)
         transaction = op.commit(when=when, then=then, otherwise=otherwise)
         guards = guards_of(guard)
-        for key, token in guards:
-            transaction = op.commit(when=[op.created(key) == token], then=[transaction])
+        for key, token, lease in guards:
+            is_held = [op.created(key) == token, op.lease(key) == lease]
+            transaction = op.commit(when=is_held, then=[transaction])
         data = commits.encode(transaction, chosen)
 
         def finish(outcome: Outcome) -> Commit:
@@ -150,7 +151,7 @@ class ManyKeys(Caller):
             commit: Commit = commits.decode(
                 transaction, results, chosen, outcome.revision, outcome.height, lenient
             )
-            for key, _ in reversed(guards):
+            for key, _, _ in reversed(guards):
                 if not commit.succeeded:
                     raise lock_lost(key)
                 commit = commit.results[0]

@@ -29,18 +29,24 @@ class BaseTopic:
         self._prefix = self._name + b"#topic/"
         self._known = _core.KnownRetention()
 
-    def _run(self, what: str, method: Callable[..., Any], *arguments: Any) -> Any:
+    def _run(
+        self, what: str, method: Callable[..., Any], *arguments: Any, timeout: float | None = None
+    ) -> Any:
         def finish(outcome: Outcome) -> int:
             if outcome.code:
                 raise error_from(outcome, what, self.name)
             return outcome.revision
 
         hold = _core.Hold(self._client._connection.core)
-        return self._client._run(Call(partial(method, hold, self._name, *arguments), finish))
+        call = Call(partial(method, hold, self._name, *arguments), finish)
+        if timeout is not None:
+            call.patience = timeout_of(timeout)
+        return self._client._run(call)
 
     def _publish(self, value: Any, timeout: float | None) -> Any:
         data = encode_value(self._codec, self.name, value)
-        return self._run("publish", _core.Hold.publish, data, self._known, timeout_of(timeout))
+        arguments = data, self._known, timeout_of(timeout)
+        return self._run("publish", _core.Hold.publish, *arguments, timeout=timeout)
 
     def _retain(self, count: int | None, age: Ttl | None) -> Any:
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)

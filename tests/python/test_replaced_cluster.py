@@ -66,6 +66,8 @@ def test_a_guard_fails_though_a_wipe_repeats_its_key_and_token(make_cluster: Mak
                 db.put("k", "v", guard=old)
             with pytest.raises(paxledger.LockLost):
                 db.delete("k", guard=old)
+            with pytest.raises(paxledger.LockLost):
+                db.commit(then=[paxledger.op.put("k", "v")], guard=old)
             old.release()
             db.put("k", "v", guard=new)
 

@@ -78,9 +78,10 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   if (!arguments.prefix) std::erase(titles, "KEY");
   const std::size_t limit = arguments.limit.value_or(SIZE_MAX);
   std::size_t count = 0;
+  const client::CallOptions tied = call->tied();
   do {
     query.count_max = static_cast<std::uint32_t>(std::min<std::size_t>(limit - count, 4096));
-    auto reply = connection->client->history(query, *call).get();
+    auto reply = connection->client->history(query, tied).get();
     if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
     for (const kv::PastChange& change : reply->page.changes) {
       if (count++ == 0) listing.add_row(titles);
