@@ -3,19 +3,16 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "base/ids.hpp"
+#include "kv/origin.hpp"
 
 namespace paxledger::client {
-
-// From cluster version 3 on, its value is random and never changes.
-inline constexpr std::string_view kInstanceKey = "\xffpaxledger/state/id_base";
 
 // What one connection has shown of its cluster. Only the I/O thread looks into it.
 struct KnownCluster {
   ClusterId id;          // of its name, which a restore changes; 0 before the first reply
-  std::string instance;  // the value of kInstanceKey, which a wipe changes too; empty if unknown
+  std::string instance;  // the value of kv::kIdBaseKey, which a wipe changes too; empty if unknown
 };
 
 // Shared by requests that build on each other. The first one that succeeds sets the cluster, and

@@ -150,7 +150,7 @@ class Dispatcher {
     bool check_failed = false;
     // dispatcher_clusters.cpp
     std::shared_ptr<KnownCluster> cluster = std::make_shared<KnownCluster>();
-    std::optional<wire::GetRequest> question;  // for kInstanceKey, to be sent
+    std::optional<wire::GetRequest> question;  // for kv::kIdBaseKey, to be sent
     Inquiry inquiry;
 
     [[nodiscard]] bool is_unreachable() const { return state == LinkState::down && !accepted; }

@@ -1,7 +1,7 @@
 // Clusters that replace each other: after a restore or a wipe, a new one has the old addresses.
 //
 // A session, and a request with a ClusterTie, mean something in one cluster only. The cluster of a
-// connection never changes. So on a new connection, they wait for one read of kInstanceKey.
+// connection never changes. So on a new connection, they wait for one read of kv::kIdBaseKey.
 #include <utility>
 
 #include "client/dispatcher.hpp"
@@ -76,7 +76,7 @@ void Dispatcher::ask_for_cluster(Link& link, kv::Consistency consistency, Clock:
   link.inquiry.asked_at = now;
   link.inquiry.is_open = true;
   link.question = {consistency == kv::Consistency::local ? kLocalQuestion : kLinearizableQuestion,
-                   kQuestionBudgetMs, consistency, SharedBytes::copy_of(kInstanceKey)};
+                   kQuestionBudgetMs, consistency, SharedBytes::copy_of(kv::kIdBaseKey)};
 }
 
 bool Dispatcher::take_cluster(std::size_t endpoint, const wire::ValueReply& reply,

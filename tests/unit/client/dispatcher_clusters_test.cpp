@@ -29,7 +29,7 @@ class ReplacedCluster : public DispatcherTest {
     const auto requests = packet(0);
     EXPECT_EQ(requests.size(), 1U);
     const auto& question = std::get<wire::GetRequest>(requests.at(0));
-    EXPECT_EQ(question.key.view(), kInstanceKey);
+    EXPECT_EQ(question.key.view(), kv::kIdBaseKey);
     dispatcher_->heard_from(0, ClusterId(cluster));
     dispatcher_->replied(
         0, wire::ValueReply{.id = question.id, .code = code, .value = SharedBytes(instance)}, now_);

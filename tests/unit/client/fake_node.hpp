@@ -89,7 +89,7 @@ class FakeNode {
           commands_.emplace_back(execute->command.view());
         }
         const auto* const get = std::get_if<wire::GetRequest>(&request);
-        const bool asks_for_cluster = get != nullptr && get->key.view() == kInstanceKey;
+        const bool asks_for_cluster = get != nullptr && get->key.view() == kv::kIdBaseKey;
         const auto reply =
             asks_for_cluster ? always(ErrorCode::not_found)(request) : behaviour_(request);
         if (reply) (void)writer.add(*reply);
