@@ -2,7 +2,7 @@
 name: paxledger
 
 x-node: &node
-  image: paxledger:0.2.0
+  image: paxledger:0.3.0
   pull_policy: never
   depends_on: {found: {condition: service_completed_successfully}}
   entrypoint: [sh, -euc]
@@ -23,7 +23,7 @@ x-node: &node
 services:
   # Makes the keys and cluster.yaml, unless a node has data.
   found:
-    image: paxledger:0.2.0
+    image: paxledger:0.3.0
     build: {context: .., dockerfile: deploy/Containerfile}
     user: root
     network_mode: none

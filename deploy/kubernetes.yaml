@@ -20,7 +20,7 @@ spec:
         {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: paxledger
-          image: paxledger:0.2.0
+          image: paxledger:0.3.0
           command: [sh, -euc]
           args:
             - |
