@@ -158,9 +158,12 @@ Result<Json> remove(const Context& context) {
 // Each write may name the revision that its key must have.
 Result<Json> commit(const Context& context) {
   kv::TransactionWriter writer;
+  Json answer;
   for (const Json& write : context.command.at("writes")) {
     const std::string key = bytes_of(write, write.contains("prefix") ? "prefix" : "key");
     const auto range = kv::KeyRange::of_prefix(key);
+    if (key.empty() && !write.value("all", false))
+      answer["warning"] = R"(an empty prefix deletes all keys; add "all": true if you mean that)";
     if (write.contains("revision"))
       writer.when({.keys = {key}, .number = write.at("revision").get<std::uint64_t>()});
     if (write.contains("value")) {
@@ -172,8 +175,9 @@ Result<Json> commit(const Context& context) {
   }
   const client::Outcome outcome = context.db.commit(writer.encode()).get();
   if (!outcome.ok()) return outcome.error();
-  return Json{{"succeeded", kv::choices_of(outcome.value.view()).empty()},
-              {"revision", outcome.revision.value()}};
+  answer["succeeded"] = kv::choices_of(outcome.value.view()).empty();
+  answer["revision"] = outcome.revision.value();
+  return answer;
 }
 
 Result<Json> get(const Context& context) {
