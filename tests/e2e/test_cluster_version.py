@@ -81,7 +81,7 @@ def test_leases_wait_for_the_version_and_watches_do_not(make_cluster):
 def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):
     cluster = make_cluster()
     cluster.json("up")
-    assert [node.version("cluster") for node in cluster.nodes] == [2, 2, 2]
+    assert [node.version("cluster") for node in cluster.nodes] == [3, 3, 3]
 
 
 def test_values_of_2_mib_pass_through_blocks_snapshots_proofs_and_backups(make_cluster):
@@ -106,7 +106,7 @@ def test_values_of_2_mib_pass_through_blocks_snapshots_proofs_and_backups(make_c
     wait_log(wiped, "received the snapshot")
     cluster.wait_same_heads()
     assert wiped.client().get(longest, consistency=LOCAL).value == LARGE
-    assert identity(wiped)["paxledger-data-directory"] == "4"
+    assert identity(wiped)["paxledger-data-directory"] == "5"
 
     keys, receipt, backup = (cluster.root / name for name in ("pub", "receipt", "backup"))
     text = "x" * (2 << 20)

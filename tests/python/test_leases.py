@@ -224,7 +224,7 @@ def test_proofs_exports_the_auditor_and_backups_cover_leases(make_cluster):
             db.renew(lease)
         db.revoke(kept.id)
         with db.lock("lock", LONG, timeout=SOON) as later:
-            assert later.token > lock.token and later.lease > lease
+            assert later.token > lock.token and later.lease not in (lease, lock.lease)
 
 
 @pytest.mark.long

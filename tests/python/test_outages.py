@@ -23,7 +23,7 @@ CALLS: list[tuple[str, tuple[Any, ...], dict[str, Any]]] = [
     *((name, ("k",), {}) for name in ("history", "watch", "lock")),
     *((name, ("k",), {"verify": True}) for name in ("get", "scan")),
     *((name, (60,), {}) for name in ("lease", "grant", "renew", "revoke")),
-    *((name, (), {}) for name in ("leases", "member_keys", "chain")),
+    *((name, (), {}) for name in ("leases", "member_keys", "chain", "delete_all")),
     ("get", ("k",), {"revision": 1}),
     ("get", ("k",), {"node": 1}),
     ("watch", ("k",), {"initial": True}),
