@@ -82,7 +82,7 @@ Heartbeat heartbeat_with_tail() {
 
 TEST(PeerMessages, TheSecondProtocolCarriesTheLogPosition) {
   PeerHeader header = kHeader;
-  header.protocol = kPeerProtocolVersion;
+  header.protocol = peer_protocol_of(Version(2));
   header.log_position = 123;
   const std::string data = encode_packet(header, {});
   EXPECT_EQ(readable(data), "[6,77,1,2,9,123,[]]");
