@@ -91,6 +91,7 @@ def test_every_timeout_is_kept(
             failing = {
                 f"{name} {options}": start(getattr(db, name), *arguments, **options, timeout=BRIEF)
                 for name, arguments, options in CALLS
+                if (name, outage) != ("delete_all", "pause")  # it would delete the lock later
             }
             failing["try"] = start(db.lock("free", LONG).acquire, 0)
             failing["lead"] = start(db.election("e").lead, "me", timeout=BRIEF)
