@@ -9,8 +9,8 @@
 #include <map>
 #include <thread>
 
-#include "client/hold.hpp"
-#include "client/watch.hpp"
+#include "client/coordination/hold.hpp"
+#include "client/coordination/watch.hpp"
 #include "kv/leases.hpp"
 #include "recipes/lock.hpp"
 

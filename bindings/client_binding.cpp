@@ -13,9 +13,9 @@
 #include <thread>
 #include <utility>
 
-#include "client/block_reader.hpp"
-#include "client/receipt.hpp"
-#include "client/signer_keys.hpp"
+#include "client/keys/block_reader.hpp"
+#include "client/proofs/receipt.hpp"
+#include "client/proofs/signer_keys.hpp"
 #include "config/configuration.hpp"
 #include "control/client_options.hpp"
 #include "errors.hpp"

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "client/client.hpp"
-#include "client/verifier.hpp"
+#include "client/proofs/verifier.hpp"
+#include "client/transport/client.hpp"
 #include "completion.hpp"
 #include "waiting.hpp"
 

@@ -18,9 +18,9 @@
 #include <variant>
 
 #include "base/result.hpp"
-#include "client/client.hpp"
-#include "client/reads.hpp"
-#include "client/scan.hpp"
+#include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
+#include "client/transport/client.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {

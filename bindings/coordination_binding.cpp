@@ -2,11 +2,11 @@
 #include <pybind11/stl.h>
 #include <pybind11/stl/filesystem.h>
 
-#include "client/guarded_write.hpp"
-#include "client/hold.hpp"
-#include "client/overview.hpp"
-#include "client/receipt.hpp"
-#include "client/watch.hpp"
+#include "client/coordination/hold.hpp"
+#include "client/coordination/overview.hpp"
+#include "client/coordination/watch.hpp"
+#include "client/keys/guarded_write.hpp"
+#include "client/proofs/receipt.hpp"
 #include "client_binding.hpp"
 #include "errors.hpp"
 #include "recipes/group.hpp"
@@ -81,7 +81,7 @@ py::object pop_page(const WatchHandle& watch) {
 
 void define_watch(py::module_& module) {
   const auto queue = py::arg("queue") = py::none();
-  py::class_<WatchHandle>(module, "Watch", "cpp/client/watch.hpp.")
+  py::class_<WatchHandle>(module, "Watch", "cpp/client/coordination/watch.hpp.")
       .def(py::init([](ClientBinding& client, const py::bytes& start, const py::bytes& stop,
                        MaybeNumber after, bool initial, bool previous, double timeout,
                        int endpoint) {
@@ -185,7 +185,7 @@ void define_hold(py::module_& module) {
                  {recipes::Topic(topic), group}, client::own_name(), ttl_ms, skips_old};
            }),
            arg("topic"), arg("group"), arg("ttl_ms"), arg("skips_old"));
-  py::class_<HoldHandle> hold(module, "Hold", "cpp/client/hold.hpp.");
+  py::class_<HoldHandle> hold(module, "Hold", "cpp/client/coordination/hold.hpp.");
   define_recipes(hold);
   hold.def(py::init([](ClientBinding& client) {
              client.check_usable();

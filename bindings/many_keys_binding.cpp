@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/reads.hpp"
-#include "client/receipt.hpp"
+#include "client/keys/reads.hpp"
+#include "client/proofs/receipt.hpp"
 #include "client_binding.hpp"
 #include "transaction_binding.hpp"
 

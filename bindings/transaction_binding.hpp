@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "client/put_batch.hpp"
+#include "client/keys/put_batch.hpp"
 
 namespace paxledger::bindings {
 

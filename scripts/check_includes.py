@@ -28,7 +28,14 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
     "client": frozenset({"base", "wire", "ledger", "net", "kv", "recipes"}),
     "config": frozenset(
-        {"base", "ledger", "net", "kv/user.hpp", "engine/settings.hpp", "client/client.hpp"}
+        {
+            "base",
+            "ledger",
+            "net",
+            "kv/user.hpp",
+            "engine/settings.hpp",
+            "client/transport/client.hpp",
+        }
     ),
     "node": frozenset(
         {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "history", "net", "config"}

@@ -14,7 +14,7 @@
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/report.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/argument_checks.hpp"
 #include "ledger/block.hpp"
 

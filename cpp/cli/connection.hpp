@@ -14,8 +14,8 @@
 #include "base/time.hpp"
 #include "cli/terminal/json.hpp"
 #include "cli/terminal/report.hpp"
-#include "client/client.hpp"
-#include "client/verifier.hpp"
+#include "client/proofs/verifier.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "control/local_cluster.hpp"
 

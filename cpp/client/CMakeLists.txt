@@ -1,2 +1,3 @@
 
-paxledger_module(client DEPS base kv recipes ledger wire net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)
+paxledger_module(client FOLDERS transport keys coordination proofs
+                 DEPS base kv recipes ledger wire net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 
 namespace paxledger::config {

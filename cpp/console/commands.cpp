@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/block_reader.hpp"
-#include "client/reads.hpp"
-#include "client/verifier.hpp"
+#include "client/keys/block_reader.hpp"
+#include "client/keys/reads.hpp"
+#include "client/proofs/verifier.hpp"
 #include "console/coordination.hpp"
 #include "control/local_cluster.hpp"
 #include "kv/command.hpp"

@@ -3,7 +3,7 @@
 
 #include <atomic>
 
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "console/event_log.hpp"
 #include "console/watcher.hpp"

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "base/result.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "console/commands.hpp"
 #include "console/event_log.hpp"

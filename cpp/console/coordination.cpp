@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "client/overview.hpp"
+#include "client/coordination/overview.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::console {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "console/event_log.hpp"
 
 namespace paxledger::console {

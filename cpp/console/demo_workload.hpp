@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 
 namespace paxledger::console {
 

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "console/demo_workload.hpp"
 #include "console/event_log.hpp"

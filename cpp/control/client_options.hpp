@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 
 namespace paxledger::control {

@@ -22,7 +22,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "control/etcd_fronts.hpp"
 #include "control/fault_record.hpp"

@@ -9,7 +9,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 
 namespace paxledger::control {
 

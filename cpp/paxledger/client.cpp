@@ -8,12 +8,12 @@
 #include <tuple>
 #include <utility>
 
-#include "client/client.hpp"
-#include "client/guarded_write.hpp"
-#include "client/reads.hpp"
-#include "client/scan.hpp"
-#include "client/trust.hpp"
-#include "client/verifier.hpp"
+#include "client/keys/guarded_write.hpp"
+#include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
+#include "client/proofs/trust.hpp"
+#include "client/proofs/verifier.hpp"
+#include "client/transport/client.hpp"
 #include "paxledger/client_state.hpp"
 #include "paxledger/connection.hpp"
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/client.hpp"
-#include "client/spool.hpp"
-#include "client/verifier.hpp"
+#include "client/keys/spool.hpp"
+#include "client/proofs/verifier.hpp"
+#include "client/transport/client.hpp"
 #include "paxledger/client.hpp"
 
 namespace paxledger {

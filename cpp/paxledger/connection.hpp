@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 
 namespace paxledger {
 

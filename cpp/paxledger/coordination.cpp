@@ -5,8 +5,8 @@
 #include <cmath>
 #include <deque>
 
-#include "client/hold.hpp"
-#include "client/watch.hpp"
+#include "client/coordination/hold.hpp"
+#include "client/coordination/watch.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

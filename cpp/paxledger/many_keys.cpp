@@ -3,8 +3,8 @@
 #include <atomic>
 #include <cstdio>
 
-#include "client/put_batch.hpp"
-#include "client/reads.hpp"
+#include "client/keys/put_batch.hpp"
+#include "client/keys/reads.hpp"
 #include "kv/transaction_results.hpp"
 #include "paxledger/client_state.hpp"
 

@@ -5,8 +5,8 @@
 #include <random>
 #include <thread>
 
-#include "client/reads.hpp"
-#include "client/scan.hpp"
+#include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

@@ -1,6 +1,6 @@
 // Locks and topics are made of transactions, leases and watches (docs/reference/recipes.md). A
-// recipe says which request comes next, and sends none. So the client (client/hold.hpp) and the
-// simulator run the same code.
+// recipe says which request comes next, and sends none. So the client
+// (client/coordination/hold.hpp) and the simulator run the same code.
 #pragma once
 
 #include <cstdint>

@@ -343,7 +343,7 @@ class Client:
 
 class Watch:
     """
-    cpp/client/watch.hpp.
+    cpp/client/coordination/watch.hpp.
     """
     def __init__(
         self,
@@ -373,7 +373,7 @@ class Member:
 
 class Hold:
     """
-    cpp/client/hold.hpp.
+    cpp/client/coordination/hold.hpp.
     """
     def __init__(self, client: Client) -> None: ...
     def claim(self) -> tuple[bytes, int, int, bytes, int, bytes, int]:

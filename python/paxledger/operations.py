@@ -66,7 +66,7 @@ __all__ = [
 _log = logging.getLogger("paxledger")
 _NOT_FOUND = _core.ErrorCode.not_found.value
 _COMPARE_FAILED = _core.ErrorCode.compare_failed.value
-_GUARD_FAILED = _core.ErrorCode.session_expired.value  # cpp/client/guarded_write.hpp
+_GUARD_FAILED = _core.ErrorCode.session_expired.value  # cpp/client/keys/guarded_write.hpp
 
 
 class Checkpoint(NamedTuple):

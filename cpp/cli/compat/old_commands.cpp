@@ -11,7 +11,7 @@
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/listing.hpp"
 #include "cli/terminal/progress.hpp"
-#include "client/scan.hpp"
+#include "client/keys/scan.hpp"
 
 namespace paxledger::cli {
 namespace {

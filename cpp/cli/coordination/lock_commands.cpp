@@ -9,7 +9,7 @@
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal/escape.hpp"
-#include "client/overview.hpp"
+#include "client/coordination/overview.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::cli {

@@ -7,7 +7,7 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/format.hpp"
-#include "client/overview.hpp"
+#include "client/coordination/overview.hpp"
 #include "config/quantities.hpp"
 #include "recipes/group.hpp"
 

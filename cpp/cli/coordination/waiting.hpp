@@ -6,8 +6,8 @@
 
 #include "cli/terminal/end_signals.hpp"
 #include "cli/terminal/report.hpp"
-#include "client/hold.hpp"
-#include "client/watch.hpp"
+#include "client/coordination/hold.hpp"
+#include "client/coordination/watch.hpp"
 
 namespace paxledger::cli {
 

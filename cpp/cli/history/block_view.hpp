@@ -9,7 +9,7 @@
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/json.hpp"
 #include "cli/terminal/listing.hpp"
-#include "client/block_reader.hpp"
+#include "client/keys/block_reader.hpp"
 #include "config/configuration.hpp"
 #include "ledger/block.hpp"
 

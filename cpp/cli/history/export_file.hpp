@@ -16,7 +16,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "client/block_reader.hpp"
+#include "client/keys/block_reader.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
 

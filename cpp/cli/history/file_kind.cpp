@@ -7,7 +7,7 @@
 
 #include "base/text.hpp"
 #include "cli/recovery/backup_file.hpp"
-#include "client/receipt.hpp"
+#include "client/proofs/receipt.hpp"
 
 namespace paxledger::cli {
 

@@ -15,7 +15,7 @@
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
-#include "client/block_reader.hpp"
+#include "client/keys/block_reader.hpp"
 #include "compat/old_directory.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"

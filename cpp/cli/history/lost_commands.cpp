@@ -12,7 +12,7 @@
 #include "cli/connection.hpp"
 #include "cli/history/block_view.hpp"
 #include "cli/terminal/escape.hpp"
-#include "client/block_reader.hpp"
+#include "client/keys/block_reader.hpp"
 #include "storage/lost_blocks.hpp"
 #include "storage/posix_disk.hpp"
 

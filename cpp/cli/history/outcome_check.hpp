@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
-#include "client/block_reader.hpp"
+#include "client/keys/block_reader.hpp"
 #include "engine/applied_state.hpp"
 
 namespace paxledger::cli {

@@ -11,7 +11,7 @@
 #include "cli/keys/import_filter.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
-#include "client/put_batch.hpp"
+#include "client/keys/put_batch.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/progress.hpp"
-#include "client/reads.hpp"
+#include "client/keys/reads.hpp"
 #include "recipes/group.hpp"
 #include "recipes/lock.hpp"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 
 namespace paxledger::cli {
 

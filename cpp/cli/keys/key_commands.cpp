@@ -9,8 +9,8 @@
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/streams.hpp"
-#include "client/guarded_write.hpp"
-#include "client/reads.hpp"
+#include "client/keys/guarded_write.hpp"
+#include "client/keys/reads.hpp"
 #include "kv/transaction_results.hpp"
 
 namespace paxledger::cli {

@@ -7,7 +7,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "client/receipt.hpp"
+#include "client/proofs/receipt.hpp"
 #include "kv/entry.hpp"
 
 namespace paxledger::cli {

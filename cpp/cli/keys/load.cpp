@@ -1,6 +1,6 @@
 #include "cli/keys/load.hpp"
-#include "client/put_batch.hpp"
-#include "client/reads.hpp"
+#include "client/keys/put_batch.hpp"
+#include "client/keys/reads.hpp"
 #include "kv/transaction_results.hpp"
 
 #include <algorithm>

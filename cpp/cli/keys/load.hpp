@@ -16,7 +16,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "cli/keys/load_tally.hpp"
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 
 namespace paxledger::cli {
 

@@ -5,8 +5,8 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/listing.hpp"
-#include "client/reads.hpp"
-#include "client/scan.hpp"
+#include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -8,7 +8,7 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/keys/transaction_json.hpp"
 #include "cli/terminal/escape.hpp"
-#include "client/guarded_write.hpp"
+#include "client/keys/guarded_write.hpp"
 
 namespace paxledger::cli {
 namespace {

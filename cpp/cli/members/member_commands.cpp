@@ -15,7 +15,7 @@
 #include "cli/members/move_command.hpp"
 #include "cli/members/nodes.hpp"
 #include "cli/terminal/format.hpp"
-#include "client/signer_keys.hpp"
+#include "client/proofs/signer_keys.hpp"
 #include "config/node_list.hpp"
 #include "control/voters.hpp"
 #include "net/key_file.hpp"

@@ -10,8 +10,8 @@
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
-#include "client/scan.hpp"
-#include "client/trust.hpp"
+#include "client/keys/scan.hpp"
+#include "client/proofs/trust.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 

@@ -13,7 +13,7 @@
 #include "cli/history/file_kind.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
-#include "client/files.hpp"
+#include "client/transport/files.hpp"
 #include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "base/result.hpp"
-#include "client/spool.hpp"
+#include "client/keys/spool.hpp"
 #include "kv/leases.hpp"
 #include "kv/origin.hpp"
 #include "kv/tree.hpp"

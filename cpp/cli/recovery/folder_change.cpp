@@ -4,7 +4,7 @@
 #include <string>
 #include <system_error>
 
-#include "client/files.hpp"
+#include "client/transport/files.hpp"
 #include "config/replace_file.hpp"
 #include "storage/posix_disk.hpp"
 

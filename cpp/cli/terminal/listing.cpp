@@ -3,7 +3,7 @@
 #include <iostream>
 #include <utility>
 
-#include "client/files.hpp"
+#include "client/transport/files.hpp"
 
 namespace paxledger::cli {
 namespace {

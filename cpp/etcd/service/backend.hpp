@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 #include "etcd/api/messages.hpp"
 #include "etcd/service/async.hpp"
 #include "etcd/service/memory.hpp"

@@ -1,6 +1,6 @@
 #include "etcd/service/feed.hpp"
 
-#include "client/watch.hpp"
+#include "client/coordination/watch.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <vector>
 
-#include "client/background.hpp"
+#include "client/transport/background.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::etcd {

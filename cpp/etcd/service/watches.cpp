@@ -3,7 +3,7 @@
 #include <deque>
 #include <map>
 
-#include "client/background.hpp"
+#include "client/transport/background.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "etcd/service/watcher.hpp"

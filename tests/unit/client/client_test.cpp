@@ -1,4 +1,4 @@
-#include "client/client.hpp"
+#include "client/transport/client.hpp"
 
 #include <gtest/gtest.h>
 

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/dispatcher.hpp"
+#include "client/transport/dispatcher.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::client {

@@ -1,5 +1,5 @@
 // What is said of a failure, and of who was asked.
-#include "client/dispatcher.hpp"
+#include "client/transport/dispatcher.hpp"
 
 #include <gtest/gtest.h>
 

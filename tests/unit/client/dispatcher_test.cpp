@@ -1,4 +1,4 @@
-#include "client/dispatcher.hpp"
+#include "client/transport/dispatcher.hpp"
 
 #include <gtest/gtest.h>
 

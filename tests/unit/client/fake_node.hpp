@@ -13,7 +13,7 @@
 #include <vector>
 #include <zmq.hpp>
 
-#include "client/cluster_tie.hpp"
+#include "client/transport/cluster_tie.hpp"
 #include "kv/command.hpp"
 #include "net/curve.hpp"
 #include "wire/client_codec.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/receipt.hpp"
+#include "client/proofs/receipt.hpp"
 #include "kv/proof.hpp"
 #include "ledger/merkle.hpp"
 #include "ledger/signed_note.hpp"

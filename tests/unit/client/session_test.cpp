@@ -1,4 +1,4 @@
-#include "client/session.hpp"
+#include "client/transport/session.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Verified reads, scans and receipts against a node that lies.
-#include "client/verifier.hpp"
+#include "client/proofs/verifier.hpp"
 
 #include <gmock/gmock.h>
 #include <unistd.h>
@@ -7,11 +7,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/byte_reader.hpp"
-#include "client/files.hpp"
-#include "client/receipt.hpp"
-#include "client/request.hpp"
-#include "client/scan.hpp"
-#include "client/signer_keys.hpp"
+#include "client/keys/scan.hpp"
+#include "client/proofs/receipt.hpp"
+#include "client/proofs/signer_keys.hpp"
+#include "client/transport/files.hpp"
+#include "client/transport/request.hpp"
 #include "fake_node.hpp"
 #include "kv/state_keys.hpp"
 #include "ledger/block.hpp"

@@ -1,0 +1,170 @@
+#include "client/coordination/watch.hpp"
+
+#include "base/prng.hpp"
+#include "client/keys/scan.hpp"
+#include "wire/unpack.hpp"
+
+namespace paxledger::client {
+namespace {
+
+constexpr std::size_t kWaitingBytesMax = std::size_t{1} << 20;
+constexpr std::size_t kWatchPageBytes = 256;  // beside its changes
+
+}  // namespace
+
+Duration poll_wait(const void* watch) {
+  return std::chrono::milliseconds(
+      Prng(Seed{reinterpret_cast<std::uintptr_t>(watch)}).between(10'000, 20'000));
+}
+
+void Watch::start(const Client::Callback& done) {
+  const auto held = background_->lock();
+  const auto fail = [self = shared_from_this(), done](const Error& error) {
+    self->end(error);
+    done({.code = error.code, .message = error.message});
+  };
+  const auto begin = [self = shared_from_this(), done](kv::ChangePage page) {
+    self->is_asking_ = false;
+    self->keep(std::move(page));
+    done({});
+  };
+  Client* const client = background_->client();
+  if (client == nullptr) return fail(client_was_closed());
+  if (query_.initial && query_.after) {
+    return fail({ErrorCode::bad_request,
+                 "a watch begins with the present keys or after a revision, not both"});
+  }
+  if (query_.initial) {
+    return scan(
+        *client, {.bounds = query_.range}, call_,
+        background_->locked([self = shared_from_this(), fail, begin](Result<Scanned> scanned) {
+          if (!scanned) return fail(scanned.error());
+          if (!self->error_) self->initial_ = scanned->pages;
+
+          begin({{}, {scanned->revision.next(), {}}});
+        }));
+  }
+  kv::ChangeQuery query{query_.range, {}, query_.previous};
+  if (query_.after) {
+    if (query_.after->value() >= wire::kPositionMax) {
+      return fail({ErrorCode::bad_request,
+                   "revision " + std::to_string(query_.after->value()) + " is in the future"});
+    }
+    query.from = {query_.after->next(), {}};
+    through_ = *query_.after;
+  }
+  client->changes(std::move(query), {}, call_,
+                  background_->locked([fail, begin](Result<wire::ChangesReply> reply) {
+                    reply ? begin(std::move(reply->page)) : fail(reply.error());
+                  }));
+}
+
+void Watch::ask() {
+  if (is_asking_ || error_ || bytes_ >= kWaitingBytesMax) return;
+  if (background_->client() == nullptr) return end(client_was_closed());
+  is_asking_ = true;
+  background_->client()->changes(
+      {query_.range, next_, query_.previous}, poll_wait(this),
+      {.endpoint = call_.endpoint, .tie = call_.tie},
+      background_->locked([weak = weak_from_this()](Result<wire::ChangesReply> reply) {
+        if (const auto self = weak.lock()) self->take(std::move(reply));
+      }));
+}
+
+void Watch::take(Result<wire::ChangesReply> reply) {
+  if (reply) {
+    is_asking_ = false;
+    doubts_since_.reset();
+    return keep(std::move(reply->page));
+  }
+  const Error& error = reply.error();
+  if (background_->client() == nullptr) return end(client_was_closed());
+  // A node that is restarting may have what the others lack.
+  if (error.code == ErrorCode::pruned || is_too_old(error)) {
+    doubts_since_ = doubts_since_.value_or(Clock::now());
+    if (Clock::now() - *doubts_since_ > background_->client()->options().deadline)
+      return end(error);
+  } else if (!is_passing(error.code)) {
+    return end(error);
+  }
+  background_->after(std::chrono::milliseconds(200), [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->is_asking_ = false;
+    self->ask();
+  });
+}
+
+void Watch::keep(kv::ChangePage page) {
+  if (error_) return;
+  next_ = std::move(page.next);
+  const Revision through(next_.revision.value() - 1);
+  if (!page.changes.empty()) {
+    bytes_ += kWatchPageBytes + page.changes.size();
+    // A slice would keep the whole packet alive.
+    pages_.push_back(
+        {SharedBytes::copy_of(page.changes.view()), false, !next_.key.empty(), through});
+    ask();
+    return waiters_.wake();
+  }
+  (pages_.empty() ? through_ : pages_.back().through) = through;
+  ask();
+}
+
+void Watch::end(const Error& error, bool drops_pages) {
+  const auto held = background_->lock();
+  if (!error_ || drops_pages) error_ = error;
+  if (drops_pages) {
+    pages_.clear();
+    initial_.reset();
+  }
+  waiters_.wake();
+}
+
+Result<std::optional<WatchPage>> Watch::pop_initial() {
+  const auto page = initial_->pop();
+  if (!page) return end(page.error(), true), page.error();
+  std::string changes;
+  for (const auto& [key, value, revision, created, version, lease] : page->items) {
+    kv::append_change(changes, {{key.view(), value.view(), created, revision, version, lease}});
+  }
+  const bool is_cut = !initial_->empty();
+  if (!is_cut) initial_.reset();
+  if (changes.empty()) return pop();
+  return std::optional(WatchPage{SharedBytes(std::move(changes)), true, is_cut, through_});
+}
+
+Result<std::optional<WatchPage>> Watch::pop() {
+  const auto held = background_->lock();
+  if (initial_) return pop_initial();
+  if (pages_.empty() && error_) return *error_;
+  if (pages_.empty()) return std::optional<WatchPage>();
+  WatchPage page = std::move(pages_.front());
+  pages_.pop_front();
+  bytes_ -= kWatchPageBytes + page.changes.size();
+  through_ = page.through;
+  ask();
+  return std::optional(std::move(page));
+}
+
+void Watch::when_ready(std::function<void()> ready) {
+  const auto held = background_->lock();
+  initial_ || !pages_.empty() || error_ ? ready() : waiters_.add(std::move(ready));
+}
+
+Result<std::optional<WatchPage>> Watch::wait(std::optional<Duration> timeout) {
+  const auto until = Clock::now() + timeout.value_or(Duration());
+  for (;;) {
+    if (auto page = pop(); !page || *page) return page;
+    const auto ready = as_future<bool>([this](auto done) { when_ready([done] { done(true); }); });
+    if (!timeout) ready.wait();
+    if (ready.wait_until(until) != std::future_status::ready) return pop();
+  }
+}
+
+std::optional<Revision> Watch::through() const {
+  const auto held = background_->lock();
+  return initial_ ? std::nullopt : std::optional(through_);
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,43 @@
+// Reads that need more than one request, or a transaction without writes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/transport/client.hpp"
+#include "kv/entry.hpp"
+
+namespace paxledger::client {
+
+// As Client::get(), with Outcome::created and version unless the node is too old to tell them.
+void read_entry(Client& client, std::string key, kv::Consistency mode, const CallOptions& call,
+                Client::Callback done);
+
+// The same at a revision or at a time, from the history. Errors: pruned; bad_request (the future).
+struct Moment {
+  std::optional<Revision> revision;
+  std::optional<Timestamp> time;  // without a revision
+};
+void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
+                   Client::Callback done);
+
+struct Entries {
+  Revision revision;  // of the state
+  Height height;
+  std::vector<std::optional<kv::ScanItem>> items;  // one for each key
+};
+// Any number of keys, of one state. The deadline is for each page.
+void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mode,
+              std::optional<Revision> revision, const CallOptions& call, Done<Entries> done);
+
+// Outcome::count is the number of keys.
+void count(Client& client, const kv::KeyRange& range, kv::Consistency mode,
+           std::optional<Revision> revision, const CallOptions& call, Client::Callback done);
+
+// The entries of a result (kv/transaction_results.hpp), as slices of the reply that it is part of.
+[[nodiscard]] std::vector<kv::ScanItem> items_of(std::string_view entries,
+                                                 const SharedBytes& reply);
+
+}  // namespace paxledger::client

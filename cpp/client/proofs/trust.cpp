@@ -1,0 +1,80 @@
+#include "client/proofs/trust.hpp"
+
+#include <utility>
+
+#include "base/text.hpp"
+#include "client/transport/files.hpp"
+
+namespace paxledger::client {
+namespace {
+
+constexpr std::string_view kTrustTitle = "paxledger/trust/";
+
+// The keys, and the signed note that may follow them, as they were before an editor saved them.
+Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesystem::path& file) {
+  const auto bytes = read_file(file);
+  if (!bytes) return bytes.error();
+  std::string keys;
+  std::string note;
+  bool has_signature = false;
+  for (const std::string& line : text_lines(*bytes)) {
+    if (line.starts_with('#')) continue;
+    if (keys.empty() && line.starts_with(kTrustTitle)) {
+      const std::string version = line.substr(kTrustTitle.size());
+      if (version == "1") continue;
+      return Error{ErrorCode::configuration,
+                   file.string() + " is a trust file of version " + printable(version) +
+                       ", and this program reads version 1; use the newer release that wrote it"};
+    }
+    const bool is_note = !note.empty() || (!keys.empty() && line.starts_with("paxledger/"));
+    if (is_note && line.starts_with("—") && !std::exchange(has_signature, true)) note += '\n';
+    (is_note ? note : keys) += line + '\n';
+  }
+  return std::pair(std::move(keys), std::move(note));
+}
+
+}  // namespace
+
+Result<Trust> read_trust(const std::filesystem::path& file) {
+  std::error_code error;
+  if (!std::filesystem::exists(file, error) && !error) return Trust{};
+  const auto parts = read_keys_and_note(file);
+  if (!parts) return parts.error();
+  auto keys = ledger::parse_cluster_keys(parts->first);
+  const auto checkpoint = ledger::parse_note(parts->second);
+  if (keys && checkpoint) return Trust{std::move(*keys), *checkpoint, parts->second};
+  return Error{
+      ErrorCode::configuration,
+      file.string() + " does not hold keys and a checkpoint; restore it, or move it aside"};
+}
+
+Result<void> write_trust(const std::filesystem::path& file, const Trust& trust) {
+  return write_atomically(file, ledger::to_text(*trust.keys) + "\n" + trust.note);
+}
+
+Result<void> replace_trusted_keys(const std::filesystem::path& file,
+                                  const ledger::ClusterKeys& keys) {
+  const auto held = lock_beside(file, std::chrono::seconds(10));
+  if (!held) return held.error();
+  const auto trust = read_trust(file);
+  if (!trust) return trust.error();
+  if (!trust->keys || trust->keys->cluster != keys.cluster) {
+    return Error{ErrorCode::configuration,
+                 file.string() +
+                     " has no keys of this cluster to replace; the first verified read "
+                     "with --keys stores them"};
+  }
+  return write_trust(file, {keys, trust->checkpoint, trust->note});
+}
+
+Result<ledger::ClusterKeys> read_keys(const std::filesystem::path& file) {
+  const auto parts = read_keys_and_note(file);
+  if (!parts) return parts.error();
+  auto keys = ledger::parse_cluster_keys(parts->first + parts->second);
+  if (keys) return keys;
+  return Error{ErrorCode::configuration,
+               file.string() + " is not what `paxledger member keys` prints" +
+                   (parts->first.starts_with("paxledger/") ? ": " + keys.error().message : "")};
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,353 @@
+#include "client/proofs/verifier.hpp"
+
+#include <utility>
+
+#include "client/proofs/signer_keys.hpp"
+#include "client/transport/files.hpp"
+#include "client/transport/request.hpp"
+
+namespace paxledger::client {
+namespace {
+
+constexpr Duration kLockRetry = std::chrono::milliseconds(1);
+
+Error refused_proof(const Client& client, std::size_t endpoint, const std::string& why) {
+  return {ErrorCode::unverified,
+          "refused the proof of " + client.options().endpoints[endpoint] + ": " + why};
+}
+
+// Callers would take these codes for a proven result, so never pass them on from a node.
+bool is_result(ErrorCode code) {
+  return code == ErrorCode::not_found || code == ErrorCode::compare_failed;
+}
+
+// Checks an answer against its own checkpoint, which it does not check.
+Result<Proven> read_proof(const Client& client, const kv::KeyRange& asked, const Outcome& answer) {
+  const auto refused = [&](const std::string& why) {
+    return refused_proof(client, answer.endpoint, why);
+  };
+  if (!answer.ok()) return is_result(answer.code) ? refused("it is missing") : answer.error();
+  const auto proof = kv::decode_proof(answer.value.view());
+  if (!proof) return refused(proof.error().message);
+  const auto checkpoint = ledger::parse_note(proof->note);
+  if (!checkpoint) return refused(checkpoint.error().message);
+  const kv::KeyRange& range = proof->range;
+  const bool is_whole = range.to == asked.to;
+  const bool is_part = range.to > range.from && asked.ends_after(range.to);
+  if (range.from != asked.from || !(is_whole || is_part)) return refused("it is for other keys");
+  const auto entries = kv::verify_range(proof->tree, checkpoint->state, range);
+  if (!entries) return refused(entries.error().message);
+  if (!is_whole && entries->empty()) return refused("it has no entry, but promises more");
+  Page page{.proof = answer.value};
+  page.items.reserve(entries->size());
+  for (const kv::Entry& entry : *entries) {
+    page.items.push_back({SharedBytes::copy_of(entry.key), SharedBytes::copy_of(entry.value),
+                          entry.revision, entry.created, entry.version, entry.lease});
+  }
+  return Proven{*checkpoint, proof->note,     proof->consistency,
+                range,       std::move(page), answer.endpoint};
+}
+
+}  // namespace
+
+Outcome outcome_of(const Result<Proven>& proven) {
+  if (!proven) return {.code = proven.error().code, .message = proven.error().message};
+  const Height height = proven->checkpoint.height;
+  if (proven->page.items.empty()) return {.code = ErrorCode::not_found, .height = height};
+  const kv::ScanItem& item = proven->page.items.front();
+  return {.revision = item.revision,
+          .height = height,
+          .value = item.value,
+          .created = item.created,
+          .version = item.version,
+          .lease = item.lease};
+}
+
+struct Verifier::Call {
+  kv::KeyRange range;
+  Budget budget;
+  Done<Proven> done;
+  std::uint64_t number = 0;  // lower is older
+  Trust known;               // when it last asked
+  bool has_learned_keys = false;
+};
+
+Verifier::Verifier(Client& client, std::optional<ledger::ClusterKeys> keys,
+                   std::filesystem::path file)
+    : client_(client),
+      keys_given_(keys.has_value()),
+      file_(std::move(file)),
+      published_{.keys = keys},
+      trust_{.keys = std::move(keys)} {}
+
+Trust Verifier::trust() const {
+  const std::lock_guard lock(published_mutex_);
+  return published_;
+}
+
+void Verifier::publish() {
+  const std::lock_guard lock(published_mutex_);
+  published_ = trust_;
+}
+
+void Verifier::run(std::function<void()> step) {
+  if (file_.empty()) return step();
+  client_.on_file_thread(std::move(step));
+}
+
+Result<Height> Verifier::remembered_height() {
+  const std::lock_guard lock(mutex_);
+  if (auto loaded = reload(); !loaded) return loaded.error();
+  return trust_.checkpoint.height;
+}
+
+void Verifier::get(std::string_view key, const CallOptions& call, Done<Proven> done) {
+  if (const auto fits = check_sizes(key, {}); !fits) return done(fits.error());
+  prove(kv::KeyRange::of_key(key), call, std::move(done));
+}
+
+Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
+  return as_future<Result<Proven>>([&](auto done) { get(key, call, std::move(done)); }).get();
+}
+
+void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {
+  const auto begun = std::make_shared<Call>(Call{.range = std::move(range),
+                                                 .budget = Budget(client_.options(), call),
+                                                 .done = std::move(done),
+                                                 .number = ++calls_});
+  run([self = shared_from_this(), begun] { self->ask(begun); });
+}
+
+void Verifier::prove_at(Height height, const std::string& note, const kv::KeyRange& range,
+                        const CallOptions& call, Done<Proven> done) {
+  client_.prove(
+      {.from = SharedBytes(range.from), .to = SharedBytes(range.to), .at = height}, call,
+      [&client = client_, note, range, done = std::move(done)](const Outcome& answer) {
+        auto proven = read_proof(client, range, answer);
+        if (!proven || proven->note == note) return done(std::move(proven));
+        done(refused_proof(client, answer.endpoint, "its pages are of different checkpoints"));
+      });
+}
+
+void Verifier::ask(const CallPointer& call) {
+  std::unique_lock lock(mutex_);
+  const auto loaded = reload();
+  call->known = trust_;
+  lock.unlock();
+  if (!loaded) return finish(call, loaded.error());
+  if (!call->known.keys) return learn_keys(call);
+  client_.prove({.from = SharedBytes(call->range.from),
+                 .to = SharedBytes(call->range.to),
+                 .known = call->known.checkpoint.height},
+                call->budget.left(), [self = shared_from_this(), call](const Outcome& answer) {
+                  self->run([self, call, answer] { self->answered(call, answer); });
+                });
+}
+
+void Verifier::learn_keys(const CallPointer& call) {
+  {
+    const std::lock_guard lock(mutex_);
+    learning_.push_back(call);
+    if (learning_.size() > 1) return;
+  }
+  fetch_keys(client_, call->budget.left(),
+             [self = shared_from_this()](const Result<ledger::ClusterKeys>& keys) {
+               self->run([self, keys] { self->keys_fetched(keys); });
+             });
+}
+
+void Verifier::keys_fetched(Result<ledger::ClusterKeys> keys) {
+  if (!keys && is_result(keys.error().code)) {
+    keys = Error{ErrorCode::unverified, "a node refused to name the keys of the voters"};
+  }
+  std::unique_lock lock(mutex_);
+  if (keys && !trust_.keys) trust_.keys = *keys;
+  if (keys) fill_missing_keys(*trust_.keys, *keys);
+  publish();
+  const auto calls = std::exchange(learning_, {});
+  lock.unlock();
+  for (const CallPointer& each : calls) {
+    each->has_learned_keys = keys.ok();
+    if (keys || (each != calls.front() && each->budget.left().deadline > Duration::zero())) {
+      ask(each);
+    } else {
+      finish(each, keys.error());
+    }
+  }
+}
+
+void Verifier::answered(const CallPointer& call, const Outcome& answer) {
+  if (answer.code == ErrorCode::pruned && !call->known.note.empty()) {
+    return finish(call, Error{ErrorCode::pruned,
+                              client_.options().endpoints[answer.endpoint] +
+                                  " says that the remembered checkpoint, at height " +
+                                  std::to_string(call->known.checkpoint.height.value()) +
+                                  ", is too old to prove that the history continues it. "
+                                  "If the other nodes say so too, and you trust them, " +
+                                  how_to_forget() +
+                                  ". Keep that checkpoint, since a forger could say the same: "
+                                  "`python3 -m paxledger.audit DATA_DIR --checkpoint FILE` checks "
+                                  "that the blocks of a node continue it"});
+  }
+  auto proven = read_proof(client_, call->range, answer);
+  if (!proven) return finish(call, proven.error());
+  if (file_.empty()) {
+    const auto verdict = judge(*call, *proven, {});
+    return proceed({call, std::move(*proven)}, verdict);
+  }
+  awaiting_lock_.push_back({call, std::move(*proven)});
+  if (awaiting_lock_.size() == 1) await_lock();
+}
+
+// Tries the lock once for all calls that need it, and again later while some have time left.
+void Verifier::await_lock() {
+  std::vector<std::pair<Answered, Result<Verdict>>> judged;
+  {
+    const auto held = lock_beside(file_, Duration::zero());
+    const Result<void> writable = held ? Result<void>() : held.error();
+    const bool is_taken = !held && held.error().code == ErrorCode::timeout;
+    for (Answered& each : std::exchange(awaiting_lock_, {})) {
+      if (is_taken && client_.is_closing()) {
+        judged.emplace_back(std::move(each),
+                            Error{ErrorCode::shutting_down, "the client was closed"});
+      } else if (is_taken && each.call->budget.left().deadline > Duration::zero()) {
+        awaiting_lock_.push_back(std::move(each));
+      } else {
+        auto verdict = judge(*each.call, each.proven, writable);
+        judged.emplace_back(std::move(each), std::move(verdict));
+      }
+    }
+  }
+  if (!awaiting_lock_.empty()) {
+    client_.on_file_thread([self = shared_from_this()] { self->await_lock(); }, kLockRetry);
+  }
+  for (auto& [each, verdict] : judged) proceed(std::move(each), verdict);
+}
+
+void Verifier::proceed(Answered answered, const Result<Verdict>& verdict) {
+  if (!verdict) return finish(answered.call, verdict.error());
+  if (*verdict == Verdict::ask_again) return ask(answered.call);
+  if (*verdict == Verdict::learn_keys) return learn_keys(answered.call);
+  finish(answered.call, std::move(answered.proven));
+}
+
+Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven,
+                                          const Result<void>& writable) {
+  const std::lock_guard lock(mutex_);
+  const ClusterId cluster = proven.checkpoint.cluster;
+  if (cluster != trust_.keys->cluster || cluster != client_.options().cluster.value_or(cluster)) {
+    return refused_proof(
+        client_, proven.endpoint,
+        "it is from another cluster than the keys. If the cluster was created anew or restored, " +
+            (keys_given_ ? "get its keys with `paxledger member keys`" : how_to_forget()));
+  }
+  if (proven.note != signed_note_) {
+    if (const auto valid = ledger::verify_note(proven.note, *trust_.keys); !valid) {
+      const bool may_learn = !keys_given_ && !call.has_learned_keys;
+      if (may_learn && !missing_keys(*trust_.keys).empty()) return Verdict::learn_keys;
+      return refused_proof(client_, proven.endpoint,
+                           valid.error().message +
+                               ". If nodes or their keys were changed on purpose, run `paxledger "
+                               "member keys > new.pub` on a machine of the cluster, and pass that "
+                               "file as the keys, or to `paxledger member trust`. If the cluster "
+                               "was created anew, " +
+                               how_to_forget());
+    }
+    signed_note_ = proven.note;
+  }
+  const Trust& known = call.known;
+  if (!known.note.empty() && known.checkpoint != proven.checkpoint &&
+      !ledger::verify_extends(known.checkpoint, proven.checkpoint, proven.consistency)) {
+    return conflict(known, proven);
+  }
+  return remember(call, proven, writable);
+}
+
+Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& proven,
+                                             const Result<void>& writable) {
+  if (!writable && !tolerates(writable.error())) return writable.error();
+  if (auto loaded = reload(); !loaded) return loaded.error();
+  if (signed_note_.empty()) return Verdict::ask_again;  // the file has other keys now
+  // Nothing shows whether given keys are newer than the stored ones: a thief can sign with old
+  // keys.
+  const auto keys = keys_given_ && stored_keys_ ? stored_keys_ : trust_.keys;
+  if (proven.checkpoint != trust_.checkpoint) {
+    if (proven.checkpoint == call.known.checkpoint) return Verdict::accepted;
+    // Another call has brought a checkpoint meanwhile, and nothing links the two. The oldest call
+    // that has to ask again goes first; else a stream of others could overtake it for ever.
+    const bool is_overtaken = trust_.checkpoint != call.known.checkpoint;
+    if (is_overtaken || (!repeating_.empty() && *repeating_.begin() < call.number)) {
+      repeating_.insert(call.number);
+      return Verdict::ask_again;
+    }
+  } else if (file_.empty() || keys == stored_keys_) {
+    return Verdict::accepted;
+  }
+  if (!file_.empty() && writable) {
+    const auto written = write_trust(file_, {keys, proven.checkpoint, proven.note});
+    if (!written && !tolerates(written.error())) return written.error();
+    if (written) stored_keys_ = keys;
+  }
+  trust_.checkpoint = proven.checkpoint;
+  trust_.note = proven.note;
+  publish();
+  return Verdict::accepted;
+}
+
+bool Verifier::tolerates(const Error& error) {
+  if (!warn_ || error.code != ErrorCode::io) return false;
+  if (!std::exchange(has_warned_, true)) warn_(error);
+  return true;
+}
+
+void Verifier::finish(const CallPointer& call, Result<Proven> result) {
+  {
+    const std::lock_guard lock(mutex_);
+    repeating_.erase(call->number);
+  }
+  call->done(std::move(result));
+}
+
+// Takes what other processes have remembered.
+Result<void> Verifier::reload() {
+  if (file_.empty()) return {};
+  auto stored = read_trust(file_);
+  if (!stored) return stored.error();
+  if (trust_.keys && stored->keys && trust_.keys->cluster != stored->keys->cluster) {
+    return Error{ErrorCode::unverified,
+                 "the remembered checkpoint is from another cluster than the keys. If the cluster "
+                 "was created anew or restored, " +
+                     how_to_forget()};
+  }
+  if (!keys_given_ && stored->keys && stored->keys != stored_keys_) {
+    trust_.keys = stored->keys;
+    signed_note_.clear();
+  }
+  stored_keys_ = stored->keys;
+  if (stored->checkpoint.height > trust_.checkpoint.height) {
+    trust_.checkpoint = stored->checkpoint;
+    trust_.note = std::move(stored->note);
+  }
+  publish();
+  return {};
+}
+
+// python/paxledger/errors.py finds the two notes by their headings.
+Error Verifier::conflict(const Trust& known, const Proven& proven) const {
+  const Height before = known.checkpoint.height;
+  const Height now = proven.checkpoint.height;
+  return refused_proof(
+      client_, proven.endpoint,
+      "its checkpoint at height " + std::to_string(now.value()) +
+          " does not continue the remembered one at height " + std::to_string(before.value()) +
+          ". The history was " + (now < before ? "rolled back" : "rewritten or forked") +
+          ", or this node lies. Keep the two signed checkpoints below as evidence. If the cluster "
+          "was created anew on purpose, " +
+          how_to_forget() + ".\n\nRemembered:\n" + known.note + "\nReceived:\n" + proven.note);
+}
+
+std::string Verifier::how_to_forget() const {
+  return file_.empty() ? "use a new client" : "move " + file_.string() + " aside and start again";
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,126 @@
+// Verified reads: asks for proofs, and trusts nothing in an answer that it has not checked.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/keys/spool.hpp"
+#include "client/proofs/trust.hpp"
+#include "client/transport/client.hpp"
+#include "kv/proof.hpp"
+#include "ledger/signed_note.hpp"
+
+namespace paxledger::client {
+
+// All entries of a range at a checkpoint.
+struct Proven {
+  ledger::Checkpoint checkpoint;
+  std::string note;          // the checkpoint with its signatures
+  std::string consistency;   // hashes that link it to the one known before
+  kv::KeyRange range;        // ends before the range that was asked for if there is more
+  Page page;                 // with its proof
+  std::size_t endpoint = 0;  // that answered
+};
+
+// The result of Verifier::get() as that of Client::get().
+[[nodiscard]] Outcome outcome_of(const Result<Proven>& proven);
+
+// Create it with std::make_shared. Any number of threads may use it at once; callbacks run as those
+// of the client do. The file is used on the client's file thread only, and no thread waits for its
+// lock.
+//
+// Invariants:
+//  1. A majority of the keys has signed every checkpoint that it accepts.
+//  2. Each one is proven to extend the one that was accepted before, also by another process with
+//     the same file.
+//  3. A key that it knows is never replaced by one that a node names.
+//  4. Given keys never replace those in the file; only replace_trusted_keys() does.
+class Verifier : public std::enable_shared_from_this<Verifier> {
+ public:
+  // Without `keys` it takes those of `file`, or else asks the nodes on first use. With a `file` it
+  // remembers the keys and the newest checkpoint there. Calls need the client to exist.
+  explicit Verifier(Client& client, std::optional<ledger::ClusterKeys> keys = std::nullopt,
+                    std::filesystem::path file = {});
+
+  // Call it before the first read. If the file cannot be written (a full or read-only disk), reads
+  // are still checked against it, the checkpoint is kept in memory, and `warn` is called once.
+  void tolerate_unwritable_file(std::function<void(const Error&)> warn) { warn_ = std::move(warn); }
+
+  // The first page of a range, at a checkpoint that has every write acknowledged before.
+  // Errors: unverified; pruned (the remembered checkpoint is too old); io; those of the call.
+  void prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done);
+  // Another page at a checkpoint that prove() gave. Errors: unverified; pruned (the state is gone);
+  // those of the call.
+  void prove_at(Height height, const std::string& note, const kv::KeyRange& range,
+                const CallOptions& call, Done<Proven> done);
+  // One key: the page has one item, or none if the key does not exist.
+  void get(std::string_view key, const CallOptions& call, Done<Proven> done);
+  [[nodiscard]] Result<Proven> get(std::string_view key, const CallOptions& call = {});
+
+  // The keys and the newest checkpoint, as of the last call. Waits for no file.
+  [[nodiscard]] Trust trust() const;
+  // The height of the newest checkpoint, including that of the file; 0 before the first. Reads
+  // the file, so call it on the file thread.
+  [[nodiscard]] Result<Height> remembered_height();
+  [[nodiscard]] Client& client() const { return client_; }
+
+ private:
+  struct Call;
+  using CallPointer = std::shared_ptr<Call>;
+  enum class Verdict : std::uint8_t { accepted, ask_again, learn_keys };
+
+  struct Answered {
+    CallPointer call;
+    Proven proven;
+  };
+
+  // On the file thread if there is a file, else at once.
+  void run(std::function<void()> step);
+  void ask(const CallPointer& call);
+  void learn_keys(const CallPointer& call);
+  void answered(const CallPointer& call, const Outcome& answer);
+  void keys_fetched(Result<ledger::ClusterKeys> keys);
+  void await_lock();
+  void proceed(Answered answered, const Result<Verdict>& verdict);
+  void finish(const CallPointer& call, Result<Proven> result);
+  [[nodiscard]] Result<Verdict> judge(const Call& call, const Proven& proven,
+                                      const Result<void>& writable);
+  // These need the mutex.
+  [[nodiscard]] Result<Verdict> remember(const Call& call, const Proven& proven,
+                                         const Result<void>& writable);
+  [[nodiscard]] Result<void> reload();
+  [[nodiscard]] bool tolerates(const Error& error);
+  void publish();
+
+  [[nodiscard]] Error conflict(const Trust& known, const Proven& proven) const;
+  [[nodiscard]] std::string how_to_forget() const;
+
+  Client& client_;
+  const bool keys_given_;
+  const std::filesystem::path file_;
+  std::atomic<std::uint64_t> calls_ = 0;
+
+  std::function<void(const Error&)> warn_;
+  std::vector<Answered> awaiting_lock_;  // the file thread's
+
+  mutable std::mutex published_mutex_;  // never held for long
+  Trust published_;                     // a copy of trust_
+
+  std::mutex mutex_;  // guards what follows; held while the file is read or written
+  bool has_warned_ = false;
+  Trust trust_;
+  std::string signed_note_;  // the last one whose signatures were found valid
+  std::optional<ledger::ClusterKeys> stored_keys_;  // those last seen in the file
+  std::set<std::uint64_t> repeating_;               // the numbers of calls that had to ask again
+  std::vector<CallPointer> learning_;               // calls that wait for the keys
+};
+
+}  // namespace paxledger::client

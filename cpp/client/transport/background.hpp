@@ -1,0 +1,69 @@
+// What watches, leases and recipes share. They outlive a call, and may outlive their client.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "client/coordination/renewals.hpp"
+#include "client/transport/client.hpp"
+#include "client/transport/file_thread.hpp"
+
+namespace paxledger::client {
+
+// One mutex guards all of them. Their callbacks run under it, on any thread, and must return soon.
+class Background : public std::enable_shared_from_this<Background> {
+ public:
+  explicit Background(Client& client) : client_(&client) {}
+
+  [[nodiscard]] std::unique_lock<std::recursive_mutex> lock() { return std::unique_lock(mutex_); }
+
+  // These four under the lock.
+  // Null once the client closes.
+  [[nodiscard]] Client* client() const { return client_; }
+  [[nodiscard]] Renewals& renewals() { return renewals_; }
+  // Runs the task under the lock: after the delay, or when the client has closed.
+  // Precondition: client() is not null.
+  void after(Duration delay, std::function<void()> task);
+  // A callback for the client, which takes the lock first.
+  template <class Callback>
+  auto locked(Callback callback) {
+    return [self = shared_from_this(), callback = std::move(callback)](auto result) {
+      const auto held = self->lock();
+      callback(std::move(result));
+    };
+  }
+
+  // Returns the leases that the client should revoke on its way out. Idempotent.
+  std::vector<LeaseId> begin_close();
+  void stop();
+
+ private:
+  std::recursive_mutex mutex_;
+  Client* client_;
+  Renewals renewals_{*this};
+  std::unique_ptr<FileThread> timers_;  // a thread of their own, which no file can hold up
+};
+
+[[nodiscard]] inline Error client_was_closed() {
+  return {ErrorCode::shutting_down, "the client was closed"};
+}
+
+// Whether a request that failed so may succeed later.
+[[nodiscard]] constexpr bool is_passing(ErrorCode code) {
+  return is_refusal(code) || code == ErrorCode::timeout || code == ErrorCode::io;
+}
+
+// Callbacks that wait for one thing. A caller that gave up leaves its callback here, so beyond a
+// few the oldest is called early. Callers must look again.
+class Waiters {
+ public:
+  void add(std::function<void()> waiter);
+  void wake();
+
+ private:
+  std::vector<std::function<void()>> waiters_;
+};
+
+}  // namespace paxledger::client

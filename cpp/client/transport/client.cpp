@@ -1,0 +1,346 @@
+#include "client/transport/client.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "client/transport/background.hpp"
+#include "client/transport/file_thread.hpp"
+#include "client/transport/io_loop.hpp"
+#include "client/transport/request.hpp"
+#include "kv/command.hpp"
+#include "wire/client_codec.hpp"
+
+namespace paxledger::client {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::uint32_t kChainBytesMax = std::uint32_t{1} << 20;
+constexpr std::string_view kWrongReply = "the node gave an answer of a wrong kind";
+
+// What is wrong with an endpoint; empty: nothing. Whether the host exists is not looked up.
+std::string fault_of(std::string_view endpoint) {
+  const auto address = net::parse_endpoint(endpoint);
+  if (!address) return address.error().message;
+  return address->port == 0 ? "its port is not a number from 1 to 65535" : "";
+}
+
+Result<void> check(const Options& options) {
+  const auto refused = [](std::string message) {
+    return Error{ErrorCode::bad_request, std::move(message)};
+  };
+  if (options.endpoints.empty()) return refused("at least one endpoint is needed");
+  if (options.endpoints.size() > kEndpointsMax) {
+    return refused("at most " + std::to_string(kEndpointsMax) + " endpoints are taken");
+  }
+  for (const std::string& endpoint : options.endpoints) {
+    const std::string wrong = fault_of(endpoint);
+    if (!wrong.empty()) {
+      return refused("'" + printable(endpoint) + "' is not a valid endpoint: " + wrong +
+                     "; expected one like tcp://127.0.0.1:7101");
+    }
+    if (!options.secret_key.empty() && !options.server_keys.contains(endpoint)) {
+      return refused("the public key of the node at " + endpoint + " is missing");
+    }
+  }
+  if (options.deadline <= Duration::zero() || options.attempt_timeout <= Duration::zero()) {
+    return refused("deadline and attempt timeout must be positive");
+  }
+  if (options.session_ttl < milliseconds(kv::kSessionMillisecondsMin) ||
+      options.session_ttl > milliseconds(kv::kSessionMillisecondsMax)) {
+    return refused("a session lives for 1 s to 24 h");
+  }
+  if (options.outstanding_max == 0) return refused("at least one call must be allowed at once");
+  return {};
+}
+
+// Turns the end of a request into the outcome of a call.
+std::function<void(Ended)> to_outcome(Client::Callback done) {
+  return [done = std::move(done)](Ended ended) {
+    auto* value = std::get_if<wire::ValueReply>(&ended.reply);
+    if (value == nullptr) {
+      return done({.code = ErrorCode::bad_request, .message = std::string(kWrongReply)});
+    }
+    done({value->code, value->revision, value->height, std::move(value->value),
+          std::move(value->message), value->leader, ended.outcome_unknown, ended.endpoint});
+  };
+}
+
+// The error of a reply that should have been a page.
+Error page_error(const wire::ClientReply& reply) {
+  const auto* value = std::get_if<wire::ValueReply>(&reply);
+  if (value == nullptr || value->code == ErrorCode::ok) {
+    return {ErrorCode::bad_request, std::string(kWrongReply)};
+  }
+  return {value->code,
+          value->message.empty() ? std::string(to_string(value->code)) : value->message};
+}
+
+}  // namespace
+
+Result<void> check_sizes(std::string_view key, std::string_view value) {
+  if (key.empty()) return Error{ErrorCode::bad_request, "invalid key: must not be empty"};
+  if (key.size() > kv::kKeyBytesMax) {
+    return Error{ErrorCode::too_large,
+                 "invalid key: " + std::to_string(key.size()) + " bytes; at most 4096 are allowed"};
+  }
+  if (value.size() > kv::kValueBytesMax) {
+    return Error{ErrorCode::too_large, "invalid value: " + std::to_string(value.size()) +
+                                           " bytes; at most " + std::to_string(kv::kValueBytesMax) +
+                                           " are allowed"};
+  }
+  return {};
+}
+
+bool is_too_old(const Error& error) {
+  return error.code == ErrorCode::bad_request && error.message.starts_with(kTooOld);
+}
+
+std::uint64_t protocol_version() {
+  return wire::kClientProtocolVersion;
+}
+
+Result<std::unique_ptr<Client>> Client::connect(Options options) {
+  if (const auto checked = check(options); !checked) return checked.error();
+  auto loop = IoLoop::start(options);
+  if (!loop) return loop.error();
+  return std::unique_ptr<Client>(new Client(std::move(options), std::move(*loop)));
+}
+
+Client::Client(Options options, std::unique_ptr<IoLoop> loop)
+    : options_(std::move(options)),
+      loop_(std::move(loop)),
+      files_(std::make_unique<FileThread>()),
+      background_(std::make_shared<Background>(*this)) {}
+
+Client::~Client() {
+  close();
+}
+
+void Client::close() {
+  begin_close();
+  loop_->close();
+  files_->stop();
+  background_->stop();
+}
+
+void Client::begin_close(bool abandon_session) {
+  is_closing_ = true;
+  loop_->begin_close(abandon_session, background_->begin_close());
+}
+
+void Client::on_file_thread(std::function<void()> task, Duration delay) {
+  files_->post(std::move(task), delay);
+}
+
+bool Client::wait_closed(std::chrono::steady_clock::time_point until) {
+  return loop_->wait_closed(until);
+}
+
+const Counters& Client::counters() const {
+  return loop_->counters();
+}
+
+void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done) {
+  Result<void> fits;
+  if (const auto* const transaction = std::get_if<kv::Transaction>(&operation)) {
+    fits = transaction->check();
+  } else if (const auto* const grant = std::get_if<kv::GrantLease>(&operation)) {
+    fits = grant->check();
+  } else {
+    kv::for_each_access(operation, [&fits](const kv::KeyAccess& access) {
+      if (fits) fits = check_sizes(access.key, access.value);
+    });
+  }
+  if (!fits) return done({.code = fits.error().code, .message = fits.error().message});
+  loop_->submit(Write(operation), call, to_outcome(std::move(done)));
+}
+
+void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& call,
+                 Callback done) {
+  if (mode == kv::Consistency::ledger) {
+    return execute(kv::Read{key}, call, std::move(done));
+  }
+  if (const auto fits = check_sizes(key, {}); !fits) {
+    return done({.code = fits.error().code, .message = fits.error().message});
+  }
+  wire::GetRequest request;
+  request.consistency = mode;
+  request.key = SharedBytes::copy_of(key);
+  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+}
+
+void Client::commit(std::string_view transaction, const CallOptions& call, Callback done) {
+  const kv::Transaction operation{transaction};
+  if (const auto checked = operation.check(); !checked) {
+    return done({.code = checked.error().code,
+                 .message = checked.error().message + "; nothing was written"});
+  }
+  if (kv::only_reads(operation)) {
+    return view({.transaction = SharedBytes::copy_of(transaction)}, call, std::move(done));
+  }
+  loop_->submit(Write(operation), call, to_outcome(std::move(done)));
+}
+
+void Client::view(wire::ViewRequest request, const CallOptions& call, Callback done) {
+  auto checked = kv::check_transaction(request.transaction.view());
+  if (request.consistency == kv::Consistency::ledger) {
+    checked = Error{ErrorCode::bad_request, "a read of several keys is linearizable or local"};
+  }
+  if (!checked) return done({.code = checked.error().code, .message = checked.error().message});
+  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+}
+
+void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done) {
+  const Revision named = std::max(query.after, query.from ? query.from->revision : Revision(0));
+  if (named.value() > wire::kPositionMax) {
+    return done(Error{ErrorCode::bad_request,
+                      "revision " + std::to_string(named.value()) + " is in the future"});
+  }
+  if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
+    return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
+  }
+  loop_->submit(wire::HistoryRequest{.query = std::move(query)}, call,
+                [done = std::move(done)](Ended ended) {
+                  auto* page = std::get_if<wire::HistoryReply>(&ended.reply);
+                  page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
+                });
+}
+
+void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
+                     Done<wire::ChangesReply> done) {
+  if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
+    return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
+  }
+  const auto wait_ms = std::chrono::ceil<milliseconds>(std::max(wait, Duration::zero()));
+  loop_->submit(wire::WatchRequest{.query = std::move(query),
+                                   .wait_ms = static_cast<std::uint32_t>(wait_ms.count())},
+                {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie},
+                [done = std::move(done)](Ended ended) {
+                  auto* page = std::get_if<wire::ChangesReply>(&ended.reply);
+                  page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
+                });
+}
+
+void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
+  execute(kv::RenewLeases(kv::encode_lease_ids({&lease, 1})), call,
+          [lease, done = std::move(done)](Outcome outcome) {
+            const Error error = kv::unknown_lease(lease);
+            done(outcome.ok() && !outcome.value.empty()
+                     ? Outcome{.code = error.code, .message = error.message}
+                     : std::move(outcome));
+          });
+}
+
+void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
+                    Done<kv::LeasePage> done) {
+  loop_->submit(wire::LeasesRequest{.query = query}, call,
+                to_outcome([done = std::move(done)](const Outcome& outcome) {
+                  auto page =
+                      outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error();
+                  if (page) page->revision = outcome.revision;
+                  done(std::move(page));
+                }));
+}
+
+void Client::prefer(std::size_t endpoint) {
+  loop_->prefer(endpoint);
+}
+
+void Client::catch_up(const CallOptions& call, Callback done) {
+  // Hardly a key that has a value.
+  get(std::string_view("\0", 1), kv::Consistency::linearizable, call,
+      [done = std::move(done)](Outcome outcome) {
+        if (outcome.code == ErrorCode::not_found) outcome.code = ErrorCode::ok;
+        done(std::move(outcome));
+      });
+}
+
+void Client::scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done) {
+  if (request.prefix.size() > kv::kKeyBytesMax || request.after.size() > kv::kKeyBytesMax) {
+    return done(Error{ErrorCode::too_large, "the prefix is longer than any key"}, 0);
+  }
+  loop_->submit(std::move(request), call, [done = std::move(done)](Ended ended) {
+    auto* page = std::get_if<wire::ScanReply>(&ended.reply);
+    if (page == nullptr) return done(page_error(ended.reply), ended.endpoint);
+    if (page->more && page->items.empty()) {
+      return done(Error{ErrorCode::bad_request, "the node gave an empty page and promised more"},
+                  ended.endpoint);
+    }
+    done(std::move(*page), ended.endpoint);
+  });
+}
+
+void Client::prove(wire::ProveRequest request, const CallOptions& call, Callback done) {
+  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+}
+
+void Client::chain(Height first, const CallOptions& call, ChainCallback done) {
+  wire::ChainRequest request;
+  request.first = first;
+  request.bytes_max = kChainBytesMax;
+  request.with_outcomes = true;
+  loop_->submit(request, call, [done = std::move(done)](Ended ended) {
+    auto* page = std::get_if<wire::ChainReply>(&ended.reply);
+    if (page == nullptr) return done(page_error(ended.reply));
+    done(std::move(*page));
+  });
+}
+
+void Client::admin(std::string_view action, std::string_view argument, const CallOptions& call,
+                   Callback done) {
+  if (action.empty() || action.size() > wire::kAdminActionBytesMax ||
+      argument.size() > wire::kAdminArgumentBytesMax) {
+    return done({.code = ErrorCode::bad_request,
+                 .message = "the action is empty, or it or its argument is too long"});
+  }
+  wire::AdminRequest request;
+  request.action = action;
+  request.argument = argument;
+  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+}
+
+std::future<Outcome> Client::execute(const kv::Operation& operation, const CallOptions& call) {
+  return as_future<Outcome>([&](Callback done) { execute(operation, call, std::move(done)); });
+}
+
+std::future<Outcome> Client::commit(std::string_view transaction, const CallOptions& call) {
+  return as_future<Outcome>([&](Callback done) { commit(transaction, call, std::move(done)); });
+}
+
+std::future<Result<wire::HistoryReply>> Client::history(kv::PastQuery query,
+                                                        const CallOptions& call) {
+  return as_future<Result<wire::HistoryReply>>(
+      [&](auto done) { history(std::move(query), call, std::move(done)); });
+}
+
+std::future<Outcome> Client::get(std::string_view key, kv::Consistency mode,
+                                 const CallOptions& call) {
+  return as_future<Outcome>([&](Callback done) { get(key, mode, call, std::move(done)); });
+}
+
+std::future<Result<wire::ScanReply>> Client::scan(std::string_view prefix, std::string_view after,
+                                                  kv::Consistency mode, const CallOptions& call) {
+  return as_future<Result<wire::ScanReply>>([&](const auto& done) {
+    if (mode == kv::Consistency::ledger) {
+      return done(Error{ErrorCode::bad_request, "a scan is linearizable or local"});
+    }
+    scan({.consistency = mode,
+          .prefix = SharedBytes::copy_of(prefix),
+          .after = SharedBytes::copy_of(after)},
+         call, [done](Result<wire::ScanReply> page, std::size_t) { done(std::move(page)); });
+  });
+}
+
+std::future<Result<wire::ChainReply>> Client::chain(Height first, const CallOptions& call) {
+  return as_future<Result<wire::ChainReply>>(
+      [&](ChainCallback done) { chain(first, call, std::move(done)); });
+}
+
+std::future<Outcome> Client::admin(std::string_view action, std::string_view argument,
+                                   const CallOptions& call) {
+  return as_future<Outcome>([&](Callback done) { admin(action, argument, call, std::move(done)); });
+}
+
+}  // namespace paxledger::client

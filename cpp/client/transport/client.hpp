@@ -1,0 +1,241 @@
+// The client of a Paxledger cluster.
+//
+// Each call goes to one node. If that node does not answer, or refuses without effect, the client
+// tries the next one until the deadline. Every attempt of a write has the same session and
+// sequence, so it is applied at most once.
+//
+// Threads: any number of threads may use a Client at once. Its I/O thread serves the connections
+// and runs the callbacks; calls that use files continue, and call back, on its file thread. A
+// callback must return soon, may make further asynchronous calls, and must not make a blocking call
+// on, close or destroy the same Client.
+//
+// Deadlines: each call ends within its deadline, counted from the call, plus at most 20 ms.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "client/transport/cluster_tie.hpp"
+#include "kv/command.hpp"
+#include "kv/consistency.hpp"
+#include "wire/client_messages.hpp"
+
+namespace paxledger::client {
+
+class Background;
+class FileThread;
+class IoLoop;
+
+inline constexpr std::size_t kEndpointsMax = 64;
+
+// The version of the client protocol that is spoken (docs/reference/client-protocol.md).
+[[nodiscard]] std::uint64_t protocol_version();
+
+struct Options {
+  // Where the nodes listen for clients, e.g. "tcp://db1:7101" or "tcp://[::1]:7101". The first is
+  // asked first.
+  std::vector<std::string> endpoints;
+  // For a cluster with keys: the caller's secret key, and the public key of the node at each
+  // endpoint.
+  std::string secret_key;
+  std::map<std::string, std::string> server_keys;
+  // If set, nodes of another cluster refuse.
+  std::optional<ClusterId> cluster;
+  // Its name, for messages.
+  std::string cluster_name;
+  // The deadline of calls that name none.
+  Duration deadline = std::chrono::seconds(5);
+  // After this time without any reply from a node, its requests go to the next one. If the node
+  // answers other requests, it gets four times as long. Both times double after each round in which
+  // no node answered. Large requests and replies get more time while the node shows that it lives.
+  Duration attempt_timeout = std::chrono::milliseconds(500);
+  // The session expires when the cluster has heard nothing of it for so long. Between
+  // kv::kSessionMillisecondsMin and kv::kSessionMillisecondsMax.
+  Duration session_ttl = std::chrono::minutes(2);
+  // Calls under way at once; one more is `overloaded`.
+  std::size_t outstanding_max = 4096;
+};
+
+struct CallOptions {
+  std::optional<Duration> deadline;
+  // Asks this node (an index into Options::endpoints) and no other. If a new try to connect fails,
+  // the call ends with `io`; if the connection breaks while it answers, with `timeout`.
+  std::optional<std::size_t> endpoint;
+  std::shared_ptr<ClusterTie> tie;
+
+  // The same, for several requests that must all reach one cluster.
+  [[nodiscard]] CallOptions tied() const {
+    return {deadline, endpoint, tie ? tie : std::make_shared<ClusterTie>()};
+  }
+};
+
+// The end of a call for one key, or of an admin request. It is not a Result<T> because a failed
+// compare has a revision too: that of the key as it stands.
+//
+// What the codes of a write promise:
+//   ok, not_found, compare_failed   it was applied, exactly once, with this result
+//   timeout                         it may have been applied, may yet be, or never was
+//   every other code                it had and will have no effect
+struct Outcome {
+  ErrorCode code = ErrorCode::ok;
+  Revision revision;    // of the key, where it has one
+  Height height;        // local reads: the height that was read; else the answering node's height
+  SharedBytes value;    // of a get; of an admin request, the node's answer as a JSON text
+  std::string message;  // what went wrong, who said so, and what came of it, for people
+  NodeId leader;        // after a failure: whom the node that answered last takes for the leader
+  // Whether a write may have been applied, or may yet be, though the call failed. False after a
+  // timeout if it was never sent.
+  bool outcome_unknown = false;
+  std::size_t endpoint = 0;  // that answered, if one did
+  // Only from client/keys/reads.hpp.
+  Revision created;
+  std::uint64_t version = 0;
+  std::uint64_t count = 0;
+  LeaseId lease;
+
+  [[nodiscard]] bool ok() const { return code == ErrorCode::ok; }
+  [[nodiscard]] Error error() const {
+    return {code, message.empty() ? std::string(to_string(code)) : message};
+  }
+};
+
+// What a client has done since it was made. Any thread may read them.
+struct Counters {
+  std::atomic<std::uint64_t> packets_sent = 0;
+  std::atomic<std::uint64_t> requests_sent = 0;  // with retries
+  std::atomic<std::uint64_t> retries = 0;
+  std::atomic<std::uint64_t> sessions_opened = 0;
+  std::atomic<std::uint64_t> malformed_replies = 0;
+};
+
+// Whether the request failed because no node that could be asked knows requests of its kind.
+[[nodiscard]] bool is_too_old(const Error& error);
+
+template <class Value>
+using Done = std::function<void(Result<Value>)>;
+
+// Calls `start` with a callback that fulfils the future.
+template <class Value, class Start>
+std::future<Value> as_future(Start start) {
+  auto promise = std::make_shared<std::promise<Value>>();
+  auto future = promise->get_future();
+  start([promise](Value value) { promise->set_value(std::move(value)); });
+  return future;
+}
+
+// Invariants:
+//  1. A call's callback runs exactly once: on the I/O thread, or, when the call is refused before
+//     it begins (overloaded, too_large, bad_request, shutting_down), on the caller's thread before
+//     the call returns.
+//  2. At most Options::outstanding_max calls are under way, beside those of watches.
+class Client {
+ public:
+  using Callback = std::function<void(Outcome)>;
+  using ScanCallback = std::function<void(Result<wire::ScanReply>, std::size_t endpoint)>;
+  using ChainCallback = std::function<void(Result<wire::ChainReply>)>;
+
+  // Connections are made when they are first needed, so an unreachable cluster is not an error
+  // here. Errors: bad_request (no or bad endpoints, an option out of its range), io (no sockets).
+  static Result<std::unique_ptr<Client>> connect(Options options);
+
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+  // Closes.
+  ~Client();
+
+  // Asynchronous calls. Bytes are copied before the call returns.
+
+  // Runs an operation through the log, in the session of this client.
+  void execute(const kv::Operation& operation, const CallOptions& call, Callback done);
+  void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
+  // Runs a transaction (kv/transaction.hpp); one without writes as a view. The value of the outcome
+  // is that of kv/transaction_results.hpp.
+  void commit(std::string_view transaction, const CallOptions& call, Callback done);
+  // Of these two, the client sets id and budget. If a node answers `pruned`, it asks the others.
+  void view(wire::ViewRequest request, const CallOptions& call, Callback done);
+  void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);
+  // The next changes; client/coordination/watch.hpp follows them. The node waits up to `wait` for
+  // one, and the deadline counts from then.
+  void changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
+               Done<wire::ChangesReply> done);
+  // Of one lease; the code is not_found if it does not exist.
+  void renew(LeaseId lease, const CallOptions& call, Callback done);
+  // One page of leases.
+  void leases(const kv::LeaseQuery& query, const CallOptions& call, Done<kv::LeasePage> done);
+  // One page of keys; client/keys/scan.hpp reads all pages. The client sets id and budget.
+  void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
+  // The value of the outcome is a proof that nobody has checked; client/proofs/verifier.hpp does.
+  void prove(wire::ProveRequest request, const CallOptions& call, Callback done);
+  // Some blocks (ledger/block.hpp) from height `first` (>= 1) on; none if the node's head is below.
+  // They come with their outcomes, unless the node is too old for that.
+  void chain(Height first, const CallOptions& call, ChainCallback done);
+  // A linearizable read of nothing. The node of the outcome has all acknowledged writes up to its
+  // height. For users who may read the chain.
+  void catch_up(const CallOptions& call, Callback done);
+  // Queries or controls one node (wire::AdminRequest); `argument` is a JSON text or empty. Sent
+  // again only if the node refused it without effect.
+  void admin(std::string_view action, std::string_view argument, const CallOptions& call,
+             Callback done);
+
+  // The same as futures, which are always fulfilled.
+  std::future<Outcome> execute(const kv::Operation& operation, const CallOptions& call = {});
+  std::future<Outcome> commit(std::string_view transaction, const CallOptions& call = {});
+  std::future<Result<wire::HistoryReply>> history(kv::PastQuery query,
+                                                  const CallOptions& call = {});
+  std::future<Outcome> get(std::string_view key,
+                           kv::Consistency mode = kv::Consistency::linearizable,
+                           const CallOptions& call = {});
+  std::future<Result<wire::ScanReply>> scan(std::string_view prefix, std::string_view after = {},
+                                            kv::Consistency mode = kv::Consistency::linearizable,
+                                            const CallOptions& call = {});
+  std::future<Result<wire::ChainReply>> chain(Height first, const CallOptions& call = {});
+  std::future<Outcome> admin(std::string_view action, std::string_view argument = {},
+                             const CallOptions& call = {});
+
+  // Ends: calls under way complete with `shutting_down`, or, where a write was already sent, with
+  // `timeout`; later ones with `shutting_down`. Revokes the leases that it renews and
+  // closes the session, waiting at most 250 ms for that. Idempotent.
+  void close();
+  // Begins what close() does, and waits for nothing. Many clients that begin together end together.
+  // With `abandon_session` the session is left to expire, also if an earlier call is closing it.
+  void begin_close(bool abandon_session = false);
+  // Waits for the end of what begin_close() began; returns whether it has come. After that, close()
+  // waits only for a file that is being read or written.
+  [[nodiscard]] bool wait_closed(std::chrono::steady_clock::time_point until);
+
+  // Later calls begin with this node, until it fails. The leader saves them a hop.
+  void prefer(std::size_t endpoint);
+
+  [[nodiscard]] bool is_closing() const { return is_closing_; }
+
+  // Runs a task that reads or writes files, as FileThread::post. close() waits for it.
+  void on_file_thread(std::function<void()> task, Duration delay = {});
+
+  [[nodiscard]] const std::shared_ptr<Background>& background() const { return background_; }
+  [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] const Counters& counters() const;
+
+ private:
+  Client(Options options, std::unique_ptr<IoLoop> loop);
+  Options options_;
+  std::unique_ptr<IoLoop> loop_;
+  std::unique_ptr<FileThread> files_;
+  std::shared_ptr<Background> background_;
+  std::atomic<bool> is_closing_ = false;
+};
+
+}  // namespace paxledger::client

@@ -1,0 +1,339 @@
+// Sending: which node gets a request, and when the next one does.
+#include "client/transport/dispatcher.hpp"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+
+#include "base/invariant.hpp"
+
+namespace paxledger::client {
+namespace {
+
+using std::chrono::duration_cast;
+using std::chrono::milliseconds;
+
+constexpr auto kSuspectTime = std::chrono::seconds(1);
+constexpr auto kUnreachableBackoff = milliseconds(50);
+constexpr auto kBackoffMin = milliseconds(20);
+constexpr auto kBackoffMax = milliseconds(500);
+
+}  // namespace
+
+Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed)
+    : options_(options),
+      public_key_(std::move(public_key)),
+      prng_(seed),
+      links_(options.endpoints.size()) {
+  invariant(!links_.empty(), "a dispatcher has somewhere to send to");
+}
+
+void Dispatcher::submit(Request request, Clock::time_point now) {
+  const std::uint64_t id = add(std::move(request), now);
+  const Request& added = requests_.at(id);
+  if (now >= added.deadline) {
+    // Else it would depend on the moment of the next tick whether it is sent.
+    fail(id, ErrorCode::timeout, "the time was up before it was sent", now);
+  } else if (added.is_write()) {
+    need_session(id, now);
+  } else {
+    dispatch(id, now);
+  }
+}
+
+std::uint64_t Dispatcher::add(Request request, Clock::time_point now) {
+  request.since = now;
+  request.next_endpoint = request.only_endpoint.value_or(preferred_);
+  // A short deadline, too, leaves time to ask every node.
+  const auto share = (request.deadline - now) / static_cast<std::int64_t>(links_.size() + 1);
+  request.attempt_timeout = std::min<Clock::duration>(options_.attempt_timeout, share);
+  if (std::ranges::all_of(links_, [](const Link& link) { return link.state == LinkState::down; })) {
+    for (Link& link : links_) link.is_wanted |= !request.only_endpoint;
+  }
+  requests_.emplace(++last_id_, std::move(request));
+  return last_id_;
+}
+
+void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
+  Request& request = requests_.at(id);
+  request.phase = Phase::queued;
+  request.since = now;
+  for (std::size_t endpoint = 0; request.needs_new_node() && endpoint < links_.size(); ++endpoint) {
+    if (!links_[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
+    request.unable.set(endpoint);
+    if (!request.inability) request.inability = too_old(endpoint);
+  }
+  if (const auto endpoint = choose_endpoint(request, now)) {
+    links_[*endpoint].is_wanted |= links_[*endpoint].state == LinkState::down;
+    request.endpoint = *endpoint;
+    links_[*endpoint].queue.push_back(id);
+    return;
+  }
+  const auto other = std::find_if(links_.begin(), links_.end(),
+                                  [](const Link& link) { return !link.other_cluster.empty(); });
+  if (const auto inability = request.inability) {
+    fail(id, inability->code, inability->message, now);
+  } else if (other != links_.end() && !request.is_unknown()) {
+    fail(id, ErrorCode::bad_request, other->other_cluster, now);
+  } else if (closing_) {
+    fail(id, ErrorCode::shutting_down, "no node can be reached", now);
+  } else {
+    request.phase = Phase::backing_off;
+    request.resume_at = now + kUnreachableBackoff;
+  }
+}
+
+// The first node from `next_endpoint` on that may answer; suspects only if there is no other.
+std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
+                                                       Clock::time_point now) const {
+  if (request.only_endpoint) return request.unable.any() ? std::nullopt : request.only_endpoint;
+  for (const bool suspects_too : {false, true}) {
+    std::size_t endpoint = request.next_endpoint;
+    for (std::size_t i = 0; i < links_.size(); ++i, endpoint = after(endpoint)) {
+      const Link& link = links_[endpoint];
+      if (link.state == LinkState::down || !link.other_cluster.empty() || request.unable[endpoint])
+        continue;
+      if (suspects_too || now >= link.suspect_until) return endpoint;
+    }
+  }
+  return std::nullopt;
+}
+
+void Dispatcher::fill_packet(std::size_t endpoint, wire::RequestWriter& packet,
+                             Clock::time_point now) {
+  Link& link = links_[endpoint];
+  if (link.probe && !packet.add(*link.probe)) return;
+  link.probe.reset();
+  std::uint64_t count = 0;
+  while (has_queued(endpoint)) {
+    if (link.question) {
+      if (!packet.add(*link.question)) break;
+      link.question.reset();
+      continue;
+    }
+    const std::uint64_t id = link.queue.front();
+    const auto found = requests_.find(id);
+    const bool is_here = found != requests_.end() && found->second.phase == Phase::queued &&
+                         found->second.endpoint == endpoint;
+    if (const auto* wanted = is_here ? obstructing_cluster(found->second, link) : nullptr) {
+      link.queue.pop_front();
+      divert(id, *wanted, now);
+      continue;
+    }
+    if (is_here && !packet.add(message_of(id, found->second, link, now))) break;
+    link.queue.pop_front();
+    if (!is_here) continue;
+    Request& request = found->second;
+    request.phase = Phase::sent;
+    request.since = now;
+    if (request.attempts > 0) ++counters_.retries;
+    if (request.attempts++ == 0) request.first_sent = now;
+    ++request.unanswered;
+    request.answers.asked.set(endpoint);
+    if (link.sent++ == 0) {
+      link.last_reply = now;
+      link.tcp.reset();
+    }
+    link.sent_bytes += request.command_bytes();
+    if (request.is_poll()) park(endpoint, id, now);
+    ++count;
+  }
+  counters_.requests_sent += count;
+  if (count > 0) ++counters_.packets_sent;
+}
+
+wire::ClientRequest Dispatcher::message_of(std::uint64_t id, const Request& request,
+                                           const Link& link, Clock::time_point now) const {
+  // The node is told to give up a little earlier, so that its reason still arrives in time.
+  const auto left = duration_cast<milliseconds>(request.deadline - now).count();
+  const auto budget =
+      static_cast<std::uint32_t>(std::clamp<std::int64_t>(left * 9 / 10, 1, 86'400'000));
+  return std::visit(
+      [&](const auto& body) -> wire::ClientRequest {
+        if constexpr (std::is_same_v<std::decay_t<decltype(body)>, Write>) {
+          return wire::ExecuteRequest{id, budget, body.bytes};
+        } else {
+          auto message = body;
+          message.id = id;
+          message.budget_ms = budget;
+          if constexpr (requires { message.with_outcomes; }) message.with_outcomes &= !link.is_old;
+          return message;
+        }
+      },
+      request.body);
+}
+
+// A reply that still comes is one to an earlier attempt.
+void Dispatcher::end_attempt(Request& request) {
+  if (request.phase != Phase::sent) return;
+  --links_[request.endpoint].sent;
+  links_[request.endpoint].sent_bytes -= request.command_bytes();
+  request.phase = Phase::backing_off;
+}
+
+void Dispatcher::try_next_node(std::uint64_t id, Clock::time_point now) {
+  Request& request = requests_.at(id);
+  request.next_endpoint = after(request.endpoint);
+  // A node that has answered for itself counts more than one that is silent.
+  if (request.inability && !request.is_write()) request.unable.set(request.endpoint);
+  if (request.phase == Phase::sent) request.silent_endpoint = request.endpoint;
+  end_attempt(request);
+  dispatch(id, now);
+}
+
+void Dispatcher::back_off(Request& request, Clock::time_point now) {
+  const auto longest =
+      std::min<milliseconds>(kBackoffMin * (1 << std::min(request.backoffs, 5u)), kBackoffMax);
+  const auto half = static_cast<std::uint64_t>(longest.count() / 2);
+  ++request.backoffs;
+  request.refusals = 0;
+  request.phase = Phase::backing_off;
+  request.resume_at = now + milliseconds(static_cast<std::int64_t>(prng_.between(half, 2 * half)));
+}
+
+void Dispatcher::prefer_another(std::size_t endpoint) {
+  if (preferred_ == endpoint) preferred_ = after(endpoint);
+}
+
+void Dispatcher::suspect(std::size_t endpoint, Clock::time_point now) {
+  links_[endpoint].suspect_until = now + kSuspectTime;
+  prefer_another(endpoint);
+}
+
+void Dispatcher::dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now) {
+  using Kind = net::DialEvent::Kind;
+  if (event.kind == Kind::up) return connected(endpoint, now);
+  Link& link = links_[endpoint];
+  link.accepted = event.kind != Kind::resolving && event.kind != Kind::unresolved &&
+                  event.kind != Kind::refused && event.kind != Kind::timed_out &&
+                  event.kind != Kind::local_failure;
+  // While a handshake is under way, how the one before it failed says more.
+  const bool repeats_handshake = link.obstacle && (link.obstacle->kind == Kind::not_zeromq ||
+                                                   link.obstacle->kind == Kind::handshake_closed);
+  if (event.kind != Kind::accepted || !repeats_handshake) link.obstacle = event;
+  if (event.kind == Kind::key_refused) link.refused = true;
+  if (event.kind == Kind::not_zeromq) link.refused = false;
+  if (event.is_down()) disconnected(endpoint, now);
+}
+
+void Dispatcher::connected(std::size_t endpoint, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  link.state = LinkState::up;
+  link.refused = false;
+  link.obstacle.reset();
+  link.other_cluster.clear();
+  link.suspect_until = now;
+  for (auto& [id, request] : requests_) {
+    if (request.phase == Phase::backing_off && request.backoffs == 0) request.resume_at = now;
+  }
+}
+
+void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  link.state = LinkState::down;
+  link.is_old = false;
+  link.other_cluster.clear();
+  link.queue.clear();
+  link.tcp.reset();
+  link.probe.reset();
+  link.probe_id = 0;
+  link.cluster = std::make_shared<KnownCluster>();
+  link.question.reset();
+  link.inquiry = {};
+  prefer_another(endpoint);
+  unpark_all(endpoint);
+  std::vector<std::uint64_t> affected;
+  for (const auto& [id, request] : requests_) {
+    const bool is_here = request.phase == Phase::sent || request.phase == Phase::queued;
+    if (is_here && request.endpoint == endpoint) affected.push_back(id);
+  }
+  // In the order of the calls, so that a pipelining client's writes arrive in that order too.
+  std::sort(affected.begin(), affected.end());
+  for (const std::uint64_t id : affected) {
+    const auto found = requests_.find(id);
+    if (found == requests_.end()) continue;
+    const Request& request = found->second;
+    if (request.phase == Phase::sent && (request.only_endpoint || request.is_admin())) {
+      fail(id, ErrorCode::timeout,
+           "the connection to " + options_.endpoints[endpoint] + " broke before the answer", now);
+    } else if (request.only_endpoint && link.obstacle && request.since <= link.obstacle->began) {
+      // Only a try that began after the call shows that its node cannot be reached.
+      fail(id, link.refused ? ErrorCode::unauthorized : ErrorCode::io, explain(request), now);
+    } else {
+      try_next_node(id, now);
+    }
+  }
+}
+
+bool Dispatcher::takes_too_long(const Request& request, Clock::time_point now) const {
+  if (request.only_endpoint) return false;
+  const Link& link = links_[request.endpoint];
+  const auto waited = now - request.since;
+  if (request.phase == Phase::queued) {
+    const bool is_stuck =
+        link.state != LinkState::up || now < link.suspect_until || !link.inquiry.held.empty();
+    return is_stuck && waited > request.attempt_timeout;
+  }
+  if (request.phase != Phase::sent || request.is_admin()) return false;
+  if (now >= link.suspect_until && is_on_its_way(request, now)) return false;
+  // Once no node has answered, each round takes twice as long: a slow cluster must not get more and
+  // more copies.
+  const std::size_t rounds = (std::max(request.unanswered, 1u) - 1) / links_.size();
+  const auto timeout = request.attempt_timeout * (1 << std::min<std::size_t>(rounds, 5));
+  const bool is_silent = now - link.last_reply > timeout;
+  return waited > timeout * (is_silent ? 1 : kBusyNodeFactor);
+}
+
+// An overloaded cluster must not get everything twice. Of the writes that a node may still answer,
+// one packet's bytes go to another node per attempt_timeout; the rest once the node is suspect.
+bool Dispatcher::may_copy(const Request& request, Clock::time_point now) {
+  if (request.phase != Phase::sent || now < links_[request.endpoint].suspect_until) return true;
+  if (now - copies_since_ >= options_.attempt_timeout) {
+    copies_since_ = now;
+    copied_bytes_ = 0;
+  }
+  if (copied_bytes_ >= wire::kClientPacketBytesGoal) return false;
+  copied_bytes_ += request.command_bytes();
+  return true;
+}
+
+void Dispatcher::tick(Clock::time_point now) {
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) tend_polls(endpoint, now);
+  for (Link& link : links_) tend_inquiry(link, now);
+  std::vector<std::uint64_t> expired, slow, ready;
+  for (const auto& [id, request] : requests_) {
+    if (now >= request.deadline) {
+      expired.push_back(id);
+    } else if (request.phase == Phase::backing_off) {
+      if (now >= request.resume_at) ready.push_back(id);
+    } else if (takes_too_long(request, now)) {
+      slow.push_back(id);
+    } else {
+      probe_if_silent(request, now);
+    }
+  }
+  // In the order of the calls. A write that waits for its session so ends before the request that
+  // opens it, and can say what that one was answered.
+  std::sort(expired.begin(), expired.end());
+  std::sort(slow.begin(), slow.end());
+  std::sort(ready.begin(), ready.end());
+  for (const std::uint64_t id : expired) {
+    if (requests_.contains(id)) expire(id, now);
+  }
+  for (const std::uint64_t id : slow) {
+    const auto found = requests_.find(id);
+    if (found == requests_.end() || !may_copy(found->second, now)) continue;
+    const std::size_t endpoint = found->second.endpoint;
+    if (links_[endpoint].state != LinkState::up || links_[endpoint].inquiry.held.contains(id))
+      suspect(endpoint, now);
+    try_next_node(id, now);
+  }
+  for (const std::uint64_t id : ready) {
+    if (requests_.contains(id)) dispatch(id, now);
+  }
+  while (!waiting_.empty() && !requests_.contains(waiting_.front())) waiting_.pop_front();
+  if (!waiting_.empty()) open_session(now);
+  release_waiting(now);
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,260 @@
+// Decides which node gets each request, and what each reply means. Owns no socket and reads no
+// clock: the I/O thread tells it what happened, and takes from it what to send.
+//
+// The life of a request:
+//
+//  1. submit() gives it an id.
+//  2. A write first needs a session (Phase::needs_session). Once one is open and has room,
+//     give_sequence() makes the bytes that every attempt sends (dispatcher_session.cpp).
+//  3. dispatch() chooses a node and puts the request into its queue (Phase::queued).
+//  4. fill_packet() moves it from the queue into a packet (Phase::sent), once the node is known
+//     to be of the cluster that the request builds on (dispatcher_clusters.cpp).
+//  5. replied() ends it with the first result, whichever node gives that.
+//  6. If the node refuses it without effect, refused() dispatches it to the next node. When all
+//     nodes have refused it, it waits a little first (Phase::backing_off).
+//  7. If the node is silent for too long or the connection breaks, try_next_node() sends a copy to
+//     the next one. An admin request is not copied, for it could run twice. Nor is a request
+//     whose bytes are still on their way (dispatcher_transfers.cpp).
+//  8. At its deadline expire() ends it, and says what the nodes answered.
+//  9. Every request ends in finish(), which forgets it and calls its `done`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/prng.hpp"
+#include "client/transport/client.hpp"
+#include "client/transport/request.hpp"
+#include "client/transport/session.hpp"
+#include "net/dialer.hpp"
+#include "wire/client_codec.hpp"
+
+namespace paxledger::client {
+
+// About what one node has under way. An overloaded node counts the time of a request from its
+// arrival, so requests must not wait in buffers instead.
+inline constexpr std::size_t kLinkBytesMax = std::size_t{4} << 20;
+// How often tick() wants to be called while there are requests.
+inline constexpr auto kTickInterval = std::chrono::milliseconds(10);
+// A node that answers other requests gets this many times as long.
+inline constexpr int kBusyNodeFactor = 4;
+// How long close() waits for the cluster to close the session.
+inline constexpr auto kCloseSessionTimeout = std::chrono::milliseconds(250);
+
+// Endpoints are indices into Options::endpoints.
+//
+// Invariants:
+//  1. A request's `done` runs exactly once, and the request is forgotten before.
+//  2. A write is sent under one session and sequence only, unless no attempt under them had or
+//     will have an effect (Request, invariant 2).
+//  3. A request with `only_endpoint` is sent to no other node.
+//  4. A write that may have had an effect ends with its result or with `timeout`.
+class Dispatcher {
+ public:
+  // `public_key`: that of Options::secret_key.
+  Dispatcher(const Options& options, std::string public_key, Seed seed);
+
+  void submit(Request request, Clock::time_point now);
+
+  // Adds queued requests to `packet` until it is full; they count as sent.
+  void fill_packet(std::size_t endpoint, wire::RequestWriter& packet, Clock::time_point now);
+  [[nodiscard]] bool has_queued(std::size_t endpoint) const {
+    const Link& link = links_[endpoint];
+    return link.probe || link.question || (!link.queue.empty() && link.sent_bytes < kLinkBytesMax);
+  }
+
+  // Whether a call has found the connection down since this was last asked.
+  [[nodiscard]] bool take_dial_wish(std::size_t endpoint) {
+    return std::exchange(links_[endpoint].is_wanted, false);
+  }
+
+  // What happened on the connection to an endpoint.
+  void heard_from(std::size_t endpoint, ClusterId cluster) {
+    links_[endpoint].cluster->id = cluster;
+  }
+  void replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now);
+  // A node of another cluster has refused a request, which had no effect; `message` says so. It is
+  // not asked again until the connection has been made anew. A call that finds no other node ends
+  // at once with bad_request.
+  void found_other_cluster(std::size_t endpoint, std::uint64_t id, const std::string& message,
+                           Clock::time_point now);
+  void dialled(std::size_t endpoint, const net::DialEvent& event, Clock::time_point now);
+  // The part of dialled() for a connection that is up, or down for whatever reason.
+  void connected(std::size_t endpoint, Clock::time_point now);
+  void disconnected(std::size_t endpoint, Clock::time_point now);
+  // Whether the node is silent, so that measured() should be called before tick().
+  [[nodiscard]] bool awaits(std::size_t endpoint, Clock::time_point now) const {
+    return links_[endpoint].sent > 0 && now - links_[endpoint].last_reply >= kTickInterval;
+  }
+  void measured(std::size_t endpoint, const net::TcpState& tcp, Clock::time_point now);
+
+  // Handles deadlines, silent nodes and the end of Phase::backing_off.
+  void tick(Clock::time_point now);
+
+  // Ends every request as Client::close() says, then revokes the leases and closes the session;
+  // done when idle().
+  void close(Clock::time_point now, const std::vector<LeaseId>& leases = {});
+  // Polls that wait at their nodes do not count for idle(). They need a tick() only now and then.
+  [[nodiscard]] bool has_polls() const;
+  [[nodiscard]] bool idle() const { return requests_.empty(); }
+
+  [[nodiscard]] Counters& counters() { return counters_; }
+
+  void prefer(std::size_t endpoint) { preferred_ = endpoint % links_.size(); }
+
+ private:
+  enum class LinkState : std::uint8_t { untried, up, down };
+  // Finding out the cluster of one connection.
+  struct Inquiry {
+    std::optional<Clock::time_point> asked_at;
+    bool is_open = false;          // the last question has no answer yet
+    bool is_refused = false;       // the node serves no reads
+    std::string sought;            // the instance that caused the last linearizable question
+    std::string ruled_out;         // one that the cluster certainly is not
+    std::set<std::uint64_t> held;  // requests in Phase::queued that wait for the answer
+  };
+  enum class Match : std::uint8_t { same, other, unknown };
+  // The connection to an endpoint.
+  struct Link {
+    LinkState state = LinkState::untried;
+    bool accepted = false;      // the last TCP connection, perhaps by a paused process
+    bool is_old = false;        // this connection is to a node without views, history and outcomes
+    bool is_wanted = false;     // see take_dial_wish()
+    bool refused = false;       // the last handshake, for want of a known key
+    std::string other_cluster;  // not empty: a node of another cluster, as this text says
+    std::deque<std::uint64_t> queue;  // may hold requests that have moved on
+    std::size_t sent = 0;             // requests in Phase::sent
+    std::size_t sent_bytes = 0;       // of their commands
+    Clock::time_point last_reply;     // or the first request after a pause
+    Clock::time_point suspect_until;  // it was silent while others answered; they are asked first
+    std::optional<net::DialEvent> obstacle;  // why it is not up
+
+    std::optional<net::TcpState> tcp;       // as last measured since the last reply
+    Clock::time_point last_transfer;        // of a part of a large packet, in either direction
+    std::optional<wire::GetRequest> probe;  // to be sent
+    std::uint64_t probe_id = 0;             // of the one that has no reply yet
+    Clock::time_point last_probe_reply;
+    // dispatcher_polls.cpp
+    std::unordered_map<std::uint64_t, Request> polls;  // in Phase::sent, but not counted in `sent`
+    Clock::time_point check_at;
+    bool is_checking = false;
+    bool received_during_check = false;  // bytes of any reply
+    bool check_failed = false;
+    // dispatcher_clusters.cpp
+    std::shared_ptr<KnownCluster> cluster = std::make_shared<KnownCluster>();
+    std::optional<wire::GetRequest> question;  // for kv::kIdBaseKey, to be sent
+    Inquiry inquiry;
+
+    [[nodiscard]] bool is_unreachable() const { return state == LinkState::down && !accepted; }
+  };
+  enum class SessionState : std::uint8_t { none, opening, open };
+
+  // Sending (dispatcher.cpp).
+  std::uint64_t add(Request request, Clock::time_point now);
+  void dispatch(std::uint64_t id, Clock::time_point now);
+  [[nodiscard]] std::optional<std::size_t> choose_endpoint(const Request& request,
+                                                           Clock::time_point now) const;
+  [[nodiscard]] wire::ClientRequest message_of(std::uint64_t id, const Request& request,
+                                               const Link& link, Clock::time_point now) const;
+  void end_attempt(Request& request);
+  void try_next_node(std::uint64_t id, Clock::time_point now);
+  void back_off(Request& request, Clock::time_point now);
+  void prefer_another(std::size_t endpoint);
+  void suspect(std::size_t endpoint, Clock::time_point now);
+  [[nodiscard]] bool takes_too_long(const Request& request, Clock::time_point now) const;
+  [[nodiscard]] bool may_copy(const Request& request, Clock::time_point now);
+  [[nodiscard]] std::size_t after(std::size_t endpoint) const {
+    return (endpoint + 1) % links_.size();
+  }
+
+  // Large requests and replies (dispatcher_transfers.cpp).
+  void probe_if_silent(const Request& request, Clock::time_point now);
+  [[nodiscard]] bool is_on_its_way(const Request& request, Clock::time_point now) const;
+
+  // Polls of watches (dispatcher_polls.cpp).
+  void park(std::size_t endpoint, std::uint64_t id, Clock::time_point now);
+  void unpark(std::size_t endpoint, std::uint64_t id);
+  std::vector<std::uint64_t> unpark_all(std::size_t endpoint,
+                                        Clock::time_point due_by = Clock::time_point::max());
+  void tend_polls(std::size_t endpoint, Clock::time_point now);
+
+  // Clusters that replace each other (dispatcher_clusters.cpp).
+  [[nodiscard]] static Match match(const KnownCluster* wanted, const Link& link);
+  [[nodiscard]] static const KnownCluster* obstructing_cluster(const Request& request,
+                                                               const Link& link);
+  void divert(std::uint64_t id, const KnownCluster& wanted, Clock::time_point now);
+  static void ask_for_cluster(Link& link, kv::Consistency consistency, Clock::time_point now);
+  // Returns whether the reply is to such a question.
+  bool take_cluster(std::size_t endpoint, const wire::ValueReply& reply, Clock::time_point now);
+  void note_cluster(const Request& request, bool opened_session, Clock::time_point now);
+  void tend_inquiry(Link& link, Clock::time_point now);
+  static void end_inquiry(Link& link);
+
+  // Replies and ends (dispatcher_replies.cpp).
+  void on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
+                Clock::time_point now);
+  // Asks another node if this one cannot serve the request. Returns whether that is so.
+  bool pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
+               Clock::time_point now);
+  [[nodiscard]] Error too_old(std::size_t endpoint) const;
+  void refused(std::uint64_t id, ErrorCode code, Clock::time_point now);
+  void expire(std::uint64_t id, Clock::time_point now);
+  void fail(std::uint64_t id, ErrorCode code, std::string message, Clock::time_point now);
+  void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now);
+  [[nodiscard]] const Answers& answers_to(const Request& request) const;
+  [[nodiscard]] std::string explain(const Request& request) const;
+  // What a message says before and after the endpoints that have the same trouble.
+  using Trouble = std::pair<std::string, std::string>;
+  [[nodiscard]] Trouble trouble_of(const Link& link) const;
+
+  // The session (dispatcher_session.cpp).
+  void need_session(std::uint64_t id, Clock::time_point now);
+  void open_session(Clock::time_point now);
+  void session_opened(Answers answers, const wire::ClientReply& reply, Clock::time_point now);
+  void release_waiting(Clock::time_point now);
+  void give_sequence(Write& write);
+  void session_was_used(const Request& request, ErrorCode code);
+  void session_expired(std::uint64_t id, Clock::time_point now);
+  void drop_session_of(const Write& write);
+  void move_to_new_session(std::uint64_t id, Clock::time_point now);
+  // Two clusters may have given out the same id.
+  [[nodiscard]] bool is_in_session(const Write& write) const {
+    return write.session == session_.id() && write.cluster == session_cluster_;
+  }
+  // Whether the cluster has certainly not ended the session yet. Half of its time to live is kept
+  // for the way.
+  [[nodiscard]] bool session_is_fresh(Clock::time_point now) const {
+    return session_state_ == SessionState::open && now - session_used_ <= options_.session_ttl / 2;
+  }
+
+  Options options_;
+  const std::string public_key_;
+  Prng prng_;
+  std::vector<Link> links_;    // by endpoint
+  std::size_t preferred_ = 0;  // the endpoint that new requests begin with
+  std::unordered_map<std::uint64_t, Request> requests_;
+  std::uint64_t last_id_ = 0;
+  Clock::time_point copies_since_;  // the time over which copied_bytes_ counts
+  std::size_t copied_bytes_ = 0;
+  Counters counters_;
+
+  SessionState session_state_ = SessionState::none;
+  Session session_;
+  std::shared_ptr<const KnownCluster> session_cluster_;
+  Clock::time_point session_used_;  // the cluster applied a command of it after this
+  std::uint64_t opening_ = 0;       // the request that opens it
+  Answers session_answers_;         // to earlier requests to open it, while writes wait for it
+  std::deque<std::uint64_t>
+      waiting_;  // requests in Phase::needs_session, in the order of the calls
+  bool closing_ = false;
+};
+
+}  // namespace paxledger::client

@@ -1,0 +1,336 @@
+// Replies, and how requests end: what came of a call, and how that is said.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/transport/dispatcher.hpp"
+
+namespace paxledger::client {
+namespace {
+
+// What a node said instead of a result, e.g. "no quorum: hears nobody".
+std::string text_of(const wire::ValueReply& reply) {
+  // Its own message would be about the command, which may be one that opens a session.
+  if (reply.code == ErrorCode::timeout) return "no result in time";
+  std::string word(to_string(reply.code));
+  if (reply.message.empty()) return word;
+  return reply.message.starts_with(word) ? reply.message : word + ": " + reply.message;
+}
+
+}  // namespace
+
+void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
+  Link& link = links_[endpoint];
+  const std::uint64_t id = wire::id_of(reply);
+  link.tcp.reset();
+  if (id != 0 && id == link.probe_id) {
+    link.probe_id = 0;
+    link.last_probe_reply = now;
+    return;
+  }
+  auto* const value = std::get_if<wire::ValueReply>(&reply);
+  if (value != nullptr && take_cluster(endpoint, *value, now)) return;
+  link.last_reply = now;
+  if (!link.polls.empty()) unpark(endpoint, id);
+  const auto found = requests_.find(id);
+  if (found == requests_.end()) return;  // it was answered before, or its deadline passed
+  // One node must not answer in the name of another.
+  if (found->second.only_endpoint.value_or(endpoint) != endpoint) return;
+  found->second.answers.endpoint = endpoint;
+  if (value == nullptr || value->code == ErrorCode::ok)
+    note_cluster(found->second, id == opening_, now);
+  if (value != nullptr) {
+    on_value(endpoint, id, std::move(*value), now);
+  } else {
+    finish(id, std::move(reply), now);
+  }
+}
+
+void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
+                          Clock::time_point now) {
+  Request& request = requests_.at(id);
+  request.answers.answered.set(endpoint);
+  request.answers.leader = reply.leader;
+  // A result ends the request, also if it answers an earlier attempt. Everything else is only about
+  // the attempt that it answers.
+  const bool is_current = request.phase == Phase::sent && request.endpoint == endpoint;
+  if (reply.code != ErrorCode::ok && pass_on(endpoint, id, reply, now)) return;
+  if (request.is_write() && reply.code == ErrorCode::pruned) {
+    request.lost = true;
+    return fail(id, ErrorCode::timeout, reply.message, now);
+  }
+  // A transaction that failed has the reason as its value. That is the result of all its copies.
+  if (request.is_write() && reply.code != ErrorCode::ok && !reply.value.empty()) {
+    reply.message += "; nothing was written";
+    return finish(id, std::move(reply), now);
+  }
+  const bool is_refused = is_refusal(reply.code);
+  // Final, but another copy may have been applied.
+  const bool is_denied =
+      reply.code == ErrorCode::unauthorized || reply.code == ErrorCode::too_large;
+  // The sizes were checked before it was sent, and an older node forwards the code without a text.
+  if (reply.code == ErrorCode::too_large && request.is_write() &&
+      text_of(reply) == to_string(reply.code)) {
+    reply.message = "the data has reached its limit; delete keys, or raise limits.data_bytes";
+  }
+  if (is_refused || is_denied || reply.code == ErrorCode::session_expired) {
+    if (request.unanswered > 0) --request.unanswered;
+  }
+  if (is_refused || reply.code == ErrorCode::timeout) {
+    request.answers.last =
+        Error{reply.code, text_of(reply) + " (" + options_.endpoints[endpoint] + ")"};
+  }
+  if (reply.code == ErrorCode::session_expired) {
+    if (is_current || !request.may_have_effect()) session_expired(id, now);
+  } else if (is_refused) {
+    if (is_current) refused(id, reply.code, now);
+  } else if (reply.code == ErrorCode::timeout) {
+    request.lost = true;
+    if (request.only_endpoint || request.is_admin()) {
+      finish(id, std::move(reply), now);
+    } else if (is_current) {
+      refused(id, reply.code, now);
+    }
+  } else if (is_denied && request.is_unknown()) {
+    fail(id, reply.code, text_of(reply), now);
+  } else {
+    const auto silent = request.silent_endpoint;
+    if (is_current && silent && links_[*silent].last_reply < request.since) {
+      // With a short deadline the node may just be slow.
+      if (request.attempt_timeout < options_.attempt_timeout) {
+        prefer_another(*silent);
+      } else {
+        suspect(*silent, now);
+      }
+    }
+    session_was_used(request, reply.code);
+    finish(id, std::move(reply), now);
+  }
+}
+
+Error Dispatcher::too_old(std::size_t endpoint) const {
+  return {ErrorCode::bad_request,
+          std::string(kTooOld) + "; upgrade the node at " + options_.endpoints[endpoint]};
+}
+
+bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
+                         Clock::time_point now) {
+  Request& request = requests_.at(id);
+  // What version 0.1 says to a request or a command that it does not know.
+  const auto says = [&reply](std::string_view text) {
+    return reply.message.find(text) != std::string::npos;
+  };
+  const bool is_old = reply.code == ErrorCode::bad_request && reply.value.empty() &&
+                      (says("a known kind of request") || says("command: unknown kind"));
+  const bool lacks_it =
+      request.needs_new_node() && (reply.code == ErrorCode::pruned ||
+                                   (request.inability && reply.code == ErrorCode::no_quorum));
+  if (!is_old && !lacks_it) return false;
+  if (request.unanswered > 0) --request.unanswered;
+  if (is_old) links_[endpoint].is_old = true;
+  if (!std::holds_alternative<wire::ChainRequest>(request.body)) {
+    request.unable.set(endpoint);
+    if (reply.code == ErrorCode::pruned) request.inability = {reply.code, reply.message};
+    if (!request.inability) request.inability = too_old(endpoint);
+  }
+  if (request.phase == Phase::sent && request.endpoint == endpoint) {
+    end_attempt(request);
+    dispatch(id, now);
+  }
+  return true;
+}
+
+void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now) {
+  Request& request = requests_.at(id);
+  const bool is_unfit = code == ErrorCode::shutting_down || code == ErrorCode::repairing;
+  if (request.only_endpoint && is_unfit) {
+    fail(id, code, explain(request), now);
+    return;
+  }
+  ++request.refusals;
+  // Every node forwards to the leader, so an overloaded cluster is no faster at another one.
+  const bool is_overloaded = code == ErrorCode::overloaded;
+  request.next_endpoint = is_overloaded ? request.endpoint : after(request.endpoint);
+  if (is_refusal(code) && !is_overloaded) prefer_another(request.endpoint);
+  end_attempt(request);
+  const bool asked_all = request.only_endpoint || request.refusals >= links_.size();
+  if (asked_all || is_overloaded || code == ErrorCode::timeout) {
+    back_off(request, now);
+  } else {
+    dispatch(id, now);
+  }
+}
+
+void Dispatcher::found_other_cluster(std::size_t endpoint, std::uint64_t id,
+                                     const std::string& message, Clock::time_point now) {
+  links_[endpoint].last_reply = now;
+  links_[endpoint].other_cluster = message;
+  prefer_another(endpoint);
+  end_inquiry(links_[endpoint]);
+  unpark(endpoint, id);
+  const auto found = requests_.find(id);
+  if (found == requests_.end()) return;
+  Request& request = found->second;
+  if (request.unanswered > 0) --request.unanswered;
+  request.answers.answered.set(endpoint);
+  request.answers.last = Error{ErrorCode::bad_request, message};
+  if (request.phase != Phase::sent || request.endpoint != endpoint) return;
+  if (request.only_endpoint) {
+    fail(id, ErrorCode::bad_request, message, now);
+    return;
+  }
+  request.next_endpoint = after(endpoint);
+  end_attempt(request);
+  dispatch(id, now);
+}
+
+// --- Ends ---------------------------------------------------------------------------------------
+
+// A write that waits for its session was not sent itself; what counts is why no session is open.
+const Answers& Dispatcher::answers_to(const Request& request) const {
+  if (request.phase != Phase::needs_session) return request.answers;
+  const auto opening = requests_.find(opening_);
+  return opening == requests_.end() ? session_answers_ : opening->second.answers;
+}
+
+Dispatcher::Trouble Dispatcher::trouble_of(const Link& link) const {
+  using Kind = net::DialEvent::Kind;
+  const bool has_key = !public_key_.empty();
+  if (link.refused && !link.is_unreachable()) {
+    return {has_key ? "this key is not known to " : "only clients with a key may use ", ""};
+  }
+  switch (link.obstacle ? link.obstacle->kind : Kind::up) {
+    case Kind::resolving:
+      return {"cannot resolve the name of ", " in time"};
+    case Kind::unresolved:
+    case Kind::local_failure:
+      return {"cannot connect to ", " (" + link.obstacle->detail + ")"};
+    case Kind::timed_out:
+      return {"cannot connect to ", " (timed out)"};
+    case Kind::not_zeromq:
+      return {"the answer of ", " is not ZeroMQ (another service, or a proxy without a node)"};
+    case Kind::accepted:
+    case Kind::handshake_slow:
+      return {"no answer from ", " (the handshake is too slow: a paused node, or a slow link)"};
+    case Kind::handshake_closed:
+      return {"the handshake was broken off by ",
+              has_key ? " (a proxy without a node, or the key of the node has changed)"
+                      : " (another service, or a proxy without a node)"};
+    default:
+      return {link.is_unreachable() ? "cannot connect to " : "no answer from ", ""};
+  }
+}
+
+// Why a request has no result, e.g. "no quorum: hears nobody (tcp://a:1); no answer from
+// tcp://b:1".
+std::string Dispatcher::explain(const Request& request) const {
+  const Answers& answers = answers_to(request);
+  std::vector<std::pair<Trouble, std::string>> troubles;  // each with its endpoints
+  for (const bool unreachable : {false, true}) {
+    for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
+      const Link& link = links_[endpoint];
+      if (request.only_endpoint.value_or(endpoint) != endpoint) continue;
+      if (link.is_unreachable() != unreachable) continue;
+      const bool was_asked = answers.asked[endpoint] || request.only_endpoint || link.obstacle;
+      if (!unreachable && (!was_asked || answers.answered[endpoint])) continue;
+      const Trouble trouble = trouble_of(link);
+      const auto same = std::find_if(troubles.begin(), troubles.end(),
+                                     [&](const auto& each) { return each.first == trouble; });
+      if (same == troubles.end()) {
+        troubles.emplace_back(trouble, options_.endpoints[endpoint]);
+      } else {
+        same->second += ", " + options_.endpoints[endpoint];
+      }
+    }
+  }
+  std::string text = answers.last ? answers.last->message : "";
+  for (const auto& [trouble, endpoints] : troubles) {
+    text.append(text.empty() ? "" : "; ").append(trouble.first + endpoints + trouble.second);
+  }
+  return text.empty() ? "no node could be asked in time" : text;
+}
+
+void Dispatcher::expire(std::uint64_t id, Clock::time_point now) {
+  const Request& request = requests_.at(id);
+  const std::optional<Error>& last = answers_to(request).last;
+  std::string message = explain(request);
+  ErrorCode code = ErrorCode::timeout;
+  if (last && is_refusal(last->code)) {
+    code = last->code;
+  } else if (request.only_endpoint ? links_[*request.only_endpoint].refused
+                                   : std::all_of(links_.begin(), links_.end(),
+                                                 [](const Link& link) { return link.refused; })) {
+    code = ErrorCode::unauthorized;
+  } else if (request.attempts == 0 && request.only_endpoint && !request.is_write()) {
+    code = ErrorCode::io;
+  } else if (request.attempts == 0 &&
+             std::all_of(links_.begin(), links_.end(),
+                         [](const Link& link) { return link.is_unreachable(); })) {
+    code = ErrorCode::no_quorum;
+  } else if (request.phase == Phase::needs_session) {
+    message.insert(0, "timed out while a session was opened; ");
+  }
+  fail(id, code, std::move(message), now);
+}
+
+// Ends a request without a result. The message gets what came of the call.
+void Dispatcher::fail(std::uint64_t id, ErrorCode code, std::string message,
+                      Clock::time_point now) {
+  const Request& request = requests_.at(id);
+  if (message.empty()) message = to_string(code);
+  if (id == opening_) {
+    // The writes that wait for the session get this message, and add their own outcome.
+  } else if (request.is_unknown()) {
+    code = ErrorCode::timeout;
+    message = "timeout, outcome unknown: " + message + "; it may or may not have been written";
+  } else if (!request.is_admin()) {
+    message += request.changes_something() ? "; nothing was written" : "; nothing was read";
+  }
+  wire::ValueReply reply = failure(code, std::move(message));
+  reply.leader = answers_to(request).leader;
+  finish(id, std::move(reply), now);
+}
+
+void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now) {
+  auto node = requests_.extract(id);
+  Request& request = node.mapped();
+  end_attempt(request);
+  if (const auto* write = std::get_if<Write>(&request.body)) {
+    const bool has_sequence = write->sequence != Sequence(0) && is_in_session(*write);
+    if (has_sequence) session_.settle(write->sequence);
+  }
+  if (id == opening_) {
+    session_opened(std::move(request.answers), reply, now);
+  } else {
+    const auto* value = std::get_if<wire::ValueReply>(&reply);
+    const bool is_unknown =
+        value != nullptr && value->code == ErrorCode::timeout && request.is_unknown();
+    request.done({std::move(reply), is_unknown, request.answers.endpoint});
+  }
+  release_waiting(now);
+}
+
+void Dispatcher::close(Clock::time_point now, const std::vector<LeaseId>& leases) {
+  closing_ = true;
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) unpark_all(endpoint);
+  waiting_.clear();
+  std::vector<std::uint64_t> ids;
+  ids.reserve(requests_.size());
+  for (const auto& [id, request] : requests_) ids.push_back(id);
+  std::sort(ids.begin(), ids.end());
+  for (const std::uint64_t id : ids) {
+    if (requests_.contains(id)) fail(id, ErrorCode::shutting_down, "the client was closed", now);
+  }
+  if (!session_is_fresh(now) || !session_.has_room()) return;
+  const auto send = [&](const kv::Operation& operation) {
+    Request request;
+    request.body = Write(operation);
+    request.deadline = now + kCloseSessionTimeout;
+    request.done = [](const Ended&) {};
+    submit(std::move(request), now);
+  };
+  for (const LeaseId lease : leases) send(kv::RevokeLease(lease));
+  send(kv::CloseSession{});
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,101 @@
+// The thread that owns a client's sockets.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "base/result.hpp"
+#include "client/transport/client.hpp"
+#include "client/transport/dispatcher.hpp"
+#include "client/transport/request.hpp"
+#include "net/context.hpp"
+#include "net/curve.hpp"
+#include "net/dialer.hpp"
+#include "net/frames.hpp"
+#include "net/poller.hpp"
+#include "net/wakeup.hpp"
+#include "wire/client_codec.hpp"
+
+namespace paxledger::client {
+
+// Requests are handed over by submit(); everything else happens on the loop's own thread.
+//
+// Invariant: a request that submit() took is answered through its `done` on the loop's thread,
+// also when the loop is closed meanwhile.
+class IoLoop {
+ public:
+  // Errors: io.
+  static Result<std::unique_ptr<IoLoop>> start(const Options& options);
+  ~IoLoop();
+
+  // Any thread. If the request cannot begin (bad_request, overloaded, shutting_down), `done` runs
+  // before the call returns.
+  void submit(Body body, const CallOptions& call, std::function<void(Ended)> done);
+  // Any thread but the loop's own. Idempotent.
+  void close();
+  // Any thread: as Client's.
+  void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked = {});
+  [[nodiscard]] bool wait_closed(Clock::time_point until);
+  void prefer(std::size_t endpoint);
+  [[nodiscard]] const Counters& counters() { return dispatcher_.counters(); }
+
+ private:
+  struct Connection {
+    std::optional<net::Dialer> dialer;  // from when it is first needed
+    net::FrameReader replies;
+  };
+
+  IoLoop(const Options& options, std::optional<net::KeyPair> keys, net::Context context,
+         net::Wakeup wakeup);
+
+  void run();
+  // Takes over what was submitted. Returns whether to go on.
+  bool take_submitted();
+  void flush();
+  void poll();
+  void tick(Clock::time_point now);
+  [[nodiscard]] bool is_writable(std::size_t endpoint);
+  // Returns whether there may be more.
+  bool receive(std::size_t endpoint);
+  // Replies of a node whose cluster is not Options::cluster.
+  void refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPacket& packet);
+  void observe(std::size_t endpoint);
+  void open(std::size_t endpoint);
+
+  const Options options_;
+  const std::optional<net::KeyPair> keys_;
+  net::Context context_;
+  net::Wakeup wakeup_;
+  Dispatcher dispatcher_;                // the loop's thread
+  wire::RequestWriter writer_;           // the loop's thread
+  std::vector<Connection> connections_;  // the loop's thread; by endpoint
+  net::Poller poller_;                   // the loop's thread; wakeup_, then each open connection's
+                                         // socket and dialer
+  std::vector<std::size_t> open_;        // the loop's thread; endpoints in the order of poller_
+  Clock::time_point next_tick_;          // the loop's thread
+  bool closing_ = false;                 // the loop's thread
+
+  std::atomic<std::size_t> outstanding_ = 0;
+  std::mutex mutex_;
+  std::vector<Request> submitted_;  // under mutex_, as is what follows
+  bool asleep_ = false;
+  bool close_requested_ = false;
+  bool session_abandoned_ = false;
+  std::vector<LeaseId> revoked_;
+  std::optional<std::size_t> preferred_;
+  bool ended_ = false;  // the thread has nothing left to do but to end
+  std::condition_variable has_ended_;
+
+  std::mutex join_mutex_;
+  std::thread thread_;  // joined under join_mutex_
+};
+
+}  // namespace paxledger::client

@@ -1,0 +1,167 @@
+// A call on its way through the I/O thread.
+#pragma once
+
+#include <bitset>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "base/bytes.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "client/transport/client.hpp"
+#include "kv/command.hpp"
+#include "wire/client_messages.hpp"
+
+namespace paxledger::client {
+
+using Clock = std::chrono::steady_clock;
+
+// The time of a call that needs several requests.
+class Budget {
+ public:
+  Budget(const Options& options, const CallOptions& call)
+      : until_(Clock::now() + call.deadline.value_or(options.deadline)),
+        endpoint_(call.endpoint),
+        tie_(call.tie) {}
+  // For the next request.
+  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_, tie_}; }
+
+ private:
+  Clock::time_point until_;
+  std::optional<std::size_t> endpoint_;
+  std::shared_ptr<ClusterTie> tie_;
+};
+
+// How the message for is_too_old() begins.
+inline constexpr std::string_view kTooOld = "this request needs Paxledger 0.2 or later";
+
+// Errors: bad_request (empty key), too_large.
+[[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
+
+// A command. It is encoded once, and every attempt sends the same bytes.
+struct Write {
+  explicit Write(const kv::Operation& operation)
+      : unsent(kv::encode_command({operation})),
+        sender(kv::sender_of(operation)),
+        only_reads(kv::only_reads(operation)) {}
+
+  // Fills `bytes`. It gets another session only if it cannot have changed anything.
+  void set_session(SessionId id, Sequence position, Sequence acknowledged) {
+    if (unsent.empty()) unsent = bytes.view();
+    session = id;
+    sequence = position;
+    kv::set_session(unsent, session, sequence, acknowledged);
+    bytes = SharedBytes(std::exchange(unsent, {}));
+  }
+
+  std::string unsent;  // until it has a session
+  SharedBytes bytes;
+  kv::Sender sender;
+  bool only_reads;
+  SessionId session;
+  Sequence sequence;
+  std::shared_ptr<const KnownCluster> cluster;  // of the session
+  bool has_moved = false;                       // to a session of another cluster
+};
+
+// What is to be sent; ids and budgets of the messages are filled in when they are sent.
+using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
+                          wire::AdminRequest, wire::ProveRequest, wire::ViewRequest,
+                          wire::HistoryRequest, wire::WatchRequest, wire::LeasesRequest>;
+
+// Where a request stands.
+enum class Phase : std::uint8_t {
+  needs_session,  // a write that waits until a session is open and has room
+  backing_off,    // waits until `resume_at`, or until some node can be reached
+  queued,         // in the queue of `endpoint`
+  sent,           // to `endpoint`, which has not answered
+};
+
+// How a request ended.
+struct Ended {
+  wire::ClientReply reply;
+  bool outcome_unknown = false;  // as Outcome's
+  std::size_t endpoint = 0;      // that answered, if one did
+};
+
+[[nodiscard]] inline wire::ValueReply failure(ErrorCode code, std::string message) {
+  wire::ValueReply reply;
+  reply.code = code;
+  reply.message = std::move(message);
+  return reply;
+}
+
+// What nodes answered to a request that has no result yet, for the message if it fails.
+struct Answers {
+  std::optional<Error> last;  // e.g. no_quorum, "no quorum: hears nobody (tcp://a:1)"
+  NodeId leader;              // as the last answer names it
+  std::size_t endpoint = 0;   // of the last answer
+  std::bitset<kEndpointsMax> asked;
+  std::bitset<kEndpointsMax> answered;
+};
+
+// Endpoints are indices into Options::endpoints.
+//
+// Invariants:
+//  1. `unanswered` counts the attempts that were sent and got no definite refusal.
+//  2. If it is 0 and `lost` is false, no attempt had or will have an effect.
+struct Request {
+  Body body;
+  std::function<void(Ended)> done;
+  Clock::time_point deadline;
+  std::optional<std::size_t> only_endpoint;  // asks this node and no other
+  Clock::duration attempt_timeout{};         // how long one node may be silent
+  std::shared_ptr<ClusterTie> tie;           // may be null
+
+  Phase phase = Phase::backing_off;
+  std::size_t endpoint = 0;                    // where it is queued or was sent
+  std::optional<std::size_t> silent_endpoint;  // was asked before `endpoint` and did not answer
+  std::size_t next_endpoint = 0;               // the first choice for the next attempt
+  Clock::time_point since;                     // when it was queued or sent
+  Clock::time_point resume_at;                 // the end of Phase::backing_off
+  std::uint32_t attempts = 0;                  // that were sent
+  Clock::time_point first_sent;
+  std::uint32_t refusals = 0;  // since it last backed off
+  std::uint32_t backoffs = 0;
+  std::uint32_t unanswered = 0;
+  bool lost = false;  // a node said that it does not know the outcome
+  Answers answers;
+  // Nodes that are not asked again, for they are too old or have pruned what it needs; and why.
+  std::bitset<kEndpointsMax> unable;
+  std::optional<Error> inability;
+
+  // Whether nodes of version 0.1 lack its kind, and another node may have what one has pruned.
+  [[nodiscard]] bool needs_new_node() const {
+    return std::holds_alternative<wire::ViewRequest>(body) ||
+           std::holds_alternative<wire::HistoryRequest>(body) ||
+           std::holds_alternative<wire::WatchRequest>(body) ||
+           std::holds_alternative<wire::LeasesRequest>(body);
+  }
+  // Whether it waits at its node for a change.
+  [[nodiscard]] bool is_poll() const {
+    const auto* const watch = std::get_if<wire::WatchRequest>(&body);
+    return watch != nullptr && watch->wait_ms > 0;
+  }
+  [[nodiscard]] bool is_write() const { return std::holds_alternative<Write>(body); }
+  [[nodiscard]] bool is_admin() const { return std::holds_alternative<wire::AdminRequest>(body); }
+  [[nodiscard]] std::size_t command_bytes() const {
+    const auto* write = std::get_if<Write>(&body);
+    return write == nullptr ? 0 : write->bytes.size();
+  }
+  // Reading through the log is a write that changes nothing.
+  [[nodiscard]] bool changes_something() const {
+    const auto* write = std::get_if<Write>(&body);
+    return write != nullptr && !write->only_reads;
+  }
+  // Whether an attempt may have had, or may yet have, an effect.
+  [[nodiscard]] bool may_have_effect() const { return unanswered > 0 || lost; }
+  // If it ended now without a result: whether nobody could tell what came of it.
+  [[nodiscard]] bool is_unknown() const { return changes_something() && may_have_effect(); }
+};
+
+}  // namespace paxledger::client
