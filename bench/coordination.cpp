@@ -11,7 +11,7 @@
 
 #include "client/coordination/hold.hpp"
 #include "client/coordination/watch.hpp"
-#include "kv/leases.hpp"
+#include "kv/leases/leases.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/prng.hpp"
-#include "kv/proof.hpp"
+#include "kv/tree/proof.hpp"
 #include "ledger/sha256.hpp"
 #include "ledger/signed_note.hpp"
 

@@ -19,7 +19,7 @@
 
 #include "base/invariant.hpp"
 #include "engine/replica.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "node/client_server.hpp"
 #include "node/pending_requests.hpp"
 #include "node/pending_sends.hpp"

@@ -7,9 +7,9 @@
 #include <tuple>
 
 #include "errors.hpp"
-#include "kv/command.hpp"
-#include "kv/outcome.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/commands/outcome.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::bindings {
 namespace py = pybind11;

@@ -13,7 +13,7 @@
 #include "cli/terminal/streams.hpp"
 #include "config/quantities.hpp"
 #include "config/typed_path.hpp"
-#include "kv/leases.hpp"
+#include "kv/leases/leases.hpp"
 
 namespace paxledger::cli {
 namespace {

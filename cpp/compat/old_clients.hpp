@@ -17,8 +17,8 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "kv/command.hpp"
-#include "kv/tree.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/tree/tree.hpp"
 #include "net/translator.hpp"
 
 namespace paxledger::compat {

@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::compat {

@@ -18,9 +18,9 @@
 #include "client/proofs/verifier.hpp"
 #include "console/coordination.hpp"
 #include "control/local_cluster.hpp"
-#include "kv/command.hpp"
-#include "kv/proof.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/transactions/transaction_results.hpp"
+#include "kv/tree/proof.hpp"
 #include "ledger/block.hpp"
 #include "ledger/merkle.hpp"
 

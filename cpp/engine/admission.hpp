@@ -10,7 +10,7 @@
 
 #include "base/state_hasher.hpp"
 #include "engine/requests.hpp"
-#include "kv/tree.hpp"
+#include "kv/tree/tree.hpp"
 
 namespace paxledger::engine {
 

@@ -13,7 +13,7 @@
 #include "engine/block_record.hpp"
 #include "engine/settings.hpp"
 #include "engine/state_copy.hpp"
-#include "kv/recent_changes.hpp"
+#include "kv/changes/recent_changes.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"

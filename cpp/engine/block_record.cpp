@@ -1,6 +1,6 @@
 #include "engine/block_record.hpp"
 
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::engine {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/outcome.hpp"
+#include "kv/commands/outcome.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
 
@@ -63,7 +63,7 @@ struct BlockRecord {
   Timestamp time;
   Digest hash;
   Revision revision;     // after the block
-  std::string outcomes;  // kv/outcome.hpp
+  std::string outcomes;  // kv/commands/outcome.hpp
   KeyChanges changes;
   // The further changes: what range deletes removed. Listing those keys may take long.
   std::vector<std::pair<Revision, kv::Tree>> deleted;

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/command.hpp"
-#include "kv/evaluation.hpp"
-#include "kv/kept_values.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/sessions/kept_values.hpp"
+#include "kv/transactions/evaluation.hpp"
 
 namespace paxledger::engine {
 bool DataLimit::Limit::is_reached_by(std::uint64_t data_bytes) const {

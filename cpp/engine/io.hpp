@@ -13,11 +13,11 @@
 #include "base/time.hpp"
 #include "engine/block_record.hpp"
 #include "engine/state_copy.hpp"
-#include "kv/change_page.hpp"
+#include "kv/changes/change_page.hpp"
 #include "kv/consistency.hpp"
-#include "kv/lease_list.hpp"
-#include "kv/proof.hpp"
+#include "kv/leases/lease_list.hpp"
 #include "kv/state_machine.hpp"
+#include "kv/tree/proof.hpp"
 #include "ledger/block.hpp"
 #include "paxos/messages.hpp"
 #include "paxos/records.hpp"
@@ -56,7 +56,7 @@ struct Prove {
 struct View {
   SharedBytes transaction;           // well-formed, and without writes
   std::optional<Revision> revision;  // nothing: the newest
-  std::size_t page_bytes = 0;        // as in kv/evaluation.hpp
+  std::size_t page_bytes = 0;        // as in kv/transactions/evaluation.hpp
 };
 // Of a watch. The reply is a kv::ChangePage; or `pruned` with the newest revision, if the changes
 // are too old for the memory.

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/bytes.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "paxos/membership.hpp"
 
 namespace paxledger::engine {

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "engine/replica_impl.hpp"
-#include "kv/evaluation.hpp"
-#include "kv/origin.hpp"
+#include "kv/commands/origin.hpp"
+#include "kv/transactions/evaluation.hpp"
 
 namespace paxledger::engine {
 namespace {

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "engine/replica_impl.hpp"
-#include "kv/origin.hpp"
+#include "kv/commands/origin.hpp"
 
 namespace paxledger::engine {
 

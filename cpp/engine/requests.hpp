@@ -20,7 +20,7 @@
 #include "engine/io.hpp"
 #include "engine/settings.hpp"
 #include "engine/status.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "paxos/messages.hpp"
 
 namespace paxledger::engine {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/state_hasher.hpp"
-#include "kv/tree.hpp"
+#include "kv/tree/tree.hpp"
 #include "ledger/checkpoint.hpp"
 
 namespace paxledger::engine {

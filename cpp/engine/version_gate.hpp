@@ -19,7 +19,7 @@
 #include "base/result.hpp"
 #include "base/state_hasher.hpp"
 #include "engine/settings.hpp"
-#include "kv/operations.hpp"
+#include "kv/commands/operations.hpp"
 #include "paxos/election.hpp"
 #include "paxos/membership.hpp"
 #include "paxos/messages.hpp"

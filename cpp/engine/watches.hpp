@@ -9,7 +9,7 @@
 #include "base/state_hasher.hpp"
 #include "engine/io.hpp"
 #include "engine/range_index.hpp"
-#include "kv/recent_changes.hpp"
+#include "kv/changes/recent_changes.hpp"
 
 namespace paxledger::engine {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 
 namespace paxledger::history {
 namespace {

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "history/store.hpp"
-#include "kv/change_page.hpp"
+#include "kv/changes/change_page.hpp"
+#include "kv/changes/past.hpp"
+#include "kv/commands/outcome.hpp"
 #include "kv/entry.hpp"
-#include "kv/outcome.hpp"
-#include "kv/past.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::history {
@@ -43,7 +43,7 @@ class Reader {
 
   Reader(const Store& store, Blocks blocks) : store_(store), blocks_(std::move(blocks)) {}
 
-  // As kv/outcome.hpp encodes them; empty if the store lacks the block.
+  // As kv/commands/outcome.hpp encodes them; empty if the store lacks the block.
   Result<std::string> outcomes(Height height);
 
   // A page may be empty although it has `next`. Errors: bad_request (a future revision); pruned,

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "history/reader.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::history {

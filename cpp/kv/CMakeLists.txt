@@ -1,1 +1,2 @@
-paxledger_module(kv DEPS base ledger)
+paxledger_module(kv FOLDERS tree commands transactions leases sessions changes
+                 DEPS base ledger)

@@ -26,7 +26,7 @@ inline constexpr std::string_view kReceiptPrefix = "\xffpaxledger/state/receipt/
 inline constexpr std::string_view kSessionPrefix = "\xffpaxledger/state/session/";
 inline constexpr std::string_view kSignerPrefix = "\xffpaxledger/state/signer/";
 
-// A session and a sequence follow (kv/kept_values.hpp).
+// A session and a sequence follow (kv/sessions/kept_values.hpp).
 inline constexpr std::string_view kResultPrefix = "\xffpaxledger/state/result/";
 inline constexpr std::string_view kResultLimitKey = "\xffpaxledger/state/result_limit";
 
@@ -39,7 +39,7 @@ inline constexpr std::string_view kResultLimitKey = "\xffpaxledger/state/result_
 //
 //   receipt := timestamp:u64 height:u64 SHA-256(value) key
 //
-// For a transaction, `value` is its writes (kv/transaction_results.hpp). `key` is
+// For a transaction, `value` is its writes (kv/transactions/transaction_results.hpp). `key` is
 // kTransactionReceiptKey, which no put can have, and a prefix of all keys that it wrote.
 struct Receipt {
   Timestamp timestamp;  // of the block

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <type_traits>
 
-#include "kv/origin.hpp"
-#include "kv/proof.hpp"
+#include "kv/commands/origin.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/tree/proof.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::kv {

@@ -12,9 +12,9 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/state_hasher.hpp"
-#include "kv/command.hpp"
-#include "kv/sessions.hpp"
-#include "kv/tree.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/sessions/sessions.hpp"
+#include "kv/tree/tree.hpp"
 
 namespace paxledger::kv {
 

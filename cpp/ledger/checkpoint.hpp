@@ -23,7 +23,7 @@ struct Checkpoint {
   ClusterId cluster;
   Height height;
   Digest chain;  // RFC 6962 root over the hashes of the blocks 1 … height
-  Digest state;  // of the tree (kv/tree.hpp) after these blocks
+  Digest state;  // of the tree (kv/tree/tree.hpp) after these blocks
 
   bool operator==(const Checkpoint&) const = default;
 };

@@ -2,11 +2,11 @@
 
 #include <string>
 
-#include "kv/command.hpp"
-#include "kv/compaction.hpp"
-#include "kv/origin.hpp"
-#include "kv/proof.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/commands/compaction.hpp"
+#include "kv/commands/origin.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/tree/proof.hpp"
 
 namespace paxledger::node {
 namespace {

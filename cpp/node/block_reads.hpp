@@ -10,8 +10,8 @@
 
 #include "base/ids.hpp"
 #include "base/time.hpp"
-#include "kv/change_page.hpp"
-#include "kv/past.hpp"
+#include "kv/changes/change_page.hpp"
+#include "kv/changes/past.hpp"
 #include "net/connection_id.hpp"
 
 namespace paxledger::node {

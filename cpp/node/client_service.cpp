@@ -4,9 +4,9 @@
 #include <chrono>
 #include <utility>
 
-#include "kv/evaluation.hpp"
-#include "kv/origin.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/commands/origin.hpp"
+#include "kv/transactions/evaluation.hpp"
+#include "kv/transactions/transaction_results.hpp"
 #include "node/access.hpp"
 #include "wire/client_codec.hpp"
 

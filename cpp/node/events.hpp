@@ -10,7 +10,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "engine/io.hpp"
-#include "kv/past.hpp"
+#include "kv/changes/past.hpp"
 #include "net/wakeup.hpp"
 #include "node/report.hpp"
 #include "storage/snapshot_store.hpp"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/tree.hpp"
+#include "kv/tree/tree.hpp"
 #include "net/translator.hpp"
 
 namespace paxledger::node {

@@ -5,7 +5,7 @@
 
 #include "client/keys/put_batch.hpp"
 #include "client/keys/reads.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {

@@ -11,7 +11,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::recipes {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "kv/leases.hpp"
+#include "kv/leases/leases.hpp"
 
 namespace paxledger::recipes {
 namespace {

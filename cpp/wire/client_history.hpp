@@ -4,8 +4,8 @@
 
 #include <optional>
 
-#include "kv/change_page.hpp"
-#include "kv/past.hpp"
+#include "kv/changes/change_page.hpp"
+#include "kv/changes/past.hpp"
 #include "wire/pack.hpp"
 #include "wire/unpack.hpp"
 

@@ -10,15 +10,15 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "kv/change_page.hpp"
+#include "kv/changes/change_page.hpp"
+#include "kv/changes/past.hpp"
 #include "kv/consistency.hpp"
 #include "kv/entry.hpp"
-#include "kv/lease_list.hpp"
-#include "kv/past.hpp"
+#include "kv/leases/lease_list.hpp"
 
 namespace paxledger::wire {
 
-// Runs a command (kv/command.hpp) through the log. A `ledger` read is a kv::Read.
+// Runs a command (kv/commands/command.hpp) through the log. A `ledger` read is a kv::Read.
 struct ExecuteRequest {
   std::uint64_t id = 0;         // chosen by the client, returned in the reply
   std::uint32_t budget_ms = 0;  // the client gives up after this many milliseconds
@@ -57,8 +57,8 @@ struct ChainRequest {
   std::uint32_t budget_ms = 0;
   bool with_outcomes = false;
 };
-// Runs a transaction without writes (kv/transaction.hpp), and leaves no block behind. The reply has
-// its results, and the revision of the state.
+// Runs a transaction without writes (kv/transactions/transaction.hpp), and leaves no block behind.
+// The reply has its results, and the revision of the state.
 struct ViewRequest {
   std::uint64_t id = 0;
   std::uint32_t budget_ms = 0;
@@ -124,7 +124,8 @@ struct ChainReply {
   Height first;
   Height head;  // the node's height
   std::vector<SharedBytes> blocks;
-  // If they were asked for: one for each block (kv/outcome.hpp); empty where they are unknown.
+  // If they were asked for: one for each block (kv/commands/outcome.hpp); empty where they are
+  // unknown.
   std::optional<std::vector<SharedBytes>> outcomes;
 };
 struct HistoryReply {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "wire/client_codec.hpp"
 #include "wire/client_history.hpp"
 #include "wire/client_kinds.hpp"

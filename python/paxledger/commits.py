@@ -11,7 +11,7 @@ from paxledger.codecs import Codec, Lenient, find_codec
 from paxledger.entries import make_entry
 from paxledger.errors import TooLarge
 
-# The numbers and the limit of cpp/kv/transaction.hpp.
+# The numbers and the limit of cpp/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
 _RELATIONS = {"==": 1, "!=": 2, "<": 3, "<=": 4, ">": 5, ">=": 6}
 _KINDS = {"put": 1, "delete": 2, "get": 3, "count": 3, "commit": 4}

@@ -7,7 +7,7 @@
 
 #include "base/invariant.hpp"
 #include "kv/state_machine.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 #include "sim/checks/model.hpp"
 
 namespace paxledger {

@@ -206,7 +206,7 @@ def test_clang_tidy_gets_the_new_files_of_a_target_as_one_unit(tmp_path: Path) -
         return {"directory": str(tmp_path), "command": command, "file": str(unit)}
 
     entries = [
-        entry("kv", "cpp/kv/tree.cpp"),
+        entry("kv", "cpp/kv/tree/tree.cpp"),
         entry("net_test", "tests/net/old.cpp"),
         entry("kv_test", "tests/kv/old.cpp", "tests/kv/new.cpp"),
     ]
@@ -224,13 +224,13 @@ def test_clang_tidy_reads_each_changed_file_in_as_few_units_as_it_needs(tmp_path
     def chosen(*names: str) -> list[dict[str, str]]:
         return lint_units.covering([node, kv], [tmp_path / "cpp" / n for n in names], tmp_path)
 
-    write(tmp_path / "cpp/kv/tree.hpp", "")
-    write(tmp_path / "cpp/kv/for_others.hpp", '#include "kv/tree.hpp"\n')
-    kv = entry("kv/tree.cpp", '#include "kv/tree.hpp"\n')
+    write(tmp_path / "cpp/kv/tree/tree.hpp", "")
+    write(tmp_path / "cpp/kv/for_others.hpp", '#include "kv/tree/tree.hpp"\n')
+    kv = entry("kv/tree/tree.cpp", '#include "kv/tree/tree.hpp"\n')
     node = entry("node/node.cpp", '#include "kv/for_others.hpp"\n')
     assert chosen() == []
-    assert chosen("kv/tree.cpp") == chosen("kv/tree.hpp") == [kv]
-    assert chosen("kv/for_others.hpp") == chosen("kv/tree.hpp", "node/node.cpp") == [node]
+    assert chosen("kv/tree/tree.cpp") == chosen("kv/tree/tree.hpp") == [kv]
+    assert chosen("kv/for_others.hpp") == chosen("kv/tree/tree.hpp", "node/node.cpp") == [node]
 
 
 def copy_checks(folder: Path) -> Path:

@@ -17,7 +17,7 @@
 #include <iostream>
 
 #include "cli/terminal/escape.hpp"
-#include "kv/layout.hpp"
+#include "kv/commands/layout.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "cli/terminal/escape.hpp"
 #include "cli/terminal/format.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 
 namespace paxledger::cli {
 

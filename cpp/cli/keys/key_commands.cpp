@@ -11,7 +11,7 @@
 #include "cli/terminal/streams.hpp"
 #include "client/keys/guarded_write.hpp"
 #include "client/keys/reads.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::cli {
 namespace {

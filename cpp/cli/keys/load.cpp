@@ -1,7 +1,7 @@
 #include "cli/keys/load.hpp"
 #include "client/keys/put_batch.hpp"
 #include "client/keys/reads.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 #include <algorithm>
 #include <chrono>

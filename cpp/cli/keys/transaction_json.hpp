@@ -6,7 +6,7 @@
 
 #include "base/result.hpp"
 #include "cli/terminal/json.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::cli {
 

@@ -14,8 +14,8 @@
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
 #include "client/transport/files.hpp"
-#include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/tree/proof.hpp"
 #include "kv/user.hpp"
 #include "storage/posix_disk.hpp"
 

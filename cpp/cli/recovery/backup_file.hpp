@@ -11,9 +11,9 @@
 
 #include "base/result.hpp"
 #include "client/keys/spool.hpp"
-#include "kv/leases.hpp"
-#include "kv/origin.hpp"
-#include "kv/tree.hpp"
+#include "kv/commands/origin.hpp"
+#include "kv/leases/leases.hpp"
+#include "kv/tree/tree.hpp"
 #include "ledger/signed_note.hpp"
 #include "net/input_file.hpp"
 

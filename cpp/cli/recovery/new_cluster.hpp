@@ -15,8 +15,8 @@
 #include "base/result.hpp"
 #include "cli/terminal/json.hpp"
 #include "config/configuration.hpp"
-#include "kv/leases.hpp"
-#include "kv/origin.hpp"
+#include "kv/commands/origin.hpp"
+#include "kv/leases/leases.hpp"
 
 namespace paxledger::cli {
 

@@ -8,7 +8,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
-#include "kv/outcome.hpp"
+#include "kv/commands/outcome.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::client {

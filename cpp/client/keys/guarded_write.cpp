@@ -1,7 +1,7 @@
 #include "client/keys/guarded_write.hpp"
 
 #include "client/transport/request.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/transport/client.hpp"
-#include "kv/transaction.hpp"
+#include "kv/transactions/transaction.hpp"
 
 namespace paxledger::client {
 

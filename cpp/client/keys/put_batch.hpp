@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
-#include "kv/transaction.hpp"
+#include "kv/transactions/transaction.hpp"
 
 namespace paxledger::client {
 

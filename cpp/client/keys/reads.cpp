@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/transport/request.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -36,7 +36,8 @@ void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mod
 void count(Client& client, const kv::KeyRange& range, kv::Consistency mode,
            std::optional<Revision> revision, const CallOptions& call, Client::Callback done);
 
-// The entries of a result (kv/transaction_results.hpp), as slices of the reply that it is part of.
+// The entries of a result (kv/transactions/transaction_results.hpp), as slices of the reply that it
+// is part of.
 [[nodiscard]] std::vector<kv::ScanItem> items_of(std::string_view entries,
                                                  const SharedBytes& reply);
 

@@ -6,7 +6,7 @@
 
 #include "client/keys/reads.hpp"
 #include "client/proofs/verifier.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "client/keys/spool.hpp"
 #include "client/transport/client.hpp"
-#include "kv/proof.hpp"
+#include "kv/tree/proof.hpp"
 
 namespace paxledger::client {
 

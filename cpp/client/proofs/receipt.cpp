@@ -9,7 +9,7 @@
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
 #include "kv/state_keys.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::client {

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "client/transport/request.hpp"
-#include "kv/proof.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/tree/proof.hpp"
 #include "ledger/block.hpp"
 #include "ledger/sha256.hpp"
 

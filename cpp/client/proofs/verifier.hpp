@@ -15,7 +15,7 @@
 #include "client/keys/spool.hpp"
 #include "client/proofs/trust.hpp"
 #include "client/transport/client.hpp"
-#include "kv/proof.hpp"
+#include "kv/tree/proof.hpp"
 #include "ledger/signed_note.hpp"
 
 namespace paxledger::client {

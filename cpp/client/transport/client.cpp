@@ -8,7 +8,7 @@
 #include "client/transport/file_thread.hpp"
 #include "client/transport/io_loop.hpp"
 #include "client/transport/request.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::client {

@@ -30,7 +30,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "client/transport/cluster_tie.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "kv/consistency.hpp"
 #include "wire/client_messages.hpp"
 
@@ -162,8 +162,8 @@ class Client {
   // Runs an operation through the log, in the session of this client.
   void execute(const kv::Operation& operation, const CallOptions& call, Callback done);
   void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
-  // Runs a transaction (kv/transaction.hpp); one without writes as a view. The value of the outcome
-  // is that of kv/transaction_results.hpp.
+  // Runs a transaction (kv/transactions/transaction.hpp); one without writes as a view. The value
+  // of the outcome is that of kv/transactions/transaction_results.hpp.
   void commit(std::string_view transaction, const CallOptions& call, Callback done);
   // Of these two, the client sets id and budget. If a node answers `pruned`, it asks the others.
   void view(wire::ViewRequest request, const CallOptions& call, Callback done);

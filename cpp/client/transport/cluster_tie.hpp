@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/ids.hpp"
-#include "kv/origin.hpp"
+#include "kv/commands/origin.hpp"
 
 namespace paxledger::client {
 

@@ -14,7 +14,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "wire/client_messages.hpp"
 
 namespace paxledger::client {

@@ -5,8 +5,8 @@
 
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
-#include "kv/compaction.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/commands/compaction.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::etcd {
 

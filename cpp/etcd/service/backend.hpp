@@ -28,7 +28,7 @@ struct ViewOptions {
 // The state of the cluster at one moment.
 struct Present {
   Revision revision;
-  Revision compacted;  // kv/compaction.hpp
+  Revision compacted;  // kv/commands/compaction.hpp
 
   // Whether a client may read at this revision.
   [[nodiscard]] Result<void> check(Revision wanted) const;

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "etcd/service/errors.hpp"
-#include "kv/layout.hpp"
+#include "kv/commands/layout.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::etcd {

@@ -4,7 +4,7 @@
 
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::etcd {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "etcd/service/backend.hpp"
-#include "kv/transaction.hpp"
+#include "kv/transactions/transaction.hpp"
 
 namespace paxledger::etcd {
 

@@ -7,7 +7,7 @@
 
 #include "etcd/service/backend.hpp"
 #include "etcd/service/stream.hpp"
-#include "kv/transaction.hpp"
+#include "kv/transactions/transaction.hpp"
 
 namespace paxledger::etcd {
 

@@ -1,4 +1,4 @@
-// etcd's transactions as those of kv/transaction.hpp, and their results back.
+// etcd's transactions as those of kv/transactions/transaction.hpp, and their results back.
 #pragma once
 
 #include <functional>
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "etcd/api/messages.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::etcd {
 

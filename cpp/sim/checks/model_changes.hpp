@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "kv/change_page.hpp"
+#include "kv/changes/change_page.hpp"
 #include "sim/checks/model.hpp"
 
 namespace paxledger::sim {

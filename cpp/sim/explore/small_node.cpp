@@ -6,7 +6,7 @@
 #include "base/invariant.hpp"
 #include "engine/batch.hpp"
 #include "engine/membership_change.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
 #include "paxos/hash_messages.hpp"
 #include "sim/world/describe.hpp"

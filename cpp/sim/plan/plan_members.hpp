@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "sim/plan/run.hpp"
 #include "sim/world/event.hpp"
 

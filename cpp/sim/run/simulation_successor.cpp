@@ -3,7 +3,7 @@
 #include <optional>
 #include <set>
 
-#include "kv/origin.hpp"
+#include "kv/commands/origin.hpp"
 #include "sim/run/simulation.hpp"
 
 namespace paxledger::sim {

@@ -4,7 +4,7 @@
 
 #include "engine/batch.hpp"
 #include "engine/membership_change.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 
 namespace paxledger::sim {
 

@@ -21,7 +21,7 @@
 #include "engine/io.hpp"
 #include "engine/replica.hpp"
 #include "engine/settings.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "sim/checks/checkpoint_check.hpp"
 #include "sim/checks/coordination.hpp"
 #include "sim/checks/promptness.hpp"

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "ledger/checkpoint.hpp"
 
 namespace paxledger::cli {

@@ -14,7 +14,7 @@
 #include <zmq.hpp>
 
 #include "client/transport/cluster_tie.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "net/curve.hpp"
 #include "wire/client_codec.hpp"
 

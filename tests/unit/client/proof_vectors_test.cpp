@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/proofs/receipt.hpp"
-#include "kv/proof.hpp"
+#include "kv/tree/proof.hpp"
 #include "ledger/merkle.hpp"
 #include "ledger/signed_note.hpp"
 

@@ -9,7 +9,7 @@
 
 #include "base/prng.hpp"
 #include "engine/applied_state.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
 #include "sim/checks/model.hpp"
 

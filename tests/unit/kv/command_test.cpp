@@ -1,4 +1,4 @@
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 
 #include <gtest/gtest.h>
 

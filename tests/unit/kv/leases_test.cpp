@@ -1,10 +1,10 @@
 // Limits, large deletes and snapshots. tests/unit/history/model_test.cpp checks what leases do.
-#include "kv/leases.hpp"
+#include "kv/leases/leases.hpp"
 
 #include <gtest/gtest.h>
 
 #include "kv/state_machine.hpp"
-#include "kv/transaction.hpp"
+#include "kv/transactions/transaction.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {

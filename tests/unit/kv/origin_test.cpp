@@ -1,4 +1,4 @@
-#include "kv/origin.hpp"
+#include "kv/commands/origin.hpp"
 
 #include <gtest/gtest.h>
 

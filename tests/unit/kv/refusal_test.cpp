@@ -1,5 +1,5 @@
 // Nodes have signed these bytes. If a test here fails, stored data no longer opens: never edit one.
-#include "kv/refusal.hpp"
+#include "kv/commands/refusal.hpp"
 
 #include <gtest/gtest.h>
 

@@ -6,8 +6,8 @@
 #include <span>
 
 #include "base/prng.hpp"
-#include "kv/proof.hpp"
-#include "kv/tree.hpp"
+#include "kv/tree/proof.hpp"
+#include "kv/tree/tree.hpp"
 #include "ledger/sha256.hpp"
 #include "unit/kv/deep_keys.hpp"
 

@@ -1,13 +1,13 @@
 // Limits and repeats. tests/unit/history/model_test.cpp checks what transactions do.
-#include "kv/transaction.hpp"
+#include "kv/transactions/transaction.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "kv/evaluation.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/state_machine.hpp"
-#include "kv/transaction_results.hpp"
+#include "kv/transactions/evaluation.hpp"
+#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::kv {
 namespace {

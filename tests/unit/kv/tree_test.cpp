@@ -1,12 +1,12 @@
-#include "kv/tree.hpp"
+#include "kv/tree/tree.hpp"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
 #include "base/prng.hpp"
-#include "kv/command.hpp"
-#include "kv/proof.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/tree/proof.hpp"
 
 namespace paxledger::kv {
 namespace {

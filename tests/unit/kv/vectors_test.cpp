@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "kv/state_keys.hpp"
 #include "support/vector_file.hpp"
 

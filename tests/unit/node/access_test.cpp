@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "kv/command.hpp"
-#include "kv/proof.hpp"
+#include "kv/commands/command.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/tree/proof.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "engine/batch.hpp"
-#include "kv/command.hpp"
+#include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
 
 namespace paxledger::sim {

@@ -18,7 +18,7 @@ using test::Vectors;
 
 const std::string kClusterName = "paxledger-vectors";
 
-// One command as kv/command.hpp lays it out; storage does not interpret block contents.
+// One command as kv/commands/command.hpp lays it out; storage does not interpret block contents.
 std::string put_command(std::uint64_t sequence, const std::string& key, const std::string& value) {
   std::string bytes("\x02\x03", 2);
   append_le(bytes, static_cast<std::uint16_t>(key.size()));

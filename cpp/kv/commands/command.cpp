@@ -1,0 +1,187 @@
+#include "kv/commands/command.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/state_keys.hpp"
+#include "kv/user.hpp"
+
+namespace paxledger::kv {
+namespace {
+
+Error bad_command(std::string_view flaw) {
+  return {ErrorCode::bad_request, "command: " + std::string(flaw)};
+}
+
+// Each of these returns what is wrong, or nothing.
+
+std::string_view flaw_of_session(const Layout& layout, Sender sender) {
+  if (layout.session == SessionId(0)) return "session must not be 0";
+  if (sender == Sender::opener || sender == Sender::leader) {
+    const bool has_none = layout.sequence == Sequence(0) && layout.acknowledged == Sequence(0);
+    return has_none ? "" : "sequence and acknowledged of this kind must be 0";
+  }
+  if (layout.sequence == Sequence(0)) return "sequence must be at least 1";
+  return layout.acknowledged < layout.sequence ? "" : "acknowledged must be below sequence";
+}
+
+// `canonical` is the layout of the operation that was read from `found`.
+std::string_view flaw_of_encoding(const Layout& found, const Layout& canonical) {
+  if (found.key.size() != canonical.key.size()) return "unexpected key";
+  if (found.value.size() != canonical.value.size()) return "unexpected value";
+  if (found.argument != canonical.argument) return "unexpected argument";
+  return found.receipt == canonical.receipt ? "" : "this kind has no receipt";
+}
+
+template <class Kind>
+std::string_view flaw_of_values([[maybe_unused]] const Kind& operation) {
+  std::string_view flaw;
+  if constexpr (requires { operation.flaw(); }) flaw = operation.flaw();
+  if constexpr (RunsInSession<Kind>) {
+    const auto check = [&flaw](const KeyAccess& access) {
+      if (access.key.empty() && !access.to) flaw = "key must not be empty";
+      if (access.key.starts_with(kStatePrefix)) flaw = "this key is reserved for the nodes";
+      if (access.to && is_system_key(access.key)) flaw = "a range cannot have system keys";
+    };
+    operation.accesses(check);
+  }
+  return flaw;
+}
+
+// Tries the alternatives of Operation from `index` on.
+template <std::size_t index = 0>
+Result<Command> command_from(const Layout& layout) {
+  if constexpr (index == std::variant_size_v<Operation>) {
+    return bad_command("unknown kind " + std::to_string(static_cast<unsigned>(layout.kind)));
+  } else {
+    using Kind = std::variant_alternative_t<index, Operation>;
+    const auto is_its = [&layout](const KindName& each) { return each.kind == layout.kind; };
+    if (std::ranges::none_of(Kind::kKinds, is_its)) return command_from<index + 1>(layout);
+    const Kind operation = Kind::from(layout);
+    if constexpr (requires { operation.check(); }) {
+      if (auto checked = operation.check(); !checked) return checked.error();
+    }
+    std::string_view flaw = flaw_of_session(layout, Kind::kSender);
+    if (flaw.empty()) flaw = flaw_of_encoding(layout, operation.layout());
+    if (flaw.empty()) flaw = flaw_of_values(operation);
+    if (!flaw.empty()) return bad_command(flaw);
+    return Command{operation, layout.session, layout.sequence, layout.acknowledged};
+  }
+}
+
+}  // namespace
+
+std::string encode_command(const Command& command) {
+  Layout layout = std::visit([](const auto& each) { return each.layout(); }, command.operation);
+  layout.session = command.session;
+  layout.sequence = command.sequence;
+  layout.acknowledged = command.acknowledged;
+  return encode_layout(layout);
+}
+
+SharedBytes leader_command(const Operation& operation) {
+  // No client draws this number for a session.
+  return SharedBytes(encode_command({operation, SessionId(UINT64_MAX)}));
+}
+
+Result<Command> parse_command(std::string_view bytes) {
+  const auto layout = read_layout(bytes);
+  if (!layout) return layout.error();
+  return command_from(*layout);
+}
+
+std::string_view name_of(const Operation& operation) {
+  return std::visit(
+      []<class Kind>(const Kind& each) {
+        return std::ranges::find(Kind::kKinds, each.layout().kind, &KindName::kind)->name;
+      },
+      operation);
+}
+
+Sender sender_of(const Operation& operation) {
+  return std::visit([]<class Kind>(const Kind& /*each*/) { return Kind::kSender; }, operation);
+}
+
+Need need_of(const Operation& operation) {
+  return std::visit(
+      []<class Kind>([[maybe_unused]] const Kind& each) {
+        if constexpr (requires { each.need(); }) {
+          return each.need();
+        } else {
+          return Need();
+        }
+      },
+      operation);
+}
+
+bool only_reads(const Operation& operation) {
+  bool reads =
+      std::holds_alternative<Read>(operation) || std::holds_alternative<Transaction>(operation);
+  for_each_access(operation, [&reads](const KeyAccess& access) {
+    reads = reads && access.kind == KeyAccess::Kind::read;
+  });
+  return reads;
+}
+
+std::vector<LeaseId> leases_of(const Operation& operation) {
+  if (const auto* const renew = std::get_if<RenewLeases>(&operation))
+    return decode_lease_ids(renew->ids);
+  if (const auto* const revoke = std::get_if<RevokeLease>(&operation)) return {revoke->id};
+  std::vector<LeaseId> ids;
+  for_each_access(operation, [&ids](const KeyAccess& access) {
+    if (access.lease != kNoLease) ids.push_back(access.lease);
+  });
+  return ids;
+}
+
+void for_each_put(const Operation& operation, const Outcome& outcome,
+                  const std::function<void(const Entry&)>& visit) {
+  if (const auto* const transaction = std::get_if<Transaction>(&operation)) {
+    std::uint64_t granted = 0;
+    return for_each_step(transaction->body, outcome.choices, [&](const Step& step) {
+      if (step.kind != Step::Kind::put) return;
+      const std::string numbered =
+          step.numbered ? with_number(step.keys.from, outcome.revision) : "";
+      visit({.key = step.numbered ? numbered : step.keys.from,
+             .value = step.value,
+             .lease = step.ttl_ms == 0 ? step.lease : outcome.lease.plus(granted++)});
+    });
+  }
+  for_each_access(operation, [&visit](const KeyAccess& access) {
+    if (access.kind == KeyAccess::Kind::put) visit({access.key, access.value});
+  });
+}
+
+std::string text_of(const Command& command, std::function<std::string(std::string_view)> show,
+                    std::size_t items_max) {
+  const TextContext context{command.session, std::move(show), items_max};
+  return std::visit([&context](const auto& each) { return each.text(context); }, command.operation);
+}
+
+Fields fields_of(const Command& command) {
+  Fields fields{{"kind", std::string(name_of(command.operation))}};
+  if (const Sender sender = sender_of(command.operation); sender != Sender::leader) {
+    // The id of a new session follows from its place in the log.
+    if (sender != Sender::opener) fields.emplace_back("session", session_text(command.session));
+    fields.emplace_back("sequence", command.sequence.value());
+    fields.emplace_back("acknowledged", command.acknowledged.value());
+  }
+  for (Field& field :
+       std::visit([](const auto& each) { return each.fields(); }, command.operation)) {
+    fields.push_back(std::move(field));
+  }
+  return fields;
+}
+
+SharedBytes encode_session_id(SessionId id) {
+  std::string bytes;
+  append_le(bytes, id.value());
+  return SharedBytes(std::move(bytes));
+}
+
+SessionId decode_session_id(std::string_view bytes) {
+  return bytes.size() == sizeof(std::uint64_t) ? SessionId(read_le<std::uint64_t>(bytes, 0))
+                                               : SessionId(0);
+}
+
+}  // namespace paxledger::kv

@@ -1,0 +1,98 @@
+#include "kv/commands/outcome.hpp"
+
+#include "base/byte_reader.hpp"
+
+namespace paxledger::kv {
+namespace {
+
+constexpr unsigned kOkWithLease = 15;
+constexpr unsigned kHasUser = 16;
+constexpr unsigned kHasStep = 32;
+constexpr unsigned kHasChanges = 64;
+constexpr unsigned kIsRepeated = 128;
+
+}  // namespace
+
+std::string Outcome::text() const {
+  if (repeated) return "repeat, no effect";
+  if (code == ErrorCode::not_found) return "not found";
+  if (code != ErrorCode::ok) return "refused: " + std::string(to_string(code));
+  std::string text = succeeded() ? "" : "conditions failed";
+  if (revision == Revision(0) && lease != kNoLease) return "lease " + std::to_string(lease.value());
+  if (revision == Revision(0)) return succeeded() ? "ok" : text;
+  text += (text.empty() ? "revision " : "; revision ") + std::to_string(revision.value());
+  if (changes > 1) text += ", " + std::to_string(changes) + " keys";
+  return lease == kNoLease ? text : text + ", lease " + std::to_string(lease.value());
+}
+
+std::uint64_t OutcomeWriter::add_user(std::string_view name) {
+  append_varint_sized(users_, name);
+  return user_count_++;
+}
+
+void OutcomeWriter::add(ErrorCode code, Revision revision, std::uint64_t changes,
+                        std::uint64_t user, bool repeated, std::string_view choices,
+                        LeaseId lease) {
+  const std::uint64_t step = revision.value() - revision_.value();
+  revision_ = revision;
+  const bool has_changes = !choices.empty() || changes != (step == 0 ? 0 : 1);
+  outcomes_ += static_cast<char>((lease == kNoLease ? static_cast<unsigned>(code) : kOkWithLease) |
+                                 (user == kNoUser ? 0 : kHasUser) | (step == 0 ? 0 : kHasStep) |
+                                 (has_changes ? kHasChanges : 0) | (repeated ? kIsRepeated : 0));
+  if (lease != kNoLease) append_varint(outcomes_, lease.value());
+  if (user != kNoUser) append_varint(outcomes_, user);
+  if (step != 0) append_varint(outcomes_, step);
+  if (!has_changes) return;
+  append_varint(outcomes_, changes);
+  append_varint_sized(outcomes_, choices);
+}
+
+std::string OutcomeWriter::finish() const {
+  std::string bytes;
+  append_varint(bytes, before_.value());
+  append_varint(bytes, user_count_);
+  bytes += users_;
+  bytes += outcomes_;
+  return bytes;
+}
+
+Result<std::vector<Outcome>> decode_outcomes(std::string_view bytes) {
+  ByteReader in(bytes);
+  Revision revision(in.varint());
+  std::vector<std::string_view> users;
+  for (std::uint64_t left = in.varint(); left > 0 && !in.failed(); --left) {
+    users.push_back(in.varint_sized());
+  }
+  std::vector<Outcome> outcomes;
+  while (!in.empty()) {
+    const unsigned head = in.number<std::uint8_t>();
+    Outcome& outcome = outcomes.emplace_back();
+    if (head % kHasUser == kOkWithLease) {
+      outcome.lease = LeaseId(in.varint());
+    } else {
+      outcome.code = static_cast<ErrorCode>(head % kHasUser);
+    }
+    outcome.repeated = (head & kIsRepeated) != 0;
+    if (outcome.code > ErrorCode::pruned) in.fail();
+    if ((head & kHasUser) != 0) {
+      const std::uint64_t user = in.varint();
+      user < users.size() ? void(outcome.user = users[user]) : in.fail();
+    }
+    if ((head & kHasStep) != 0) {
+      outcome.revision = revision = Revision(revision.value() + in.varint());
+      outcome.changes = 1;
+    }
+    if ((head & kHasChanges) != 0) {
+      outcome.changes = in.varint();
+      outcome.choices = in.varint_sized();
+    }
+  }
+  if (in.failed()) return Error{ErrorCode::damaged, "the outcomes of a block are malformed"};
+  return outcomes;
+}
+
+Revision revision_before(std::string_view outcomes) {
+  return Revision(ByteReader(outcomes).varint());
+}
+
+}  // namespace paxledger::kv

@@ -1,0 +1,51 @@
+#include "kv/commands/refusal.hpp"
+
+#include "base/byte_reader.hpp"
+
+namespace paxledger::kv {
+
+std::string Refusal::encode() const {
+  std::string bytes{'\0', static_cast<char>(reason)};
+  append_le(bytes, lease.value());
+  return bytes.append(key);
+}
+
+std::optional<Refusal> Refusal::parse(std::string_view bytes) {
+  if (!bytes.starts_with('\0')) return std::nullopt;
+  ByteReader in(bytes.substr(1));
+  return Refusal{static_cast<Reason>(in.number<std::uint8_t>()), in.id<LeaseId>(), in.rest()};
+}
+
+Error Refusal::error() const {
+  const std::string name = "lease " + std::to_string(lease.value());
+  switch (reason) {
+    case Reason::key_written_twice:
+      return {ErrorCode::bad_request,
+              "the transaction writes the key \"" + printable(key) + "\" twice"};
+    case Reason::too_many_keys_read:
+      return {ErrorCode::too_large, "the transaction reads more than 100000 keys"};
+    case Reason::too_many_bytes_read:
+      return {ErrorCode::too_large, "the transaction reads more than 4 MiB"};
+    case Reason::block_read_too_much:
+      return {ErrorCode::too_large,
+              "earlier transactions of its block have read too much; try again"};
+    case Reason::unknown_lease:
+      return {ErrorCode::not_found, name + " does not exist; it may have expired or been revoked"};
+    case Reason::lease_of_another_user:
+      return {ErrorCode::unauthorized, name + " belongs to another user"};
+    case Reason::lease_of_one_key:
+      return {ErrorCode::bad_request, name + " is the time to live of one key, and takes no puts"};
+    case Reason::too_many_keys_of_lease:
+      return {ErrorCode::too_large, name + " would have more than 16384 keys"};
+    case Reason::too_many_leases:
+      return {
+          ErrorCode::too_large,
+          "the cluster would have more than 1000000 leases; each key with a time to live has one"};
+    case Reason::ranges_too_deep:
+      return {ErrorCode::too_large,
+              "the transaction has too many ranges among long, similar keys; split it"};
+  }
+  return {ErrorCode::bad_request, "the command was refused"};
+}
+
+}  // namespace paxledger::kv
