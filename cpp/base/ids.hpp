@@ -24,7 +24,8 @@ inline constexpr Incarnation kFirstIncarnation{1};
 // Counts the memberships of a cluster; the first is 1. Zero: the node has not read any yet.
 using Epoch = StrongId<struct EpochTag, std::uint32_t>;
 
-// The set of features that a cluster has, or that a program knows (engine/version_gate.hpp).
+// The set of features that a cluster has, or that a program knows
+// (engine/members/version_gate.hpp).
 using Version = StrongId<struct VersionTag, std::uint32_t>;
 // That of a new cluster, and of programs that know nothing of versions.
 inline constexpr Version kFirstVersion{1};

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/applied_state.hpp"
-#include "engine/membership_change.hpp"
+#include "engine/members/membership_change.hpp"
+#include "engine/state/applied_state.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::compat {

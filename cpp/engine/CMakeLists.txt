@@ -1,1 +1,2 @@
-paxledger_module(engine DEPS base ledger paxos kv recipes)
+paxledger_module(engine FOLDERS consensus state writes reads watches catch_up checkpoints members
+                 DEPS base ledger paxos kv recipes)

@@ -12,7 +12,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "engine/block_record.hpp"
-#include "engine/state_copy.hpp"
+#include "engine/state/state_copy.hpp"
 #include "kv/changes/change_page.hpp"
 #include "kv/consistency.hpp"
 #include "kv/leases/lease_list.hpp"
@@ -80,7 +80,7 @@ struct Received {
   NodeId from;
   paxos::Message message;
   Incarnation incarnation = kFirstIncarnation;  // of `from` when it sent the message
-  std::uint64_t log_position = 0;               // the same; see engine/sightings.hpp
+  std::uint64_t log_position = 0;               // the same; see engine/members/sightings.hpp
 };
 // This node's clients sent commands. `wall` is the wall-clock time.
 struct CommandsReceived {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "engine/consensus/validate.hpp"
 #include "engine/replica_impl.hpp"
-#include "engine/validate.hpp"
 
 namespace paxledger::engine {
 

@@ -19,8 +19,8 @@ struct Timing {
   Duration election_timeout = std::chrono::milliseconds(400);
   // When to send an unanswered Accept, Prepare or ReadProbe again.
   Duration resend_interval = std::chrono::milliseconds(150);
-  // How long a batch waits for more commands (engine/batch_wait.hpp). Zero: only until the log has
-  // written the one before.
+  // How long a batch waits for more commands (engine/writes/batch_wait.hpp). Zero: only until the
+  // log has written the one before.
   Duration batch_wait_max = std::chrono::milliseconds(2);
 };
 

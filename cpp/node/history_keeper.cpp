@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "engine/applied_state.hpp"
+#include "engine/state/applied_state.hpp"
 
 namespace paxledger::node {
 namespace {

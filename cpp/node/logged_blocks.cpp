@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "engine/batch.hpp"
+#include "engine/writes/batch.hpp"
 #include "ledger/chain.hpp"
 
 namespace paxledger::node {

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "engine/replay.hpp"
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
+#include "engine/state/replay.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "storage/fatal.hpp"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/snapshot_pace.hpp"
 #include "storage/pruning.hpp"

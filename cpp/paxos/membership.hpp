@@ -21,7 +21,7 @@ struct Member {
   auto operator<=>(const Member&) const = default;
 };
 
-// The log changes it (engine/membership_change.hpp); each change begins a new epoch.
+// The log changes it (engine/members/membership_change.hpp); each change begins a new epoch.
 //
 // Invariants: 1. voters() is sorted, and names no node twice. 2. Any two quorums of one epoch
 // intersect.

@@ -4,7 +4,7 @@
 // and a node has *applied* a slot once it has run the commands of the chosen value.
 //
 // Messages may be lost, repeated, delayed and reordered. A value is an encoded batch
-// (engine/batch.hpp), which this module does not look into.
+// (engine/writes/batch.hpp), which this module does not look into.
 #pragma once
 
 #include <array>
@@ -30,7 +30,7 @@ struct Head {
   bool operator==(const Head&) const = default;
 };
 
-// The cluster versions of a node (engine/version_gate.hpp).
+// The cluster versions of a node (engine/members/version_gate.hpp).
 struct Versions {
   Version program = kFirstVersion;    // the highest that its program knows
   Version allowed = kFirstVersion;    // the highest that it lets the cluster rise to
@@ -40,7 +40,7 @@ struct Versions {
   bool operator==(const Versions&) const = default;
 };
 
-// The last that a node has seen of a voter (engine/sightings.hpp). All zero: nothing.
+// The last that a node has seen of a voter (engine/members/sightings.hpp). All zero: nothing.
 struct Sighting {
   Incarnation incarnation;
   Epoch epoch;                     // in which that incarnation was a voter
@@ -57,11 +57,11 @@ struct Heartbeat {
   NodeId leader;              // that leader, or kNobody
   bool non_voting = false;    // the sender does not vote
   Head head;                  // the sender's newest applied block
-  Height confirmed;           // blocks above this one were copied (engine/history_votes.hpp)
-  bool repairing = false;     // the sender lost its history or gave it up, and fetches it again
-  bool disputed = false;      // a peer has another history, and no majority confirms the sender's
-  bool disk_full = false;     // the disk of the sender is full
-  Height snapshot;            // the newest on the sender's disk
+  Height confirmed;        // blocks above this one were copied (engine/catch_up/history_votes.hpp)
+  bool repairing = false;  // the sender lost its history or gave it up, and fetches it again
+  bool disputed = false;   // a peer has another history, and no majority confirms the sender's
+  bool disk_full = false;  // the disk of the sender is full
+  Height snapshot;         // the newest on the sender's disk
   Versions versions;
   std::uint64_t data_bytes_max = 0;  // the sender's limit; 0: none, or not said
   Sighting seen;                     // of the receiver
@@ -172,7 +172,8 @@ struct TakeOver {
   Ballot ballot;  // of the leader
 };
 
-// Asks the leader for a checkpoint (engine/checkpoints.hpp), unless it has begun one that high.
+// Asks the leader for a checkpoint (engine/checkpoints/checkpoints.hpp), unless it has begun one
+// that high.
 struct CheckpointWanted {
   Height at_least;
 };

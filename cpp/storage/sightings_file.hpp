@@ -1,4 +1,4 @@
-// <dir>/sightings: how far a node has seen the logs of its peers (engine/sightings.hpp).
+// <dir>/sightings: how far a node has seen the logs of its peers (engine/members/sightings.hpp).
 //
 //   file     := 1:u8 count:u8 sighting* crc32c:u32      further bytes are ignored
 //   sighting := node:u32 incarnation:u64 epoch:u32 log_position:u64

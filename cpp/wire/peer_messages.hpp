@@ -43,7 +43,8 @@ struct PeerHeader {
   NodeId to;
   Incarnation incarnation;  // of `from`
   std::uint64_t protocol = kFirstPeerProtocolVersion;
-  std::uint64_t log_position = 0;  // of `from` (engine/sightings.hpp); not in the first protocol
+  std::uint64_t log_position =
+      0;  // of `from` (engine/members/sightings.hpp); not in the first protocol
   bool operator==(const PeerHeader&) const = default;
 };
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/batch.hpp"
+#include "engine/writes/batch.hpp"
 #include "scenario/play.hpp"
 #include "sim/disk/simulated_disk.hpp"
 #include "sim/faults/random_faults.hpp"

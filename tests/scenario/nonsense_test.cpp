@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/batch.hpp"
+#include "engine/writes/batch.hpp"
 #include "ledger/chain.hpp"
 #include "scenario/play.hpp"
 #include "sim/world/describe.hpp"

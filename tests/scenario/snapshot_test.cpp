@@ -162,7 +162,8 @@ TEST(SnapshotTransfer, BringsTheResultsOfSessions) {
   EXPECT_EQ(std::get<kv::CommandResult>(repeated.what).revision, Revision(35));
 }
 
-// Otherwise one forged node and its copy would outvote the honest node (engine/history_votes.hpp).
+// Otherwise one forged node and its copy would outvote the honest node
+// (engine/catch_up/history_votes.hpp).
 TEST(SnapshotTransfer, GivesTheHistoryOfThePeerNoSecondVote) {
   Pruning play;
   Height confirmed;

@@ -3,7 +3,7 @@
 
 #include "base/result.hpp"
 #include "client/keys/block_reader.hpp"
-#include "engine/applied_state.hpp"
+#include "engine/state/applied_state.hpp"
 
 namespace paxledger::cli {
 

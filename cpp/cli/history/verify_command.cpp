@@ -22,7 +22,7 @@
 #include "client/keys/block_reader.hpp"
 #include "client/proofs/receipt.hpp"
 #include "compat/old_directory.hpp"
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 #include "ledger/checkpoint.hpp"
 #include "storage/posix_disk.hpp"
 #include "storage/verify.hpp"

@@ -17,7 +17,7 @@
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal/escape.hpp"
 #include "config/credentials.hpp"
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 #include "storage/posix_disk.hpp"

@@ -308,7 +308,7 @@ struct RevokeLease : LeaseOperation {
 };
 
 // Ends those that are past their deadline; from version 3 on also orphans
-// (engine/replica_leases.cpp).
+// (engine/writes/replica_leases.cpp).
 struct ExpireLeases {
   std::string_view ids;
 
@@ -324,7 +324,7 @@ struct ExpireLeases {
 
 // --- the cluster --------------------------------------------------------------------------------
 
-// Names the voters of the next epoch (engine/membership_change.hpp).
+// Names the voters of the next epoch (engine/members/membership_change.hpp).
 struct ChangeMembers {
   std::uint64_t ends_epoch = 0;
   std::string_view encoded_voters;  // { node:u32 incarnation:u64 }*, by rising nodes
@@ -344,7 +344,7 @@ struct ChangeMembers {
   [[nodiscard]] Fields fields() const;
 };
 
-// The state after this block is hashed (engine/checkpoints.hpp).
+// The state after this block is hashed (engine/checkpoints/checkpoints.hpp).
 struct BeginCheckpoint {
   static constexpr Sender kSender = Sender::leader;
   static constexpr std::array kKinds = {
@@ -368,7 +368,7 @@ struct LogCheckpoint {
   [[nodiscard]] Fields fields() const;
 };
 
-// Later commands may need this cluster version (engine/version_gate.hpp).
+// Later commands may need this cluster version (engine/members/version_gate.hpp).
 struct RaiseVersion {
   Version version;
 

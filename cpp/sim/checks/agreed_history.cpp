@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/membership_change.hpp"
+#include "engine/members/membership_change.hpp"
 #include "kv/commands/command.hpp"
 #include "sim/world/describe.hpp"
 

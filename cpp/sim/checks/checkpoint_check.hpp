@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "engine/applied_state.hpp"
 #include "engine/io.hpp"
+#include "engine/state/applied_state.hpp"
 #include "ledger/merkle.hpp"
 #include "sim/checks/agreed_history.hpp"
 

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/validate.hpp"
+#include "engine/consensus/validate.hpp"
 
 namespace paxledger::sim {
 

@@ -1,4 +1,5 @@
-// Checks the rules of the cluster version (engine/version_gate.hpp) against the decided blocks.
+// Checks the rules of the cluster version (engine/members/version_gate.hpp) against the decided
+// blocks.
 #pragma once
 
 #include <map>

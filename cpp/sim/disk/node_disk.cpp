@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "engine/replay.hpp"
+#include "engine/state/replay.hpp"
 #include "ledger/chain.hpp"
 #include "storage/block_file.hpp"
 #include "storage/sightings_file.hpp"

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 #include "ledger/chain.hpp"
 #include "sim/disk/node_disk.hpp"
 #include "storage/height_files.hpp"

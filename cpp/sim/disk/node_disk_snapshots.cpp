@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 #include "sim/disk/node_disk.hpp"
 #include "storage/height_files.hpp"
 #include "storage/pruning.hpp"

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "base/invariant.hpp"
-#include "engine/batch.hpp"
-#include "engine/membership_change.hpp"
+#include "engine/members/membership_change.hpp"
+#include "engine/writes/batch.hpp"
 #include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
 #include "paxos/hash_messages.hpp"

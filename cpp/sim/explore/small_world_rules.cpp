@@ -4,8 +4,8 @@
 #include <map>
 #include <set>
 
-#include "engine/batch.hpp"
-#include "engine/membership_change.hpp"
+#include "engine/members/membership_change.hpp"
+#include "engine/writes/batch.hpp"
 #include "sim/explore/small_world.hpp"
 #include "sim/world/describe.hpp"
 

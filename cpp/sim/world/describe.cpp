@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "engine/batch.hpp"
-#include "engine/membership_change.hpp"
+#include "engine/members/membership_change.hpp"
+#include "engine/writes/batch.hpp"
 #include "kv/commands/command.hpp"
 
 namespace paxledger::sim {

@@ -1,5 +1,5 @@
 // What a replica does when the data reaches its limit, and when keys are deep.
-#include "engine/admission.hpp"
+#include "engine/writes/admission.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,8 +7,8 @@
 #include <map>
 #include <string>
 
-#include "engine/data_limit.hpp"
 #include "engine/replica.hpp"
+#include "engine/writes/data_limit.hpp"
 #include "kv/user.hpp"
 #include "ledger/signed_note.hpp"
 #include "unit/engine/engine_fixture.hpp"

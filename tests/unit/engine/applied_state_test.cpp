@@ -1,4 +1,4 @@
-#include "engine/applied_state.hpp"
+#include "engine/state/applied_state.hpp"
 
 #include <gtest/gtest.h>
 

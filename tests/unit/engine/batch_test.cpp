@@ -1,4 +1,4 @@
-#include "engine/batch.hpp"
+#include "engine/writes/batch.hpp"
 
 #include <gtest/gtest.h>
 

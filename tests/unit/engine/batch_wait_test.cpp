@@ -1,4 +1,4 @@
-#include "engine/batch_wait.hpp"
+#include "engine/writes/batch_wait.hpp"
 
 #include <gtest/gtest.h>
 

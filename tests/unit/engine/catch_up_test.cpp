@@ -1,5 +1,5 @@
 // Catching up asks one question at a time, and never more because of what comes in.
-#include "engine/catch_up.hpp"
+#include "engine/catch_up/catch_up.hpp"
 
 #include <gtest/gtest.h>
 

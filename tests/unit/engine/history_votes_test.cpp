@@ -1,4 +1,4 @@
-#include "engine/history_votes.hpp"
+#include "engine/catch_up/history_votes.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "engine/links.hpp"
+#include "engine/consensus/links.hpp"
 
 #include <gtest/gtest.h>
 

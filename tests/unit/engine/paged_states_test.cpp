@@ -1,4 +1,4 @@
-#include "engine/paged_states.hpp"
+#include "engine/reads/paged_states.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "engine/requests.hpp"
+#include "engine/writes/requests.hpp"
 
 #include <gtest/gtest.h>
 

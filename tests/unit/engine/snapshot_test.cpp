@@ -1,9 +1,9 @@
-#include "engine/snapshot.hpp"
+#include "engine/checkpoints/snapshot.hpp"
 
 #include <gtest/gtest.h>
 
-#include "engine/membership_change.hpp"
-#include "engine/replay.hpp"
+#include "engine/members/membership_change.hpp"
+#include "engine/state/replay.hpp"
 #include "engine_fixture.hpp"
 #include "kv/state_keys.hpp"
 #include "ledger/signed_note.hpp"

@@ -3,9 +3,9 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/batch.hpp"
+#include "engine/members/version_gate.hpp"
 #include "engine/replica.hpp"
-#include "engine/version_gate.hpp"
+#include "engine/writes/batch.hpp"
 
 namespace paxledger::engine {
 namespace {

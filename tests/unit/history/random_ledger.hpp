@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "engine/applied_state.hpp"
+#include "engine/state/applied_state.hpp"
 #include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
 #include "sim/checks/model.hpp"

@@ -6,7 +6,7 @@
 
 #include <filesystem>
 
-#include "engine/batch.hpp"
+#include "engine/writes/batch.hpp"
 #include "ledger/chain.hpp"
 #include "node/exit_codes.hpp"
 #include "storage/lost_blocks.hpp"

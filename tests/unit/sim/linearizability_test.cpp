@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "engine/batch.hpp"
+#include "engine/writes/batch.hpp"
 #include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
 

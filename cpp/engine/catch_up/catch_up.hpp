@@ -1,0 +1,70 @@
+// Fetching blocks that this node missed.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/prng.hpp"
+#include "base/state_hasher.hpp"
+#include "base/time.hpp"
+#include "engine/consensus/links.hpp"
+#include "paxos/election.hpp"
+
+namespace paxledger::engine {
+
+// Decides when to fetch and from which peer. There is one fetch at a time. If a peer does not
+// answer, or its answer does not help, the next fetch goes to another one.
+class CatchUp {
+ public:
+  CatchUp(Duration retry_interval, Duration answer_timeout, Seed seed, Instant now)
+      : retry_interval_(retry_interval),
+        answer_timeout_(answer_timeout),
+        prng_(seed),
+        started_at_(now) {}
+
+  // The node's own height moved.
+  void on_progress(Instant now) { progressed_at_ = now; }
+
+  struct Fetch {
+    NodeId peer;
+    Height first;  // the first block that was asked for
+    Instant sent_at;
+    bool useless = false;  // the answer did not bring the node further
+  };
+  [[nodiscard]] const std::optional<Fetch>& fetch() const { return fetch_; }
+
+  // Whether blocks of peers may be applied: every peer has reported its head, or had the time to.
+  // Blocks are compared with these heads before they are applied (Replica::Impl::may_apply()).
+  [[nodiscard]] bool may_begin(const paxos::Election& election, Instant now) const;
+
+  // The peer to send FetchBlocks to, if one is ahead and this node made no progress for a while.
+  // `urgent`: without waiting.
+  std::optional<NodeId> pick(const paxos::Election& election, const Links& links, Height own,
+                             Instant now, bool urgent);
+  // Blocks from `first` on came from `from`, and the node is at height `own` now. Returns whether
+  // the fetch has ended, so that the next one may start. Old answers and copies do not end it, and
+  // a useless answer only after a while: otherwise each copy would cause a new fetch, without end.
+  bool on_blocks(NodeId from, Height first, Height own) {
+    if (!fetch_ || fetch_->peer != from || fetch_->first != first) return false;
+    if (own < first) {
+      fetch_->useless = true;
+      return false;
+    }
+    fetch_.reset();
+    return true;
+  }
+
+  void hash_into(StateHasher& hasher) const;
+
+ private:
+  Duration retry_interval_;
+  Duration answer_timeout_;
+  Prng prng_;
+  Instant started_at_;
+  Instant progressed_at_;
+  std::optional<Fetch> fetch_;
+  std::optional<NodeId> last_asked_;  // the next fetch goes to another peer, if there is one
+};
+
+}  // namespace paxledger::engine

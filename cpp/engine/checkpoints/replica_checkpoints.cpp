@@ -1,0 +1,132 @@
+// Connects checkpoints (engine/checkpoints/checkpoints.hpp) and snapshots
+// (engine/checkpoints/snapshot_transfer.hpp) with the role and the history of the replica.
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "engine/replica_impl.hpp"
+
+namespace paxledger::engine {
+
+// --- checkpoints -----------------------------------------------------------------------------
+
+void Replica::Impl::watch_checkpoints() {
+  act_on(checkpoints_.compare(applied_, *out_));
+  if (checkpoints_.wrong_at()) return checkpoints_.ask_for_rebuild(now_, *out_);
+  checkpoints_.hash_next(applied_, *out_);
+  if (applied_.is_unconfirmed()) {
+    // Find out if the log has no checkpoint for the snapshot. A leader has seen the whole log.
+    if (leader_ && applied_slot() >= leader_->barrier()) {
+      return act_on(checkpoints_.set_wrong(applied_.checkpoint_height()));
+    }
+    want_checkpoint(applied_.checkpoint_height().next());
+  }
+  if (!is_non_voting() && checkpoints_.must_announce_key(applied_, now_)) {
+    want_checkpoint(applied_.height());
+  }
+  if (is_snapshot_due()) write_snapshot();
+  if (!is_snapshot_due()) checkpoints_.drop_unused_tree(applied_, now_, *out_);
+}
+
+void Replica::Impl::act_on(Checkpoints::Finding finding) {
+  if (finding == Checkpoints::Finding::verified) answer_waiting_proofs();
+  if (finding != Checkpoints::Finding::wrong) return;
+  notice(Notice::Level::error, repair_reason());
+  stop_serving("its state is not that of the majority");
+}
+
+void Replica::Impl::on(StateHashed& input) {
+  act_on(checkpoints_.on_hashed(std::move(input), applied_, *out_));
+  tell_leader_of_checkpoint();
+}
+
+void Replica::Impl::want_checkpoint(Height at_least) {
+  if (checkpoints_.want(at_least, applied_)) tell_leader_of_checkpoint();
+}
+
+// Repeated with each heartbeat, for lost messages and new leaders.
+void Replica::Impl::tell_leader_of_checkpoint() {
+  if (leader_ || !election_.hears_healthy_leader(now_)) return;
+  for (auto& message : checkpoints_.for_leader(applied_, is_member() && !is_disputed())) {
+    send(election_.leader(), std::move(message));
+  }
+}
+
+void Replica::Impl::on(NodeId /*from*/, const paxos::CheckpointWanted& message) {
+  if (leader_) want_checkpoint(std::min(message.at_least, applied_.height().next()));
+}
+
+void Replica::Impl::on(NodeId from, const paxos::CheckpointVote& message) {
+  if (!checkpoints_.on_vote(from, message, applied_)) return;
+  notice(Notice::Level::error, "node " + std::to_string(from.value()) +
+                                   " has another state than this node at height " +
+                                   std::to_string(applied_.checkpoint_height().value()));
+}
+
+// Precondition: this node leads.
+void Replica::Impl::propose_checkpoint() {
+  if (applied_slot() < std::max(leader_->barrier(), checkpoints_.proposed())) return;
+  if (!window_has_room() || is_disputed()) return;
+  const Slot slot = leader_->next_slot();
+  if (auto command = checkpoints_.propose(slot, applied_, membership(), election_, now_)) {
+    propose_batch({std::move(*command)});
+  }
+}
+
+// --- snapshots -------------------------------------------------------------------------------
+
+bool Replica::Impl::is_snapshot_due() const {
+  return checkpoints_.verified() && snapshots_.is_due(*checkpoints_.verified(), applied_);
+}
+
+void Replica::Impl::write_snapshot() {
+  if (snapshots_.is_writing() || is_disputed()) return;
+  if (!checkpoints_.has_tree()) return want_checkpoint(checkpoints_.verified_height().next());
+  snapshots_.write(*checkpoints_.verified(), *out_);
+}
+
+void Replica::Impl::on(SnapshotsChanged& input) {
+  snapshots_.on_changed(input);
+}
+
+Retention Replica::Impl::retention(Instant now) const {
+  if (diverged_ || checkpoints_.wrong_at() || is_disputed()) return {};
+  std::vector<Height> heights;
+  if (is_member()) heights.push_back(snapshots_.newest());
+  for (const NodeId voter : voters_) heights.push_back(election_.peers().at(voter).last.snapshot);
+  std::sort(heights.begin(), heights.end(), std::greater<>());
+  heights.resize(membership().quorum_size());
+  return {heights.back(), transfer_.in_use(now)};
+}
+
+void Replica::Impl::on(NodeId from, const paxos::FetchSnapshot& message) {
+  if (checkpoints_.wrong_at()) return;
+  out_->snapshot_loads.push_back({from, message.height, message.offset});
+}
+
+void Replica::Impl::on(SnapshotLoaded& input) {
+  transfer_.on_sent(input.piece.height, now_);
+  send(input.to, std::move(input.piece));
+}
+
+void Replica::Impl::on(NodeId from, const paxos::SnapshotPiece& piece) {
+  if (leader_ || piece.height <= applied_.height() || !catch_up_.may_begin(election_, now_)) return;
+  if (fits_both_versions(from) || history_votes_.contradicts(from)) return;
+  if (!gate_.may_store_snapshot(election_.peers().at(from).last, piece.height)) return;
+  transfer_.on_piece(from, piece, now_, *out_);
+}
+
+void Replica::Impl::on(SnapshotStored& input) {
+  if (transfer_.on_stored(input, now_)) fetch_snapshot();
+}
+
+bool Replica::Impl::fetch_snapshot() {
+  if (leader_) transfer_.give_up();
+  if (auto request = transfer_.next_request(applied_.height(), links_, now_)) {
+    send(request->to, std::move(request->message));
+  }
+  return transfer_.is_fetching();
+}
+
+}  // namespace paxledger::engine

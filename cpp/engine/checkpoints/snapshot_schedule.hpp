@@ -1,0 +1,52 @@
+// When a node writes a snapshot.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/state_hasher.hpp"
+#include "engine/io.hpp"
+#include "engine/state/applied_state.hpp"
+
+namespace paxledger::engine {
+
+class SnapshotSchedule {
+ public:
+  // `history_bytes`: of the blocks up to the newest snapshot.
+  SnapshotSchedule(Height newest, std::uint64_t history_bytes, std::uint64_t interval_bytes_min)
+      : newest_(newest), history_bytes_(history_bytes), interval_bytes_min_(interval_bytes_min) {}
+
+  // On disk; 0 if there is none.
+  [[nodiscard]] Height newest() const { return newest_; }
+  [[nodiscard]] bool is_writing() const { return is_writing_; }
+
+  // A shorter interval would shorten a start. With this one, snapshots write at most three times as
+  // many bytes as blocks do.
+  [[nodiscard]] bool is_due(const StateCopy& verified, const AppliedState& applied) const {
+    const std::uint64_t interval =
+        std::max(interval_bytes_min_, applied.store().tree().encoded_bytes() / 3);
+    return verified.height() > newest_ && verified.history_bytes >= history_bytes_ + interval;
+  }
+
+  void write(const StateCopy& verified, Output& out) {
+    is_writing_ = true;
+    history_bytes_ = verified.history_bytes;
+    out.snapshot = verified;
+  }
+
+  void on_changed(const SnapshotsChanged& changed) {
+    if (changed.newest < newest_) history_bytes_ = 0;  // replace it at once
+    newest_ = changed.newest;
+    is_writing_ = false;
+  }
+
+  void hash_into(StateHasher& hasher) const { hasher.add(newest_, history_bytes_, is_writing_); }
+
+ private:
+  Height newest_;
+  std::uint64_t history_bytes_;  // at the last attempt to write one
+  std::uint64_t interval_bytes_min_;
+  bool is_writing_ = false;
+};
+
+}  // namespace paxledger::engine

@@ -1,0 +1,230 @@
+// Membership changes (docs/decisions/0025).
+//
+// The leader decides a change alone, with nothing in flight and nothing above it. The node that
+// applies it begins a new epoch: without a leader, and with votes that count between nodes of this
+// epoch only. The last leader runs first, so that there is a new one after two rounds of messages.
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "engine/members/membership_change.hpp"
+#include "engine/replica_impl.hpp"
+
+namespace paxledger::engine {
+
+using paxos::Ballot;
+
+// The block of a membership change was applied.
+void Replica::Impl::begin_epoch() {
+  std::optional<Ballot> led;
+  if (leader_) {
+    led = leader_->ballot();
+    // The followers hold the value of this slot. The heartbeat tells them that it is decided.
+    send_to_peers(own_heartbeat());
+    end_leadership();
+  }
+  if (candidate_) abandon_candidacy();
+  reads_.abandon_round();
+  acceptor_.begin_epoch(membership().epoch());
+  election_.begin_epoch(membership(), now_);
+  find_peers();
+  runs_next_ = led && is_member();
+  if (led && !is_member()) ask_to_take_over(*led);
+  std::string voters;
+  for (const auto& voter : membership().voters()) {
+    voters += (voters.empty() ? "" : ", ") + std::to_string(voter.node.value());
+  }
+  notice(Notice::Level::info, "epoch " + std::to_string(membership().epoch().value()) +
+                                  " begins; the voters are " + voters);
+}
+
+void Replica::Impl::find_peers() {
+  peers_.clear();
+  voters_.clear();
+  for (const auto& [node, peer] : election_.peers()) {
+    peers_.push_back(node);
+    if (membership().contains(node)) voters_.push_back(node);
+  }
+}
+
+void Replica::Impl::on(NodesChanged& input) {
+  election_.set_peers(input.nodes);
+  history_votes_.set_nodes(input.nodes);
+  find_peers();
+}
+
+void Replica::Impl::vote_in_new_epoch() {
+  if (runs_next_ && !is_non_voting()) {
+    runs_next_ = false;
+    if (!leader_ && !candidate_ && !election_.hears_healthy_leader(now_) && disk_keeps_up()) {
+      campaign(election_.next_ballot());
+    }
+  }
+  if (postponed_prepare_ && votes_on(postponed_prepare_->second.ballot)) {
+    const auto [from, prepare] = *std::exchange(postponed_prepare_, std::nullopt);
+    // Unless another candidate has won meanwhile.
+    if (prepare.ballot >= election_.leader_ballot()) on(from, prepare);
+  }
+}
+
+// --- planning a change -----------------------------------------------------------------------
+
+// A node that lost its disk comes back as a new incarnation, and takes the place of the old one.
+void Replica::Impl::replace_lost_members() {
+  if (!leader_ || leader_->is_ending() || planned_change_) return;
+  std::vector<paxos::Member> voters = membership().voters();
+  for (auto& [node, incarnation] : voters) {
+    const auto heard = election_.incarnation_of(node, now_);
+    if (!heard || !is_following(node) || !is_nearly_complete(node)) continue;
+    if (gate_.directory_of({node, *heard}) >= version()) incarnation = *heard;
+  }
+  if (voters == membership().voters()) return;
+  planned_change_ = PlannedChange{{membership().epoch().next(), std::move(voters)}, {}};
+}
+
+// It hears this leader, which in turn hears it. Links may fail in one direction only.
+bool Replica::Impl::is_following(NodeId peer) const {
+  const paxos::Heartbeat& last = election_.peers().at(peer).last;
+  return last.hears_leader && last.leader == settings_.self;
+}
+
+// It has so many blocks that it can accept what the leader proposes next.
+bool Replica::Impl::is_nearly_complete(NodeId peer) const {
+  const Height height = election_.peers().at(peer).last.head.height;
+  return height.value() + accepts_ahead() >= applied_.height().value();
+}
+
+Result<paxos::Member> Replica::Impl::next_voter(NodeId node) const {
+  const auto incarnation = election_.incarnation_of(node, now_);
+  for (const auto& voter : membership().voters()) {
+    const bool is_same = !incarnation || *incarnation == voter.incarnation;
+    if (voter.node == node && is_same) return voter;
+  }
+  const std::string name = "node " + std::to_string(node.value());
+  if (!election_.peers().contains(node)) {
+    return Error{ErrorCode::bad_request, name + " is not in the configuration of the leader"};
+  }
+  if (!incarnation || !is_following(node)) {
+    return Error{ErrorCode::no_quorum, name + " cannot be reached yet; start it, or wait a moment"};
+  }
+  if (!is_nearly_complete(node)) {
+    const Height height = election_.peers().at(node).last.head.height;
+    return Error{ErrorCode::no_quorum, name + " has fetched " + std::to_string(height.value()) +
+                                           " of " + std::to_string(applied_.height().value()) +
+                                           " blocks; wait until it has all"};
+  }
+  return paxos::Member{node, *incarnation};
+}
+
+void Replica::Impl::on(VotersWanted& input) {
+  const auto refuse = [&](ErrorCode code, std::string message) {
+    answer(input.request, {code, {}, {}}, std::move(message));
+  };
+  if (!leader_) return refuse(ErrorCode::no_quorum, "only the leader changes the voters");
+  if (leader_->is_ending() || planned_change_) {
+    return refuse(ErrorCode::overloaded, "another change of the voters is in progress");
+  }
+  if (input.epoch != membership().epoch()) {
+    return refuse(ErrorCode::compare_failed,
+                  "the voters were changed meanwhile; look again at them");
+  }
+  const std::set<NodeId> wanted(input.nodes.begin(), input.nodes.end());
+  if (wanted.empty()) return refuse(ErrorCode::bad_request, "a cluster needs a voter");
+  std::vector<paxos::Member> voters;
+  std::size_t reachable = 0;
+  for (const NodeId node : wanted) {
+    auto voter = next_voter(node);
+    if (!voter) return refuse(voter.error().code, voter.error().message);
+    voters.push_back(*voter);
+    const bool is_heard = election_.incarnation_of(node, now_) == voter->incarnation;
+    reachable += node == settings_.self || is_heard ? 1 : 0;
+  }
+  paxos::Membership next(membership().epoch().next(), std::move(voters));
+  if (reachable < next.quorum_size()) {
+    return refuse(ErrorCode::no_quorum, "only " + std::to_string(reachable) + " of these " +
+                                            std::to_string(wanted.size()) +
+                                            " nodes can be reached: they would have no majority");
+  }
+  if (next.voters() == membership().voters()) {
+    return answer(input.request, {ErrorCode::ok, {}, {}}, {});
+  }
+  planned_change_ = PlannedChange{std::move(next), input.request, expiry(input.deadline)};
+}
+
+void Replica::Impl::answer_change(ErrorCode code, std::string message) {
+  if (!planned_change_ || !planned_change_->request) return;
+  const RequestKey request = *std::exchange(planned_change_->request, std::nullopt);
+  planned_change_->expires = Instant::never();
+  answer(request, {code, {}, {}}, std::move(message));
+}
+
+// Once the new voters have a leader, they need the old ones no more.
+void Replica::Impl::end_change() {
+  if (!planned_change_ || planned_change_->next.epoch() > membership().epoch() ||
+      election_.leader_ballot().epoch != membership().epoch()) {
+    return;
+  }
+  answer_change(ErrorCode::ok, {});
+  planned_change_.reset();
+}
+
+// Precondition: this node leads, and a change is planned.
+void Replica::Impl::propose_change() {
+  if (!leader_->window().empty() || !leader_->is_past_barrier() || !window_has_room()) return;
+  // V4. The version may have risen since the change was planned.
+  const NodeId unfit = gate_.unfit_voter(membership(), planned_change_->next, version());
+  if (unfit != kNobody) {
+    answer_change(ErrorCode::no_quorum, "node " + std::to_string(unfit.value()) +
+                                            " is not ready for cluster version " +
+                                            std::to_string(version().value()) + " yet");
+    return planned_change_.reset();
+  }
+  reads_.abandon_round();
+  leader_->end_with_next();
+  propose_batch({encode_change(planned_change_->next)});
+}
+
+// The first membership change among values that phase 1 found.
+std::optional<Slot> Replica::Impl::find_change(
+    const std::map<Slot, paxos::AcceptedValue>& values) const {
+  for (auto value = values.upper_bound(applied_slot()); value != values.end(); ++value) {
+    const auto batch = decode_batch(value->second.value);
+    if (!batch || batch->commands.size() != 1) continue;
+    if (apply_change(membership().epoch(), batch->commands.front())) return value->first;
+  }
+  return std::nullopt;
+}
+
+// --- handing over ----------------------------------------------------------------------------
+
+void Replica::Impl::on(HandOver& /*input*/) {
+  if (leader_) ask_to_take_over(leader_->ballot());
+}
+
+// Asks the voter that has most blocks.
+void Replica::Impl::ask_to_take_over(Ballot ballot) {
+  const auto rank = [this](NodeId voter) {
+    const auto& last = election_.peers().at(voter).last;
+    return std::tuple(election_.hears(voter, now_), !last.non_voting, last.head.height);
+  };
+  const auto best = std::max_element(voters_.begin(), voters_.end(),
+                                     [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
+  if (best != voters_.end()) send(*best, paxos::TakeOver{ballot});
+}
+
+void Replica::Impl::on(NodeId from, const paxos::TakeOver& message) {
+  // A late copy names a leader that this node does not follow any more.
+  const bool has_promised =
+      !acceptor_.promised().is_none() && acceptor_.promised() != message.ballot;
+  const bool is_behind = message.ballot.epoch > membership().epoch();
+  if (message.ballot != election_.leader_ballot() || has_promised || is_behind || leader_ ||
+      candidate_) {
+    return;
+  }
+  notice(Notice::Level::info, "node " + std::to_string(from.value()) + " asks it to take over");
+  election_.on_leader_gone(now_);
+  runs_next_ = true;
+}
+
+}  // namespace paxledger::engine

@@ -1,0 +1,98 @@
+// Linearizable reads without a log entry: the read index (Raft thesis §6.4).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <variant>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/state_hasher.hpp"
+#include "base/time.hpp"
+#include "engine/io.hpp"
+#include "engine/writes/requests.hpp"
+#include "paxos/membership.hpp"
+
+namespace paxledger::engine {
+
+// A client of this node that reads, or a peer that needs a read index.
+struct Reader {
+  std::variant<ClientRead, RemoteOrigin> who;
+  Instant expires;
+};
+
+// One round runs at a time: a probe by the leader, or a question to it. It serves all readers that
+// waited when it began; later ones wait for the next round.
+//
+// Invariant: a read uses an index of a round that began after the read arrived. That makes it
+// linearizable.
+class Reads {
+ public:
+  // `first_round` is random, so that a late reply to a round of an earlier start matches none here.
+  Reads(const Limits& limits, std::uint64_t first_round)
+      : limits_(limits), next_round_(first_round) {}
+
+  [[nodiscard]] bool is_full() const { return size() >= limits_.pending_requests_max; }
+  [[nodiscard]] bool empty() const { return size() == 0; }
+  [[nodiscard]] std::size_t size() const {
+    return waiting_.size() + indexed_count_ + (round_ ? round_->readers.size() : 0);
+  }
+
+  void add(Reader reader);
+
+  struct Round {
+    std::uint64_t id = 0;
+    bool is_probe = false;  // by this node as leader; else a question to `asked`
+    NodeId asked;
+    Slot index;  // probe: the newest slot that was applied when it began
+    Instant sent_at;
+    std::set<NodeId> votes;
+    std::vector<Reader> readers;
+  };
+  [[nodiscard]] const std::optional<Round>& round() const { return round_; }
+  [[nodiscard]] std::size_t waiting() const { return waiting_.size(); }  // for a round
+  [[nodiscard]] bool can_begin() const { return !round_ && !waiting_.empty(); }
+
+  // Precondition: can_begin().
+  Round& begin_probe(Slot index, Instant now);
+  Round& begin_question(NodeId asked, Instant now);
+
+  // Counts an acknowledgement of the probe; true once a quorum confirmed.
+  bool on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membership);
+  void mark_sent(Instant now) { round_->sent_at = now; }
+
+  // The round succeeded: its reads run once `index` is applied. Returns the peers, which need only
+  // the index.
+  std::vector<RemoteOrigin> finish_round(Slot index);
+  // The round failed; its readers wait for another one.
+  void abandon_round();
+
+  // Readers whose index is applied.
+  std::vector<ClientRead> take_ready(Slot applied);
+  // No reader expires before this; never() if there is none. May be too early, because readers that
+  // were answered still count until take_expired().
+  [[nodiscard]] Instant next_expiry() const {
+    return empty() ? Instant::never() : no_expiry_before_;
+  }
+  std::vector<Reader> take_expired(Instant now);
+
+  void describe(std::vector<QueuedItem>& items, std::size_t count_max) const;
+
+  void hash_into(StateHasher& hasher) const;
+
+ private:
+  Round& begin(Instant now);
+
+  Limits limits_;
+  std::uint64_t next_round_;
+  std::vector<Reader> waiting_;
+  std::optional<Round> round_;
+  std::map<Slot, std::vector<Reader>> indexed_;  // by the slot whose application they wait for
+  std::size_t indexed_count_ = 0;
+  Instant no_expiry_before_ = Instant::never();
+};
+
+}  // namespace paxledger::engine

@@ -1,0 +1,66 @@
+// What a leader may propose: only what every node has the memory and the time to apply
+// (docs/decisions/0030).
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/state_hasher.hpp"
+#include "engine/writes/requests.hpp"
+#include "kv/tree/tree.hpp"
+
+namespace paxledger::engine {
+
+// Invariants:
+//  1. A command that grows the data is proposed only if it fits beside all that are in flight.
+//     One that helps to free space may also use a reserve above the limit.
+//     Other commands, and those for system keys, are never refused.
+//  2. The commands in flight pass about kStepsMax deep nodes and entries, and one command more.
+//     This holds at every node, whichever shortcuts its tree has.
+//  3. After a refusal, other copies of the command are refused until the refused one would have
+//     expired, even if there is room again: its client was told that it had no effect.
+class Admission {
+ public:
+  static constexpr std::uint64_t kStepsMax = 50'000;  // some milliseconds
+  static constexpr std::size_t kRefusalsMax = 16'384;
+
+  // The leader's view when it cuts a batch.
+  struct Situation {
+    const kv::Tree* tree = nullptr;
+    Slot applied;
+    Slot slot;  // of the batch
+    // The slots up to here may hold commands that are not among the requests: those of earlier
+    // leaders, and expired ones. One could be a copy of a queued command, or grow the data.
+    Slot unknown_through;
+    std::uint64_t data_bytes_max = 0;  // 0: no limit
+    Instant now;
+    const kv::Leases* leases = nullptr;
+    std::uint64_t data_bytes = 0;  // as applied
+  };
+
+  // Takes the next batch from the queue of `requests`. It is empty if the first command must wait
+  // until more is applied.
+  [[nodiscard]] Requests::Cut cut_batch(Requests& requests, const Limits& limits,
+                                        const Situation& situation);
+
+  void hash_into(StateHasher& hasher) const;
+
+ private:
+  struct Load {
+    std::uint64_t bytes = 0;  // by which the data grows at most
+    std::uint64_t steps = 0;
+  };
+  struct Cutting;
+
+  [[nodiscard]] Requests::Verdict judge(const Requests::Request& request, Cutting& cutting);
+  Requests::Verdict refuse(const Requests::Request& request);
+
+  std::vector<std::pair<Slot, Load>> in_flight_;  // by rising slots
+  std::map<CommandKey, Instant> refused_until_;
+  std::deque<CommandKey> refusals_;  // the same commands, the oldest first
+};
+
+}  // namespace paxledger::engine
