@@ -23,8 +23,8 @@
 #include "node/client_server.hpp"
 #include "node/pending_requests.hpp"
 #include "node/pending_sends.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/recovery.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/recovery/recovery.hpp"
 #include "wire/client_codec.hpp"
 #include "wire/peer_messages.hpp"
 

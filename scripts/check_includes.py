@@ -48,7 +48,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "net/address.hpp",
             "config",
             "storage/directory.hpp",
-            "storage/posix_disk.hpp",
+            "storage/disk/posix_disk.hpp",
             "wire/peer_messages.hpp",
         }
     ),
@@ -83,10 +83,10 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "net/input_file.hpp",
             "net/key_file.hpp",
             "config",
-            "storage/lost_blocks.hpp",
-            "storage/posix_disk.hpp",
-            "storage/recovery.hpp",
-            "storage/verify.hpp",
+            "storage/recovery/lost_blocks.hpp",
+            "storage/disk/posix_disk.hpp",
+            "storage/recovery/recovery.hpp",
+            "storage/recovery/verify.hpp",
         }
     ),
 }

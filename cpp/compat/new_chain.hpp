@@ -11,7 +11,7 @@
 
 #include "compat/old_block.hpp"
 #include "compat/old_state.hpp"
-#include "storage/block_recovery.hpp"
+#include "storage/recovery/block_recovery.hpp"
 
 namespace paxledger::compat {
 

@@ -7,7 +7,7 @@
 
 #include "base/text.hpp"
 #include "compat/old_log.hpp"
-#include "storage/crc32c.hpp"
+#include "storage/disk/crc32c.hpp"
 #include "storage/stored_formats.hpp"
 
 namespace paxledger::compat {

@@ -1,4 +1,4 @@
-// Reads data directories of format 1. Their block files are those of storage/block_file.hpp.
+// Reads data directories of format 1. Their block files are those of storage/blocks/block_file.hpp.
 //
 //   identity := "paxledger-data-directory 1" LF
 //               "cluster-id " hex[16] LF  "cluster-name " bytes LF  "node " decimal LF
@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "compat/old_block.hpp"
-#include "storage/block_file.hpp"
-#include "storage/verify.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/recovery/verify.hpp"
 
 namespace paxledger::compat {
 

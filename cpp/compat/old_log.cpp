@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/byte_reader.hpp"
-#include "storage/crc32c.hpp"
-#include "storage/log_format.hpp"
+#include "storage/disk/crc32c.hpp"
+#include "storage/log/log_format.hpp"
 
 namespace paxledger::compat {
 namespace {

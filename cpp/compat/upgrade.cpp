@@ -10,8 +10,8 @@
 #include "compat/new_chain.hpp"
 #include "compat/old_directory.hpp"
 #include "compat/old_history.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/recovery.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/recovery/recovery.hpp"
 #include "storage/stored_formats.hpp"
 
 namespace paxledger::compat {

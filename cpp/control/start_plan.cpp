@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "storage/directory.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 #include "wire/peer_messages.hpp"
 
 namespace paxledger::control {

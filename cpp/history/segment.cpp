@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "storage/crc32c.hpp"
-#include "storage/height_files.hpp"
-#include "storage/large_files.hpp"
+#include "storage/disk/crc32c.hpp"
+#include "storage/disk/height_files.hpp"
+#include "storage/disk/large_files.hpp"
 
 namespace paxledger::history {
 namespace {

@@ -24,7 +24,7 @@
 
 #include "base/result.hpp"
 #include "history/table.hpp"
-#include "storage/disk.hpp"
+#include "storage/disk/disk.hpp"
 
 namespace paxledger::history {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "storage/height_files.hpp"
+#include "storage/disk/height_files.hpp"
 
 namespace paxledger::history {
 namespace {

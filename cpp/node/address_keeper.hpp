@@ -6,7 +6,7 @@
 
 #include "base/ids.hpp"
 #include "config/configuration.hpp"
-#include "storage/background_thread.hpp"
+#include "storage/disk/background_thread.hpp"
 
 namespace paxledger::node {
 

@@ -9,7 +9,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "net/link_filter.hpp"
-#include "storage/verify.hpp"
+#include "storage/recovery/verify.hpp"
 
 namespace paxledger::node {
 

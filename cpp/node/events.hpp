@@ -13,8 +13,8 @@
 #include "kv/changes/past.hpp"
 #include "net/wakeup.hpp"
 #include "node/report.hpp"
-#include "storage/snapshot_store.hpp"
-#include "storage/verify.hpp"
+#include "storage/recovery/verify.hpp"
+#include "storage/snapshots/snapshot_store.hpp"
 
 namespace paxledger::node {
 

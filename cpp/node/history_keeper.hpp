@@ -13,8 +13,8 @@
 #include "history/store.hpp"
 #include "node/block_reads.hpp"
 #include "node/events.hpp"
-#include "storage/background_thread.hpp"
-#include "storage/block_thread.hpp"
+#include "storage/blocks/block_thread.hpp"
+#include "storage/disk/background_thread.hpp"
 
 namespace paxledger::node {
 

@@ -35,7 +35,7 @@
 #include "node/pending_sends.hpp"
 #include "node/report.hpp"
 #include "node/signer.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::node {
 

@@ -9,7 +9,7 @@
 
 #include "node/admin.hpp"
 #include "node/node.hpp"
-#include "storage/verify.hpp"
+#include "storage/recovery/verify.hpp"
 
 namespace paxledger::node {
 namespace {

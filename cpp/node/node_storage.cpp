@@ -13,10 +13,10 @@
 #include "engine/state/replay.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
-#include "storage/fatal.hpp"
-#include "storage/lost_blocks.hpp"
-#include "storage/quarantine.hpp"
-#include "storage/recovery.hpp"
+#include "storage/disk/fatal.hpp"
+#include "storage/recovery/lost_blocks.hpp"
+#include "storage/recovery/quarantine.hpp"
+#include "storage/recovery/recovery.hpp"
 #include "storage/sightings_file.hpp"
 
 namespace paxledger::node {

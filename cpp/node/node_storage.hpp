@@ -24,12 +24,12 @@
 #include "node/history_keeper.hpp"
 #include "node/logged_blocks.hpp"
 #include "node/snapshot_tasks.hpp"
-#include "storage/block_thread.hpp"
+#include "storage/blocks/block_thread.hpp"
 #include "storage/directory.hpp"
-#include "storage/disk.hpp"
-#include "storage/log_thread.hpp"
+#include "storage/disk/disk.hpp"
+#include "storage/log/log_thread.hpp"
 #include "storage/notice.hpp"
-#include "storage/recovery.hpp"
+#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::node {
 

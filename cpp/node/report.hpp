@@ -32,7 +32,7 @@ struct LogReport {
   [[nodiscard]] bool is_disk_stalled() const { return disk_wait >= std::chrono::seconds(5); }
 };
 
-// Blocks that this node had and the majority lacks (storage/lost_blocks.hpp).
+// Blocks that this node had and the majority lacks (storage/recovery/lost_blocks.hpp).
 struct LostWrites {
   Height through;           // the highest of them; 0 if there is none
   bool is_copying = false;  // they are not all in lost files yet

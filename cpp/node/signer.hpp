@@ -8,7 +8,7 @@
 
 #include "config/configuration.hpp"
 #include "engine/io.hpp"
-#include "storage/background_thread.hpp"
+#include "storage/disk/background_thread.hpp"
 
 namespace paxledger::node {
 

@@ -10,8 +10,8 @@
 #include "engine/checkpoints/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/snapshot_pace.hpp"
-#include "storage/pruning.hpp"
-#include "storage/quarantine.hpp"
+#include "storage/blocks/pruning.hpp"
+#include "storage/recovery/quarantine.hpp"
 
 namespace paxledger::node {
 

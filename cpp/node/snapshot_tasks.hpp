@@ -9,9 +9,9 @@
 #include "engine/io.hpp"
 #include "node/events.hpp"
 #include "node/history_keeper.hpp"
-#include "storage/background_thread.hpp"
-#include "storage/block_thread.hpp"
-#include "storage/snapshot_store.hpp"
+#include "storage/blocks/block_thread.hpp"
+#include "storage/disk/background_thread.hpp"
+#include "storage/snapshots/snapshot_store.hpp"
 
 namespace paxledger::node {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/bytes.hpp"
-#include "storage/crc32c.hpp"
-#include "storage/quarantine.hpp"
+#include "storage/disk/crc32c.hpp"
+#include "storage/recovery/quarantine.hpp"
 #include "storage/stored_formats.hpp"
 
 namespace paxledger::storage {

@@ -2,13 +2,14 @@
 //
 //   <dir>/identity     cluster and node (below)
 //   <dir>/lock         flock(2) of the running process; holds its pid
-//   <dir>/log/         the write-ahead log (storage/log_format.hpp)
-//   <dir>/blocks/      the chain (storage/block_file.hpp)
-//   <dir>/snapshots/   the state at recent checkpoints (storage/snapshot_file.hpp)
+//   <dir>/log/         the write-ahead log (storage/log/log_format.hpp)
+//   <dir>/blocks/      the chain (storage/blocks/block_file.hpp)
+//   <dir>/snapshots/   the state at recent checkpoints (storage/snapshots/snapshot_file.hpp)
 //   <dir>/history/     outcomes, and an index of the changes of keys (history/segment.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
-//   <dir>/lost/        blocks that the majority lacks, if there are any (storage/lost_blocks.hpp)
-//   <dir>/sightings    from format 4 on: what it has seen of peers (storage/sightings_file.hpp)
+//   <dir>/lost/        blocks that the majority lacks, if there are any
+//   (storage/recovery/lost_blocks.hpp) <dir>/sightings    from format 4 on: what it has seen of
+//   peers (storage/sightings_file.hpp)
 //
 //   identity := "paxledger-data-directory " decimal LF     format: 2 + the cluster version
 //               "cluster-id " hex[16] LF
@@ -39,7 +40,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "storage/disk.hpp"
+#include "storage/disk/disk.hpp"
 #include "storage/notice.hpp"
 
 namespace paxledger::storage {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/byte_reader.hpp"
-#include "storage/crc32c.hpp"
+#include "storage/disk/crc32c.hpp"
 
 namespace paxledger::storage {
 namespace {

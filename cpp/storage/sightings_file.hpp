@@ -11,7 +11,7 @@
 #include "base/result.hpp"
 #include "paxos/records.hpp"
 #include "storage/directory.hpp"
-#include "storage/disk.hpp"
+#include "storage/disk/disk.hpp"
 
 namespace paxledger::storage {
 

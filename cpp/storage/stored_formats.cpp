@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "storage/block_file.hpp"
-#include "storage/crc32c.hpp"
-#include "storage/log_format.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/disk/crc32c.hpp"
+#include "storage/log/log_format.hpp"
 
 namespace paxledger::storage {
 

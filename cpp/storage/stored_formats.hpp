@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "storage/disk.hpp"
+#include "storage/disk/disk.hpp"
 
 namespace paxledger::storage {
 

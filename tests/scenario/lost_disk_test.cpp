@@ -10,7 +10,7 @@
 #include "sim/disk/simulated_disk.hpp"
 #include "sim/faults/random_faults.hpp"
 #include "sim/world/describe.hpp"
-#include "storage/disk.hpp"
+#include "storage/disk/disk.hpp"
 
 namespace paxledger::sim {
 namespace {

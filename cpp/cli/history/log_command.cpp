@@ -19,7 +19,7 @@
 #include "compat/old_directory.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::cli {
 namespace {

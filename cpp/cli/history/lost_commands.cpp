@@ -13,8 +13,8 @@
 #include "cli/history/block_view.hpp"
 #include "cli/terminal/escape.hpp"
 #include "client/keys/block_reader.hpp"
-#include "storage/lost_blocks.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/recovery/lost_blocks.hpp"
 
 namespace paxledger::cli {
 namespace {

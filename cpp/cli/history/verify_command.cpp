@@ -24,8 +24,8 @@
 #include "compat/old_directory.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "ledger/checkpoint.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/verify.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/recovery/verify.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -17,7 +17,7 @@
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "kv/user.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::cli {
 namespace {

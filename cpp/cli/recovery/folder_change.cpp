@@ -6,7 +6,7 @@
 
 #include "client/transport/files.hpp"
 #include "config/replace_file.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -14,7 +14,7 @@
 #include "cli/recovery/folder_change.hpp"
 #include "cli/terminal/progress.hpp"
 #include "net/input_file.hpp"
-#include "storage/posix_disk.hpp"
+#include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::cli {
 namespace {

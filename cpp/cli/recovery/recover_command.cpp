@@ -20,8 +20,8 @@
 #include "engine/checkpoints/snapshot.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/recovery.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::cli {
 namespace {

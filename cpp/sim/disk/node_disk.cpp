@@ -6,9 +6,9 @@
 #include "base/invariant.hpp"
 #include "engine/state/replay.hpp"
 #include "ledger/chain.hpp"
-#include "storage/block_file.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/recovery/verify.hpp"
 #include "storage/sightings_file.hpp"
-#include "storage/verify.hpp"
 
 namespace paxledger::sim {
 

@@ -23,9 +23,9 @@
 #include "paxos/records.hpp"
 #include "sim/checks/agreed_history.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/block_recovery.hpp"
-#include "storage/log_queue.hpp"
-#include "storage/recovery.hpp"
+#include "storage/log/log_queue.hpp"
+#include "storage/recovery/block_recovery.hpp"
+#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::sim {
 

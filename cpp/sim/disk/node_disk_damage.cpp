@@ -6,7 +6,7 @@
 #include "engine/checkpoints/snapshot.hpp"
 #include "ledger/chain.hpp"
 #include "sim/disk/node_disk.hpp"
-#include "storage/height_files.hpp"
+#include "storage/disk/height_files.hpp"
 
 namespace paxledger::sim {
 

@@ -4,8 +4,8 @@
 
 #include "engine/checkpoints/snapshot.hpp"
 #include "sim/disk/node_disk.hpp"
-#include "storage/height_files.hpp"
-#include "storage/pruning.hpp"
+#include "storage/blocks/pruning.hpp"
+#include "storage/disk/height_files.hpp"
 
 namespace paxledger::sim {
 

@@ -9,9 +9,9 @@
 #include "engine/writes/batch.hpp"
 #include "ledger/chain.hpp"
 #include "node/exit_codes.hpp"
-#include "storage/lost_blocks.hpp"
-#include "storage/posix_disk.hpp"
-#include "storage/quarantine.hpp"
+#include "storage/disk/posix_disk.hpp"
+#include "storage/recovery/lost_blocks.hpp"
+#include "storage/recovery/quarantine.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/snapshot_file.hpp"
+#include "storage/snapshots/snapshot_file.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
-#include "storage/block_file.hpp"
-#include "storage/crc32c.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/disk/crc32c.hpp"
 #include "support/vector_file.hpp"
 
 namespace paxledger::storage {

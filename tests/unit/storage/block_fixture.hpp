@@ -10,9 +10,9 @@
 
 #include "ledger/chain.hpp"
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/block_file.hpp"
-#include "storage/block_store.hpp"
-#include "storage/verify.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/blocks/block_store.hpp"
+#include "storage/recovery/verify.hpp"
 
 namespace paxledger::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/block_store.hpp"
+#include "storage/blocks/block_store.hpp"
 
 #include <gtest/gtest.h>
 

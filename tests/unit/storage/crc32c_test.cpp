@@ -1,4 +1,4 @@
-#include "storage/crc32c.hpp"
+#include "storage/disk/crc32c.hpp"
 
 #include <gtest/gtest.h>
 

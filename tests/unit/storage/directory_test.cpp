@@ -5,9 +5,9 @@
 #include <cstdio>
 
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/crc32c.hpp"
-#include "storage/quarantine.hpp"
-#include "storage/recovery.hpp"
+#include "storage/disk/crc32c.hpp"
+#include "storage/recovery/quarantine.hpp"
+#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::storage {
 namespace {

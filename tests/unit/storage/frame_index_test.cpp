@@ -1,4 +1,4 @@
-#include "storage/frame_index.hpp"
+#include "storage/blocks/frame_index.hpp"
 
 #include <gtest/gtest.h>
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "sim/disk/simulated_disk.hpp"
-#include "storage/log.hpp"
-#include "storage/log_scan.hpp"
+#include "storage/log/log.hpp"
+#include "storage/log/log_scan.hpp"
 
 namespace paxledger::storage {
 

@@ -1,5 +1,5 @@
 // What goes into one write of the log.
-#include "storage/log_queue.hpp"
+#include "storage/log/log_queue.hpp"
 
 #include <gtest/gtest.h>
 

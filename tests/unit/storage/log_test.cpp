@@ -1,4 +1,4 @@
-#include "storage/log.hpp"
+#include "storage/log/log.hpp"
 
 #include <gtest/gtest.h>
 

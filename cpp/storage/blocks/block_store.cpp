@@ -1,0 +1,354 @@
+#include "storage/blocks/block_store.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/recovery/block_recovery.hpp"
+#include "storage/recovery/quarantine.hpp"
+
+namespace paxledger::storage {
+
+namespace {
+
+constexpr std::size_t kCopyBytes = std::size_t{4} << 20;
+// Bytes between two calls of start_writeback(). Smaller pieces would be written more than once,
+// because the next append changes their last page.
+constexpr std::uint64_t kWritebackBytes = std::uint64_t{256} << 10;
+
+}  // namespace
+
+BlockStore::BlockStore(Disk& disk, BlockPlace place, BlockStoreOptions options)
+    : disk_(disk), place_(std::move(place)), options_(options) {
+  invariant(options_.file_bytes + kBlockBytesMax < UINT32_MAX, "offsets fit into 32 bits");
+}
+
+Result<void> BlockStore::fail(Error error) {
+  if (error.code == ErrorCode::disk_full) return error;
+  failed_ = true;
+  failure_ = error;
+  return error;
+}
+
+std::string BlockStore::path_of(Height first) const {
+  return place_.directory + "/" + block_file_name(first);
+}
+
+Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
+                                            const BlockStoreOptions& options, Height known_durable,
+                                            const BlockConsumer& consume, const Progress& progress,
+                                            const BlockStart& start) {
+  auto found = recover_blocks(disk, place, known_durable, consume, progress,
+                              FrameIndex::kStrideBytes, start);
+  if (!found) return found.error();
+  if (found->unreadable && !options.has_peers) return Error{ErrorCode::io, found->text};
+  Opened opened;
+  std::unique_ptr<BlockStore> store(new BlockStore(disk, place, options));
+  store->files_ = std::move(found->files);
+  store->height_ = found->height;
+  store->first_ = start.first;
+  if (start.snapshot && start.snapshot->height < start.first)
+    store->previous_ = start.snapshot->hash;
+  // If no known block is missing, append() has synced all but the last one.
+  store->known_durable_ = known_durable;
+  if (known_durable > Height(0) && found->height >= known_durable) {
+    store->synced_ = Height(known_durable.value() - 1);
+  }
+  opened.report.known_through = found->known_through;
+  using Rest = RecoveredBlocks::Rest;
+  if (found->rest == Rest::damaged) {
+    opened.report.damage = found->text;
+    const auto moved =
+        store->move_from(found->rest_file, found->rest_offset, opened.report.notices);
+    if (!moved) return moved.error();
+  } else if (found->rest == Rest::torn) {
+    opened.report.notices.push_back(
+        {Notice::Level::warning,
+         found->text + "; it was not completely written before a crash, and is cut off"});
+    const auto cut = store->cut_off(found->rest_file, found->rest_offset);
+    if (!cut) return cut.error();
+  }
+  const auto headed = store->open_head();
+  if (!headed) return headed.error();
+  const auto written = store->write_unsynced_again();
+  if (!written) return written.error();
+  const auto synced = store->sync();
+  if (!synced) return synced.error();
+  opened.store = std::move(store);
+  return opened;
+}
+
+Result<void> BlockStore::cut_off(Height file_first, std::uint64_t offset) {
+  const std::string path = path_of(file_first);
+  if (offset < kBlockFileHeaderBytes) {
+    const auto removed = disk_.remove(path);
+    if (!removed) return removed.error();
+    return disk_.sync_directory(place_.directory);
+  }
+  auto file = disk_.open(path, Disk::Access::write);
+  if (!file) return file.error();
+  const auto truncated = (*file)->truncate(offset);
+  if (!truncated) return truncated.error();
+  return (*file)->sync();
+}
+
+// Moves everything from `offset` of the file on to quarantine. Each step may be repeated after a
+// crash, because the intact part stays in place until the copy is durable.
+Result<void> BlockStore::move_from(Height file_first, std::uint64_t offset,
+                                   std::vector<Notice>& notices) {
+  auto firsts = list_block_files(disk_, place_.directory);
+  if (!firsts) return firsts.error();
+  const bool keeps_part = offset > kBlockFileHeaderBytes;
+  std::string moved_to;
+  bool has_room = true;
+  for (auto first = firsts->rbegin(); first != firsts->rend(); ++first) {
+    if (*first < file_first) break;
+    const std::string name = block_file_name(*first);
+    const bool splits = *first == file_first && keeps_part;
+    if (splits && file_ends_at(*first, offset)) break;
+    const auto moved = splits
+                           ? copy_to_quarantine(disk_, place_.directory, name, place_.quarantine)
+                           : move_to_quarantine(disk_, place_.directory, name, place_.quarantine);
+    if (!moved && splits && moved.error().code == ErrorCode::disk_full) {
+      // Removing the damage matters more than the copy, and frees space.
+      notices.push_back(
+          {Notice::Level::warning, "no room to keep the damaged part of " + path_of(*first)});
+      has_room = false;
+      continue;
+    }
+    if (!moved) return moved.error();
+    moved_to += (moved_to.empty() ? "" : ", ") + *moved;
+  }
+  if (moved_to.empty() && has_room) return {};
+  for (const std::string& directory : {place_.quarantine, place_.directory}) {
+    const auto settled = disk_.sync_directory(directory);
+    if (!settled) return settled.error();
+  }
+  if (keeps_part) {
+    const auto cut = cut_off(file_first, offset);
+    if (!cut) return cut.error();
+  }
+  while (!files_.empty() &&
+         (files_.back().first > file_first || (files_.back().first == file_first && !keeps_part))) {
+    files_.pop_back();
+  }
+  if (!moved_to.empty()) notices.push_back({Notice::Level::warning, "moved to " + moved_to});
+  return {};
+}
+
+bool BlockStore::file_ends_at(Height first, std::uint64_t offset) {
+  auto file = disk_.open(path_of(first), Disk::Access::read);
+  if (!file) return false;
+  const auto size = (*file)->size();
+  return size && *size <= offset;
+}
+
+Result<void> BlockStore::open_head() {
+  head_.reset();
+  if (files_.empty()) return {};
+  auto file = disk_.open(path_of(files_.back().first), Disk::Access::write);
+  if (!file) return file.error();
+  head_ = std::move(*file);
+  writeback_end_ = files_.back().end;
+  return {};
+}
+
+// After a failed sync the kernel may hold clean pages that the disk does not have. Writing them
+// again makes them part of the next sync. The same applies to the header and directory entry of a
+// file without a synced block.
+Result<void> BlockStore::write_unsynced_again() {
+  if (files_.empty()) return {};
+  const BlockFile& file = files_.back();
+  if (synced_ >= height_ && synced_ >= file.first) return {};
+  const Height from = std::max(synced_.next(), file.first);
+  std::uint64_t start = 0;
+  if (from != file.first) {
+    const auto offset = offset_of(files_.size() - 1, from);
+    if (!offset) return offset.error();
+    start = *offset;
+  }
+  unsynced_bytes_ = file.end - start;
+  directory_dirty_ = true;
+  std::string piece;
+  for (std::uint64_t offset = start; offset < file.end; offset += piece.size()) {
+    piece.resize(std::min<std::uint64_t>(kCopyBytes, file.end - offset));
+    const auto count = head_->read_at(offset, piece);
+    if (!count) return count.error();
+    const auto written = head_->write_at(offset, piece);
+    if (!written) return written.error();
+  }
+  return {};
+}
+
+Result<void> BlockStore::append(std::span<const ledger::Block> blocks) {
+  if (failed_) return failure_;
+  if (height_ < known_durable_ && height_.plus(blocks.size()) >= known_durable_) {
+    // Sync before writing the last missing block, because the next start takes it as a proof that
+    // none is missing.
+    const std::size_t before = known_durable_.value() - height_.value() - 1;
+    const auto written = write(blocks.first(before));
+    if (!written) return written.error();
+    const auto synced = sync();
+    if (!synced) return synced.error();
+    blocks = blocks.subspan(before);
+  }
+  return write(blocks);
+}
+
+Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
+  std::string frames;
+  std::vector<std::uint64_t> offsets;
+  const auto flush = [&]() -> Result<void> {
+    const auto written = write_frames(frames);
+    if (!written) return written.error();
+    for (const std::uint64_t offset : offsets) files_.back().frames.add(offset);
+    height_ = height_.plus(offsets.size());
+    frames.clear();
+    offsets.clear();
+    return {};
+  };
+  for (const ledger::Block& block : blocks) {
+    const Height height = height_.plus(offsets.size()).next();
+    invariant(block.header.height == height, "blocks are appended in height order");
+    if (files_.empty() || files_.back().end + frames.size() >= options_.file_bytes) {
+      if (!frames.empty()) {
+        const auto flushed = flush();
+        if (!flushed) return flushed.error();
+      }
+      const auto begun = begin_file(height, block.header.previous);
+      if (!begun) return begun.error();
+    }
+    offsets.push_back(files_.back().end + frames.size());
+    append_frame(frames, height, ledger::encode_block(block));
+  }
+  return frames.empty() ? Result<void>() : flush();
+}
+
+Result<void> BlockStore::write_frames(std::string_view frames) {
+  BlockFile& file = files_.back();
+  const auto written = head_->write_at(file.end, frames);
+  if (!written) return fail(written.error());
+  file.end += frames.size();
+  unsynced_bytes_ += frames.size();
+  if (file.end - writeback_end_ >= kWritebackBytes) {
+    head_->start_writeback(writeback_end_, file.end - writeback_end_);
+    writeback_end_ = file.end;
+  }
+  return {};
+}
+
+Result<void> BlockStore::begin_file(Height first, const Digest& previous) {
+  // Recovery relies on this: only the last file may have blocks that were never synced.
+  const auto synced = sync();
+  if (!synced) return synced.error();
+  auto file = disk_.open(path_of(first), Disk::Access::create);
+  if (!file) return fail(file.error());
+  const std::string header = encode_block_file_header({place_.cluster, first, previous});
+  const auto written = (*file)->write_at(0, header);
+  if (!written) {
+    (void)disk_.remove(path_of(first));  // so that it can be created again
+    return fail(written.error());
+  }
+  head_ = std::move(*file);
+  writeback_end_ = 0;
+  files_.push_back({first, FrameIndex(), header.size()});
+  unsynced_bytes_ += header.size();
+  directory_dirty_ = true;
+  return {};
+}
+
+Result<Height> BlockStore::sync() {
+  if (failed_) return failure_;
+  if (head_ != nullptr && unsynced_bytes_ > 0) {
+    const auto synced = head_->sync();
+    if (!synced) return fail(synced.error()).error();
+  }
+  if (directory_dirty_) {
+    const auto settled = disk_.sync_directory(place_.directory);
+    if (!settled) return fail(settled.error()).error();
+  }
+  directory_dirty_ = false;
+  unsynced_bytes_ = 0;
+  synced_ = height_;
+  return synced_;
+}
+
+Result<void> BlockStore::quarantine_from(Height first) {
+  if (failed_) return failure_;
+  invariant(first > Height(0), "block 0 is genesis and in no file");
+  if (files_.empty()) return {};
+  first = std::max(first, files_.front().first);
+  if (first > height_) return {};
+  known_durable_ = std::max(known_durable_, synced_);
+  const std::size_t index = file_of(first);
+  BlockFile& file = files_[index];
+  const Height file_first = file.first;
+  // If damage hides the block, quarantine from the damage on.
+  const auto place = approach(index, first);
+  if (!place) return fail(place.error());
+  file.frames.keep(place->height.value() - file_first.value());
+  file.end = place->offset;
+  head_.reset();
+  reader_.reset();
+  std::vector<Notice> notices;
+  const auto moved = move_from(file_first, place->offset, notices);
+  if (!moved) return fail(moved.error());
+  height_ = Height(place->height.value() - 1);
+  const auto headed = open_head();
+  if (!headed) return fail(headed.error());
+  synced_ = std::min(synced_, height_);
+  if (files_.empty()) {
+    unsynced_bytes_ = 0;
+    return {};
+  }
+  // The new head may be a file that the start did not read, and may lack blocks.
+  if (auto indexed = index_file(files_.size() - 1); !indexed) return fail(indexed.error());
+  return quarantine_from(files_.back().first.plus(files_.back().frames.count()));
+}
+
+Result<void> BlockStore::prune(Height through, Timestamp now) {
+  if (failed_) return failure_;
+  const HistoryPolicy& policy = options_.history;
+  if (!policy.prunes()) return {};
+  std::uint64_t bytes = extent().bytes;
+  std::size_t count = 0;
+  // Keep a synced block, so that a crash leaves the file at which the history starts.
+  const Height first_max = std::min(through.next(), synced_);
+  for (std::size_t next = 1; next < files_.size() && files_[next].first <= first_max; ++next) {
+    const bool is_too_much = policy.bytes_max && bytes > *policy.bytes_max;
+    bytes -= files_[next - 1].end;
+    if (!is_too_much) {
+      if (!policy.age_max) break;
+      // All blocks of a file are older than the first one of the next file.
+      const auto ended = began(next);
+      if (!ended || *ended > now) continue;  // a clock was wrong: the next files decide
+      const auto age_max =
+          static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
+      if (now.microseconds() - ended->microseconds() < age_max) break;
+    }
+    count = next;
+  }
+  if (count == 0) return {};
+  const auto recorded = write_first_block(disk_, place_.directory, files_[count].first);
+  if (!recorded) return fail(recorded.error());
+  files_.erase(files_.begin(), files_.begin() + static_cast<std::ptrdiff_t>(count));
+  first_ = files_.front().first;
+  previous_.reset();
+  reader_.reset();
+  return {};
+}
+
+BlockStore::Extent BlockStore::extent() const {
+  Extent extent;
+  extent.height = height_;
+  extent.first = first_;
+  extent.previous = previous_;
+  for (const BlockFile& file : files_) {
+    extent.files.push_back({file.first, file.end});
+    extent.bytes += file.end;
+  }
+  return extent;
+}
+
+}  // namespace paxledger::storage

@@ -1,0 +1,144 @@
+// The block files: what the cluster decided. storage/blocks/block_file.hpp has the format.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "base/digest.hpp"
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "ledger/block.hpp"
+#include "storage/blocks/pruning.hpp"
+#include "storage/disk/disk.hpp"
+#include "storage/notice.hpp"
+#include "storage/recovery/block_recovery.hpp"
+
+namespace paxledger::storage {
+
+struct BlockStoreOptions {
+  std::uint64_t file_bytes = std::uint64_t{64} << 20;  // start a new file above this; < 4 GiB
+  // If the system cannot read blocks at start, fetch them from peers. Without peers that is an
+  // error, and nothing is moved.
+  bool has_peers = true;
+  HistoryPolicy history;
+};
+
+// Invariants:
+//  1. The files hold the blocks first() … height(), one frame each, in order.
+//  2. synced() <= height(); blocks up to synced() survive a power loss.
+//  3. Files only grow at the end; blocks leave them only for the quarantine, or by prune().
+//  4. After blocks were quarantined that the log counts as durable, the files reach that height
+//     again only after all blocks below it are synced.
+//  5. The index takes 8 to 16 bytes for each 64 KiB of the files that were read or written.
+//  6. After the first failed write or sync every further append and sync fails. The exception is an
+//     append that fails with `disk_full`: it may be repeated from height() on.
+// Not thread-safe. Does not own the disk.
+class BlockStore {
+ public:
+  struct Report {
+    std::string damage;    // nonempty: quarantined blocks, with file, offset and height
+    Height known_through;  // the highest block that existed before, damaged or not
+    std::vector<Notice> notices;
+  };
+  struct Opened {
+    std::unique_ptr<BlockStore> store;
+    Report report;
+  };
+  // Reads all blocks after the snapshot in order, and passes each to `consume`. Blocks up to
+  // `known_durable` (LogReport::blocks_through) were synced, so a missing one is damage. Errors:
+  // io; configuration (newer format).
+  static Result<Opened> open(Disk& disk, const BlockPlace& place, const BlockStoreOptions& options,
+                             Height known_durable, const BlockConsumer& consume,
+                             const Progress& progress, const BlockStart& start = {});
+
+  // Does not sync. Precondition: the heights continue from height() without a gap.
+  Result<void> append(std::span<const ledger::Block> blocks);
+
+  // Syncs all appended blocks, and returns synced().
+  Result<Height> sync();
+
+  // Encoded blocks from `first` on: at least one if first <= height(), and more while their frames
+  // fit into `bytes_max` and are in the same file. Errors: pruned; damaged, with file, offset and
+  // height.
+  Result<std::vector<SharedBytes>> read(Height first, std::size_t bytes_max);
+
+  // Moves the blocks from `first` on to quarantine, durably. height() becomes first - 1, or less if
+  // a damaged frame before `first` makes it impossible to find: then it moves everything from there
+  // on. It stays at least first() - 1.
+  Result<void> quarantine_from(Height first);
+
+  // Gives up the oldest files that the policy does not keep and that have no block above `through`,
+  // but never the last one. sweep_blocks() removes them. Errors: see append().
+  Result<void> prune(Height through, Timestamp now);
+
+  [[nodiscard]] Height first() const { return first_; }
+  [[nodiscard]] Height height() const { return height_; }
+  [[nodiscard]] Height synced() const { return synced_; }
+  [[nodiscard]] std::uint64_t unsynced_bytes() const { return unsynced_bytes_; }
+  [[nodiscard]] const BlockPlace& place() const { return place_; }
+
+  // The current size of the files, for verify_blocks() in another thread.
+  struct Extent {
+    struct FileExtent {
+      Height first;
+      std::uint64_t bytes = 0;
+    };
+    std::vector<FileExtent> files;
+    Height height;
+    std::uint64_t bytes = 0;
+    Height first{1};
+    std::optional<Digest> previous;  // the hash before `first`, if a snapshot tells it
+  };
+  [[nodiscard]] Extent extent() const;
+
+ private:
+  BlockStore(Disk& disk, BlockPlace place, BlockStoreOptions options);
+  Result<void> begin_file(Height first, const Digest& previous);
+  Result<void> write(std::span<const ledger::Block> blocks);
+  Result<void> write_frames(std::string_view frames);
+  Result<void> open_head();
+  Result<void> write_unsynced_again();
+  Result<void> cut_off(Height file_first, std::uint64_t offset);
+  Result<void> move_from(Height file_first, std::uint64_t offset, std::vector<Notice>& notices);
+  [[nodiscard]] bool file_ends_at(Height first, std::uint64_t offset);
+  Result<void> index_file(std::size_t file);
+  std::optional<Timestamp> began(std::size_t file);
+  Result<File*> reader(std::size_t file);
+  Result<std::string> read_bytes(std::size_t file, std::uint64_t offset, std::uint64_t bytes);
+  struct FramePlace {
+    Height height;
+    std::uint64_t offset = 0;
+  };
+  Result<FramePlace> approach(std::size_t file, Height height);
+  Result<std::uint64_t> offset_of(std::size_t file, Height height);
+  [[nodiscard]] Error damaged(const BlockFile& file, std::uint64_t offset, Height height) const;
+  [[nodiscard]] std::string path_of(Height first) const;
+  [[nodiscard]] std::size_t file_of(Height height) const;
+  Result<void> fail(Error error);
+
+  Disk& disk_;
+  BlockPlace place_;
+  BlockStoreOptions options_;
+  std::vector<BlockFile> files_;  // in height order; the last one is the head
+  std::unique_ptr<File> head_;
+  std::unique_ptr<File> reader_;  // of the file read last
+  std::size_t reader_file_ = 0;
+  Height first_;
+  std::optional<Digest> previous_;  // see Extent
+  Height height_;
+  Height synced_;
+  Height known_durable_;  // as the log says, although blocks may have been quarantined since
+  std::uint64_t unsynced_bytes_ = 0;
+  std::uint64_t writeback_end_ = 0;  // offset in the head up to which start_writeback() was called
+  bool directory_dirty_ = false;
+  bool failed_ = false;
+  Error failure_;
+};
+
+}  // namespace paxledger::storage

@@ -1,0 +1,100 @@
+#include "storage/blocks/pruning.hpp"
+
+#include <algorithm>
+
+#include "storage/blocks/block_file.hpp"
+#include "storage/disk/height_files.hpp"
+
+namespace paxledger::storage {
+namespace {
+
+constexpr std::string_view kFirstSuffix = ".first";
+constexpr std::size_t kArchivedPieceBytes = std::size_t{256} << 10;
+
+Result<std::string> archived_piece(File& file, std::uint64_t offset, const Pace& pace) {
+  if (auto paced = pace ? pace() : Result<void>(); !paced) return paced.error();
+  std::string piece(kArchivedPieceBytes, '\0');
+  const auto count = file.read_at(offset, piece);
+  if (!count) return count.error();
+  piece.resize(*count);
+  return piece;
+}
+
+// Whether `path` exists with other content than `source`.
+Result<bool> is_other_file(Disk& disk, const std::string& path, File& source, const Pace& pace) {
+  auto there = disk.exists(path);
+  if (!there || !*there) return there;
+  auto file = disk.open(path, Disk::Access::read);
+  if (!file) return file.error();
+  for (std::uint64_t offset = 0;; offset += kArchivedPieceBytes) {
+    const auto ours = archived_piece(source, offset, pace);
+    const auto theirs = archived_piece(**file, offset, pace);
+    if (!ours || !theirs) return ours ? theirs.error() : ours.error();
+    if (*ours != *theirs) return true;
+    if (ours->size() < kArchivedPieceBytes) return false;
+  }
+}
+
+// Copies, because the archive may be on another file system.
+Result<void> archive_file(Disk& disk, const std::string& path, const std::string& archive,
+                          Height first, const Pace& pace) {
+  if (auto made = disk.make_directories(archive); !made) return made;
+  if (auto settled = disk.sync_directory(parent_of(archive)); !settled) return settled;
+  auto source = disk.open(path, Disk::Access::read);
+  if (!source) return source.error();
+  const std::string wanted = archive + "/" + block_file_name(first);
+  std::string target = wanted;
+  for (int number = 1;; ++number) {
+    const auto is_taken = is_other_file(disk, target, **source, pace);
+    if (!is_taken) return is_taken.error();
+    if (!*is_taken) break;
+    target = wanted + "." + std::to_string(number);
+  }
+  return write_atomically(disk, archive + "/copy.new", target, [&](File& copy) -> Result<void> {
+    for (std::uint64_t offset = 0;; offset += kArchivedPieceBytes) {
+      const auto piece = archived_piece(**source, offset, pace);
+      if (!piece) return piece.error();
+      auto written = write_steadily(copy, offset, *piece);
+      if (!written || piece->size() < kArchivedPieceBytes) return written;
+    }
+  });
+}
+
+}  // namespace
+
+Result<Height> read_first_block(Disk& disk, const std::string& directory) {
+  const auto heights = list_heights(disk, directory, kFirstSuffix);
+  if (!heights) return heights.error();
+  return heights->empty() ? Height(1) : std::max(Height(1), heights->back());
+}
+
+Result<void> write_first_block(Disk& disk, const std::string& directory, Height first) {
+  if (first == Height(1)) return remove_heights(disk, directory, kFirstSuffix);
+  const auto before = read_first_block(disk, directory);
+  if (!before) return before.error();
+  const auto path_of = [&](Height at) { return directory + "/" + height_name(at, kFirstSuffix); };
+  if (*before == Height(1)) {
+    if (auto file = disk.open(path_of(first), Disk::Access::create); !file) return file.error();
+  } else if (*before != first) {
+    if (auto renamed = disk.rename(path_of(*before), path_of(first)); !renamed) return renamed;
+  }
+  return disk.sync_directory(directory);
+}
+
+Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first,
+                          const std::string& archive, const Pace& pace) {
+  if (first == Height(1)) return {};
+  const auto files = list_block_files(disk, directory);
+  if (!files) return files.error();
+  for (const Height file : *files) {
+    if (file >= first) break;
+    const std::string path = directory + "/" + block_file_name(file);
+    auto done = pace ? pace() : Result<void>();
+    if (done && !archive.empty()) done = archive_file(disk, path, archive, file, pace);
+    if (done) done = remove_steadily(disk, path, pace);
+    if (!done) return done;
+  }
+  return {};
+}
+
+}  // namespace paxledger::storage

@@ -1,0 +1,38 @@
+// Removes old block files.
+//
+// The name of the empty file <dir>/blocks/<height, 20 digits>.first records where the history
+// starts; without one it starts at block 1. So a pruned history differs from one that lost files,
+// and pruning needs no space. It has two steps: BlockStore::prune() renames that file, and
+// sweep_blocks() removes the block files below it. Nothing reads them in between.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "base/time.hpp"
+#include "storage/disk/disk.hpp"
+#include "storage/disk/large_files.hpp"
+
+namespace paxledger::storage {
+
+// Without a limit, all blocks are kept.
+struct HistoryPolicy {
+  std::optional<Duration> age_max;
+  std::optional<std::uint64_t> bytes_max;  // of all block files
+  [[nodiscard]] bool prunes() const { return age_max || bytes_max; }
+};
+
+[[nodiscard]] Result<Height> read_first_block(Disk& disk, const std::string& directory);
+// Atomic and durable.
+Result<void> write_first_block(Disk& disk, const std::string& directory, Height first);
+
+// Removes the block files below `first`, which is BlockStore::first(). Unless `archive` is empty,
+// each is durable in that directory before. May run in another thread than the store, and may be
+// repeated after any error.
+Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first,
+                          const std::string& archive, const Pace& pace = {});
+
+}  // namespace paxledger::storage

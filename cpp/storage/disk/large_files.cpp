@@ -1,0 +1,61 @@
+#include "storage/disk/large_files.hpp"
+
+#include <utility>
+
+namespace paxledger::storage {
+namespace {
+
+constexpr std::uint64_t kBytesPerSync = std::uint64_t{8} << 20;
+constexpr std::uint64_t kFreedBytesPerStep = std::uint64_t{1} << 20;
+
+// Wait for a slow disk now and then, whose queue would grow without limit otherwise.
+bool is_sync_due(std::uint64_t old_size, std::uint64_t new_size) {
+  return old_size / kBytesPerSync != new_size / kBytesPerSync;
+}
+
+}  // namespace
+
+Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view data) {
+  if (auto written = file.write_at(offset, data); !written) return written;
+  file.start_writeback(offset, data.size());
+  if (!is_sync_due(offset, offset + data.size())) return {};
+  auto synced = file.sync();
+  file.drop_cache();
+  return synced;
+}
+
+Result<void> write_atomically(Disk& disk, const std::string& temporary, const std::string& path,
+                              const std::function<Result<void>(File&)>& fill) {
+  const auto there = disk.exists(temporary);
+  if (!there) return there.error();
+  if (*there) {
+    if (auto removed = disk.remove(temporary); !removed) return removed;
+  }
+  auto file = disk.open(temporary, Disk::Access::create);
+  if (!file) return file.error();
+  auto done = fill(**file);
+  if (done) done = (*file)->sync();
+  if (done) done = disk.rename(temporary, path);
+  if (done) return disk.sync_directory(parent_of(path));
+  (void)disk.remove(temporary);
+  return done;
+}
+
+Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pace) {
+  // Remove the name first, so that a crash never leaves a shortened file.
+  auto file = disk.open(path, Disk::Access::write);
+  if (auto removed = disk.remove(path); !removed) return removed;
+  if (auto settled = disk.sync_directory(parent_of(path)); !settled) return settled;
+  // A reader, such as an auditor or a backup tool, keeps all of it. Its close() frees the space.
+  if (!file || !(*file)->is_abandoned()) return {};
+  const auto size = (*file)->size();
+  for (std::uint64_t left = size ? *size : 0; left > kFreedBytesPerStep;) {
+    const std::uint64_t before = std::exchange(left, left - kFreedBytesPerStep);
+    // After an error, closing the file frees the rest.
+    if (!(*file)->truncate(left) || (is_sync_due(before, left) && !(*file)->sync())) break;
+    if (pace && !pace()) break;
+  }
+  return {};
+}
+
+}  // namespace paxledger::storage

@@ -1,0 +1,344 @@
+#include "storage/log/log.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "base/invariant.hpp"
+#include "storage/log/log_scan.hpp"
+#include "storage/recovery/quarantine.hpp"
+
+namespace paxledger::storage {
+
+namespace {
+
+constexpr std::string_view kSpareName = "spare.new";
+// Used when no spare is ready. Not kSpareName, because another thread may be preparing that one.
+constexpr std::string_view kUnpreparedName = "segment.new";
+// A spare is written and synced in pieces of this size.
+constexpr std::uint64_t kPreparedPieceBytes = std::uint64_t{256} << 10;
+// More frames than a segment holds, so that a new log never repeats a sequence.
+constexpr std::uint64_t kSequenceGap = 10'000'000;
+
+// Clears the marks first, each a change of one byte, so that after a crash no sector looks more
+// complete than before.
+Result<void> write_zeros(Disk& disk, const std::string& path, std::uint64_t offset,
+                         std::uint64_t bytes) {
+  auto file = disk.open(path, Disk::Access::write);
+  if (!file) return file.error();
+  std::string data(bytes, '\0');
+  const auto count = (*file)->read_at(offset, data);
+  if (!count) return count.error();
+  for (std::uint64_t at = kSectorContentBytes; at < bytes; at += kSectorBytes) data[at] = '\0';
+  for (int pass = 0; pass < 2; ++pass) {
+    const auto written = (*file)->write_at(offset, data);
+    if (!written) return written.error();
+    const auto synced = (*file)->sync();
+    if (!synced) return synced.error();
+    data.assign(bytes, '\0');
+  }
+  return {};
+}
+
+Result<void> write_seal(File& file, std::uint64_t bytes, std::uint64_t first, std::uint64_t next) {
+  std::string payload;
+  append_le(payload, first);
+  const auto written =
+      file.write_at(bytes - kSectorBytes, encode_log_frame(LogFrameKind::seal, next, payload));
+  if (!written) return written.error();
+  return file.sync();
+}
+
+// Removes torn tails and writes missing seals. Every step may be repeated after a crash.
+Result<void> repair_segments(Disk& disk, const LogPlace& place, const LogScan& scan) {
+  for (std::size_t i = 0; i < scan.segments.size(); ++i) {
+    const ScannedSegment& segment = scan.segments[i];
+    const std::string path = place.directory + "/" + segment_name(segment.first);
+    if (segment.dirty_bytes > 0) {
+      const auto cleaned = write_zeros(disk, path, segment.dirty_offset, segment.dirty_bytes);
+      if (!cleaned) return cleaned.error();
+    }
+    if (i + 1 < scan.segments.size() && !segment.sealed) {
+      auto file = disk.open(path, Disk::Access::write);
+      if (!file) return file.error();
+      const auto sealed =
+          write_seal(**file, segment.bytes, segment.first, scan.segments[i + 1].first);
+      if (!sealed) return sealed.error();
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Log::Log(Disk& disk, LogPlace place, LogOptions options)
+    : disk_(disk), place_(std::move(place)), options_(options) {
+  invariant(options_.segment_bytes % kSectorBytes == 0 && options_.segment_bytes >= 8192,
+            "a segment is a whole number of sectors and holds more than its header");
+}
+
+std::string Log::spare_path() const {
+  return place_.directory + "/" + std::string(kSpareName);
+}
+
+Result<Log::Opened> Log::open(Disk& disk, const LogPlace& place, const LogOptions& options) {
+  auto scan = scan_log(disk, place);
+  if (!scan) return scan.error();
+  Opened opened;
+  opened.report = std::move(scan->report);
+  if (opened.report.lost) return opened;
+
+  // The newest segment may not be durable yet, and a seal must not name it before it is.
+  const auto settled = disk.sync_directory(place.directory);
+  if (!settled) return settled.error();
+  const auto repaired = repair_segments(disk, place, *scan);
+  if (!repaired) return repaired.error();
+  std::unique_ptr<Log> log(new Log(disk, place, options));
+  for (const ScannedSegment& segment : scan->segments) {
+    log->segments_.push_back({segment.first, segment.bytes, segment.slot_max});
+  }
+  log->next_sequence_ = scan->next_sequence;
+  log->head_offset_ = scan->segments.back().end;
+  log->complete_above_ = opened.report.complete_above;
+  log->blocks_through_ = opened.report.blocks_through;
+  log->promised_ = opened.report.state.promised;
+  auto head = disk.open(place.directory + "/" + segment_name(log->segments_.back().first),
+                        Disk::Access::write);
+  if (!head) return head.error();
+  log->head_ = std::move(*head);
+  // Write the last frame again, because its sync may have failed. After a failed sync the kernel
+  // may hold clean pages that the disk does not have, so another sync alone proves nothing.
+  const auto rewritten = log->head_->write_at(scan->last_frame_offset, scan->last_frame);
+  if (!rewritten) return rewritten.error();
+  const auto synced = log->head_->sync();
+  if (!synced) return synced.error();
+  const auto removed = scan->segments.front().begins_log
+                           ? log->quarantine_before(scan->segments.front().first)
+                           : log->remove_segments_before(scan->segments.front().first);
+  if (!removed) return removed.error();
+  opened.log = std::move(log);
+  return opened;
+}
+
+Result<std::unique_ptr<Log>> Log::start_over(Disk& disk, const LogPlace& place,
+                                             const LogOptions& options, Height blocks_through) {
+  const auto names = disk.list(place.directory);
+  if (!names) return names.error();
+  std::uint64_t highest = 0;
+  for (const std::string& name : *names) {
+    highest = std::max(highest, parse_segment_name(name).value_or(0));
+  }
+  std::unique_ptr<Log> log(new Log(disk, place, options));
+  log->next_sequence_ = highest == 0 ? 1 : highest + kSequenceGap;
+  log->blocks_through_ = blocks_through;
+  const std::uint64_t begin = log->next_sequence_;
+  // The header of the new segment says that the log begins there. If a crash keeps the old segments
+  // from being moved, open() moves them.
+  const auto created = log->create_segment(options.segment_bytes, true);
+  if (!created) return created.error();
+  const auto moved = log->quarantine_before(begin);
+  if (!moved) return moved.error();
+  return log;
+}
+
+Result<void> Log::fail(Error error) {
+  if (error.code == ErrorCode::disk_full) return error;
+  failed_ = true;
+  failure_ = error;
+  return error;
+}
+
+void Log::remember(const paxos::DurableRecord& record) {
+  promised_ = std::max(promised_, std::visit([](const auto& each) { return each.ballot; }, record));
+  if (const auto* accept = std::get_if<paxos::AcceptRecord>(&record)) {
+    segments_.back().slot_max = std::max(segments_.back().slot_max, accept->slot);
+  }
+}
+
+Result<void> Log::append(std::span<const paxos::DurableRecord> records) {
+  if (failed_) return failure_;
+  std::string payload;
+  append_records(payload, records);
+  if (payload.size() > kLogFramePayloadMax) {
+    return fail({ErrorCode::too_large, "a frame of the log holds at most 1 GiB"});
+  }
+  const auto written = write_frame(LogFrameKind::records, payload);
+  if (!written) return written.error();
+  for (const auto& record : records) remember(record);
+  return {};
+}
+
+Result<void> Log::write_frame(LogFrameKind kind, std::string_view payload) {
+  const std::uint64_t bytes = sectors_for(payload.size()) * kSectorBytes;
+  if (head_offset_ + bytes > segments_.back().bytes - kSectorBytes) {
+    const auto rotated = rotate(bytes);
+    if (!rotated) return rotated.error();
+  }
+  const auto written =
+      head_->write_at(head_offset_, encode_log_frame(kind, next_sequence_, payload));
+  if (!written) return fail(written.error());
+  const auto synced = head_->sync();
+  if (!synced) return fail(synced.error());
+  head_offset_ += bytes;
+  ++next_sequence_;
+  last_write_bytes_ = bytes;
+  return {};
+}
+
+Result<void> Log::rotate(std::uint64_t bytes_needed) {
+  // A frame that is too large for a segment gets a larger one, with room for header and seal.
+  const std::uint64_t overhead = 8 * kSectorBytes;
+  const std::uint64_t bytes = std::max(options_.segment_bytes, bytes_needed + overhead);
+  std::unique_ptr<File> closed = std::move(head_);
+  const Segment before = segments_.back();
+  const auto created = create_segment(bytes, false);
+  if (!created) {
+    head_ = std::move(closed);
+    return created.error();
+  }
+  const auto sealed = write_seal(*closed, before.bytes, before.first, segments_.back().first);
+  // Not `disk_full`: the log already uses the new segment, so the call cannot be repeated.
+  if (!sealed) return fail({ErrorCode::io, sealed.error().message});
+  return {};
+}
+
+Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
+  std::string path = spare_path();
+  if (spare_ready_ && bytes == options_.segment_bytes) {
+    spare_ready_ = false;
+  } else {
+    path = place_.directory + "/" + std::string(kUnpreparedName);
+    const auto prepared = prepare_spare(disk_, path, bytes);
+    if (!prepared) return fail(prepared.error());
+  }
+  SegmentHeader header;
+  header.begins_log = begins_log;
+  header.node = place_.node;
+  header.cluster = place_.cluster;
+  header.segment_bytes = bytes;
+  header.begin = segments_.empty() ? next_sequence_ : segments_.front().first;
+  header.complete_above = complete_above_;
+  header.blocks_through = blocks_through_;
+  header.promised = promised_;
+  const std::string frame =
+      encode_log_frame(LogFrameKind::segment_header, next_sequence_, encode_segment_header(header));
+
+  auto file = disk_.open(path, Disk::Access::write);
+  if (!file) return fail(file.error());
+  const auto written = (*file)->write_at(0, frame);
+  if (!written) return fail(written.error());
+  const auto synced = (*file)->sync();
+  if (!synced) return fail(synced.error());
+  file->reset();
+  const std::string final_path = place_.directory + "/" + segment_name(next_sequence_);
+  const auto renamed = disk_.rename(path, final_path);
+  if (!renamed) return fail(renamed.error());
+  const auto settled = disk_.sync_directory(place_.directory);
+  if (!settled) return fail(settled.error());
+  // Open it again, so that later errors have the new name.
+  auto head = disk_.open(final_path, Disk::Access::write);
+  if (!head) return fail(head.error());
+  head_ = std::move(*head);
+  head_offset_ = frame.size();
+  segments_.push_back({next_sequence_, bytes, Slot(0)});
+  ++next_sequence_;
+  return {};
+}
+
+Result<void> Log::trim(Height blocks_through) {
+  if (failed_) return failure_;
+  if (blocks_through <= blocks_through_) return {};
+  std::size_t keep_from = 0;
+  Slot complete_above = complete_above_;
+  while (keep_from + 1 < segments_.size() &&
+         segments_[keep_from].slot_max <= slot_of(blocks_through)) {
+    complete_above = std::max(complete_above, segments_[keep_from].slot_max);
+    ++keep_from;
+  }
+  // Write the trim frame before removing files. After a crash in between, open() removes them.
+  const std::uint64_t begin = segments_[keep_from].first;
+  const auto written =
+      write_frame(LogFrameKind::trim, encode_trim({begin, complete_above, blocks_through}));
+  if (!written) return written.error();
+  complete_above_ = complete_above;
+  blocks_through_ = blocks_through;
+  segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(keep_from));
+  return keep_from == 0 ? Result<void>() : remove_segments_before(begin);
+}
+
+Result<void> Log::remove_segments_before(std::uint64_t begin) {
+  const auto old = segments_on_disk_before(begin);
+  if (!old) return fail(old.error());
+  if (old->empty()) return {};
+  for (const std::string& name : *old) {
+    const auto removed = disk_.remove(place_.directory + "/" + name);
+    if (!removed) return fail(removed.error());
+  }
+  const auto settled = disk_.sync_directory(place_.directory);
+  return settled ? settled : fail(settled.error());
+}
+
+Result<void> Log::quarantine_before(std::uint64_t begin) {
+  const auto old = segments_on_disk_before(begin);
+  if (!old) return fail(old.error());
+  if (old->empty()) return {};
+  for (const std::string& name : *old) {
+    const auto moved = move_to_quarantine(disk_, place_.directory, name, place_.quarantine);
+    if (!moved) return fail(moved.error());
+  }
+  // Sync the new directory first, so that a crash leaves each file in at least one directory.
+  for (const std::string& directory : {place_.quarantine, place_.directory}) {
+    const auto settled = disk_.sync_directory(directory);
+    if (!settled) return fail(settled.error());
+  }
+  return {};
+}
+
+Result<std::vector<std::string>> Log::segments_on_disk_before(std::uint64_t begin) {
+  auto names = disk_.list(place_.directory);
+  if (!names) return names.error();
+  std::erase_if(*names, [begin](const std::string& name) {
+    const auto sequence = parse_segment_name(name);
+    return !sequence || *sequence >= begin;
+  });
+  return names;
+}
+
+namespace {
+
+Result<void> write_spare(Disk& disk, const std::string& path, std::uint64_t bytes,
+                         const std::function<void(std::uint64_t done)>& pace) {
+  auto file = disk.open(path, Disk::Access::create);
+  if (!file) return file.error();
+  const auto reserved = (*file)->reserve(bytes);
+  if (!reserved) return reserved.error();
+  const std::string zeros(std::min(bytes, kPreparedPieceBytes), '\0');
+  for (std::uint64_t done = 0; done < bytes;) {
+    if (pace) pace(done);
+    const auto piece =
+        std::string_view(zeros).substr(0, std::min(kPreparedPieceBytes, bytes - done));
+    const auto written = (*file)->write_at(done, piece);
+    if (!written) return written.error();
+    const auto synced = (*file)->sync();
+    if (!synced) return synced.error();
+    done += piece.size();
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<void> prepare_spare(Disk& disk, const std::string& path, std::uint64_t bytes,
+                           const std::function<void(std::uint64_t done)>& pace) {
+  const auto there = disk.exists(path);
+  if (!there) return there.error();
+  if (*there) {
+    const auto removed = disk.remove(path);
+    if (!removed) return removed.error();
+  }
+  auto written = write_spare(disk, path, bytes, pace);
+  if (!written) (void)disk.remove(path);  // free its space
+  return written;
+}
+
+}  // namespace paxledger::storage

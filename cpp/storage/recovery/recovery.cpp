@@ -1,0 +1,158 @@
+#include "storage/recovery/recovery.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/blocks/pruning.hpp"
+#include "storage/disk/height_files.hpp"
+#include "storage/recovery/snapshot_recovery.hpp"
+#include "storage/snapshots/snapshot_file.hpp"
+#include "storage/stored_formats.hpp"
+
+namespace paxledger::storage {
+
+namespace {
+
+void add(std::vector<Notice>& to, std::vector<Notice> from) {
+  std::move(from.begin(), from.end(), std::back_inserter(to));
+}
+
+void add_damage(RecoveredStorage& recovered, const std::string& damage) {
+  if (!damage.empty()) recovered.damage += (recovered.damage.empty() ? "" : "; ") + damage;
+}
+
+Result<void> recover_log(Disk& disk, const LogPlace& place, const StorageOptions& options,
+                         RecoveredStorage& recovered, LogReport& report) {
+  DataDirectory& directory = recovered.directory;
+  if (directory.identity().state == Identity::State::ready) {
+    auto opened = Log::open(disk, place, options.log);
+    if (!opened) return opened.error();
+    report = std::move(opened->report);
+    add(recovered.notices, std::move(report.notices));
+    recovered.log = std::move(opened->log);
+    if (!report.lost) return {};
+    const auto renewed = directory.renew(disk, options.fresh_incarnation);
+    if (!renewed) return renewed.error();
+    recovered.notices.push_back(
+        {Notice::Level::error, "the log is damaged: " + report.damage + ". Its segments are in " +
+                                   place.quarantine +
+                                   "; this node votes once the leader has made it a voter again"});
+  }
+  auto log = Log::start_over(disk, place, options.log, report.blocks_through);
+  if (!log) return log.error();
+  recovered.log = std::move(*log);
+  return directory.mark_ready(disk);
+}
+
+// The newest snapshot that is intact, and where the blocks start.
+Result<BlockStart> read_newest_snapshot(Disk& disk, const DirectoryPaths& paths,
+                                        const SnapshotConsumer& consumer) {
+  const auto first = read_first_block(disk, paths.blocks());
+  if (!first) return first.error();
+  const auto there = disk.exists(paths.snapshots());
+  if (!there) return there.error();
+  const auto heights =
+      *there ? list_heights(disk, paths.snapshots(), kSnapshotSuffix) : std::vector<Height>();
+  if (!heights) return heights.error();
+  for (auto height = heights->rbegin(); height != heights->rend(); ++height) {
+    if (height->next() < *first) break;
+    const std::string path = paths.snapshots() + "/" + height_name(*height, kSnapshotSuffix);
+    const auto head = load_snapshot(disk, path, *height, consumer.load);
+    if (head) return BlockStart{*first, *head};
+    if (head.error().code != ErrorCode::damaged) return head.error();
+    consumer.reset();
+  }
+  return BlockStart{*first, std::nullopt};
+}
+
+}  // namespace
+
+Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& options,
+                                         const BlockConsumer& consume, const Progress& progress,
+                                         const SnapshotConsumer& snapshot) {
+  const Identity wanted{.cluster = options.cluster,
+                        .cluster_name = options.cluster_name,
+                        .node = options.node,
+                        .incarnation = options.fresh_incarnation,
+                        .founders = options.nodes};
+  auto directory = DataDirectory::open(disk, options.directory, wanted, options.mode);
+  if (!directory) return directory.error();
+  const DirectoryPaths paths = directory->paths();
+  RecoveredStorage recovered{.directory = std::move(*directory)};
+  recovered.notices = recovered.directory.notices();
+  // A backup may lack empty directories. Missing files are found below.
+  for (const std::string& part :
+       {paths.log(), paths.blocks(), paths.snapshots(), paths.quarantine()}) {
+    const auto made = disk.make_directories(part);
+    if (!made) return made.error();
+  }
+
+  const LogPlace log_place{paths.log(), paths.quarantine(), options.cluster, options.node};
+  LogReport report;
+  const auto log = recover_log(disk, log_place, options, recovered, report);
+  if (!log) return log.error();
+
+  recovered.damage = report.damage;
+  auto snapshots = recover_snapshots(disk, options, snapshot);
+  if (!snapshots) return snapshots.error();
+  add(recovered.notices, std::move(snapshots->notices));
+  add_damage(recovered, snapshots->damage);
+
+  const BlockPlace block_place{paths.blocks(), paths.quarantine(), options.cluster};
+  const Height known_durable = std::max(report.blocks_through, snapshots->pruned_through);
+  auto blocks = BlockStore::open(disk, block_place, options.blocks, known_durable, consume,
+                                 progress, snapshots->start);
+  if (!blocks) return blocks.error();
+  if (auto finished = finish_snapshots(disk, paths, *snapshots); !finished) return finished.error();
+  recovered.blocks = std::move(blocks->store);
+  recovered.snapshots = std::make_unique<SnapshotStore>(disk, paths, std::move(snapshots->heights));
+  add(recovered.notices, std::move(blocks->report.notices));
+  const Height height = recovered.blocks->height();
+  if (!blocks->report.damage.empty()) {
+    recovered.notices.push_back(
+        {Notice::Level::error,
+         "the blocks are damaged or cannot be read: " + blocks->report.damage});
+    recovered.repair_through = blocks->report.known_through;
+  }
+  add_damage(recovered, blocks->report.damage);
+  recovered.log_complete_above = report.complete_above;
+  recovered.durable = std::move(report.state);
+  recovered.durable.trim(slot_of(height));
+  return recovered;
+}
+
+Result<std::string> read_history(Disk& disk, const std::string& root, ClusterId cluster,
+                                 const BlockConsumer& consume, const SnapshotConsumer& snapshot) {
+  const DirectoryPaths paths{root};
+  const auto lock = disk.lock_to_read(paths.lock());
+  if (!lock) return lock.error();
+  // The blocks name their cluster too, so a missing or damaged identity does not matter.
+  if (const auto text = read_file(disk, paths.identity())) {
+    const auto identity = decode_identity(*text);
+    if (!identity && identity.error().code != ErrorCode::damaged) return identity.error();
+    if (identity && identity->cluster != cluster) {
+      return Error{ErrorCode::configuration,
+                   root + " belongs to the cluster '" + identity->cluster_name + "'"};
+    }
+  }
+  if (auto checked = check_stored_formats(disk, root); !checked) return checked.error();
+  const auto there = disk.exists(paths.blocks());
+  if (!there) return there.error();
+  if (!*there) return std::string();
+  const auto start = read_newest_snapshot(disk, paths, snapshot);
+  if (!start) return start.error();
+  if (!start->snapshot && start->first > Height(1)) {
+    return "blocks are pruned, and " + paths.snapshots() + " has no usable snapshot";
+  }
+  const auto found = recover_blocks(disk, {paths.blocks(), paths.quarantine(), cluster}, Height(0),
+                                    consume, {}, FrameIndex::kStrideBytes, *start);
+  if (!found) {
+    // The snapshot is a whole state, even if the blocks do not reach it.
+    if (start->snapshot && found.error().code == ErrorCode::io) return found.error().message;
+    return found.error();
+  }
+  if (found->unreadable) return Error{ErrorCode::io, found->text};
+  return found->rest == RecoveredBlocks::Rest::damaged ? found->text : std::string();
+}
+
+}  // namespace paxledger::storage

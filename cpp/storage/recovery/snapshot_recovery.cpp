@@ -1,0 +1,169 @@
+#include "storage/recovery/snapshot_recovery.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "storage/blocks/block_file.hpp"
+#include "storage/blocks/old_blocks.hpp"
+#include "storage/blocks/pruning.hpp"
+#include "storage/disk/height_files.hpp"
+#include "storage/recovery/quarantine.hpp"
+
+namespace paxledger::storage {
+namespace {
+
+class SnapshotRecovery {
+ public:
+  SnapshotRecovery(Disk& disk, const StorageOptions& options, const SnapshotConsumer& consumer)
+      : disk_(disk), options_(options), consumer_(consumer), paths_{options.directory} {}
+
+  Result<RecoveredSnapshots> run() {
+    auto done = list();
+    for (const auto& [height, suffix] : candidates_) {
+      if (done && !result_.start.snapshot) {
+        done = try_snapshot(height, suffix);
+      } else if (suffix == kSnapshotSuffix && height.next() >= result_.start.first) {
+        result_.heights.insert(height);
+      }
+    }
+    if (done && !result_.start.snapshot && first_ > Height(1)) done = start_from_nothing();
+    if (done) done = move_files();
+    if (!done) return done.error();
+    return std::move(result_);
+  }
+
+ private:
+  Result<void> list() {
+    const auto first = read_first_block(disk_, paths_.blocks());
+    if (!first) return first.error();
+    first_ = *first;
+    for (const std::string_view suffix : {kSnapshotSuffix, kReceivedSuffix}) {
+      const auto heights = list_heights(disk_, paths_.snapshots(), suffix);
+      if (!heights) return heights.error();
+      for (const Height height : *heights) {
+        if (height.next() >= first_) candidates_.emplace(height, suffix);
+      }
+    }
+    return {};
+  }
+
+  void notice(Notice::Level level, std::string text) {
+    result_.notices.push_back({level, std::move(text)});
+  }
+
+  Result<void> try_snapshot(Height height, std::string_view suffix) {
+    const std::string name = height_name(height, suffix);
+    const std::string path = paths_.snapshots() + "/" + name;
+    const auto head = consumer_.load ? load_snapshot(disk_, path, height, consumer_.load)
+                                     : Error{ErrorCode::io, "this program reads no snapshots"};
+    if (!head) return reject(name, head.error());
+    const auto old =
+        check_old_blocks(disk_, {paths_.blocks(), paths_.quarantine(), options_.cluster}, first_,
+                         *head, options_.checks_all_blocks);
+    if (!old) return old.error();
+    Height first = old->intact_from;
+    if (suffix == kReceivedSuffix && !old->reach_snapshot) {
+      notice(Notice::Level::info, "installs the snapshot of a peer; the history starts at block " +
+                                      std::to_string(first.value()));
+    } else if (!old->damage.empty() && !options_.blocks.has_peers) {
+      const std::string text =
+          old->damage + "; this node has no peers, restore the file from a copy";
+      if (!old->reach_snapshot) return Error{ErrorCode::damaged, text};
+      notice(Notice::Level::error, text);
+      first = first_;
+    } else if (!old->damage.empty()) {
+      if (first_ == Height(1) && !options_.blocks.history.prunes())
+        return reject(name, {ErrorCode::damaged, old->damage});
+      notice(Notice::Level::error,
+             old->damage + "; gives up the blocks below " + std::to_string(first.value()));
+      damaged_file_ = old->damaged_file;
+      if (first > height) result_.damage = old->damage;
+    }
+    result_.start = {first, *head};
+    result_.is_received = suffix == kReceivedSuffix;
+    result_.heights.insert(height);
+    return {};
+  }
+
+  Result<void> reject(const std::string& name, const Error& error) {
+    if (consumer_.reset) consumer_.reset();
+    const std::string text = "cannot use " + paths_.snapshots() + "/" + name + ": " + error.message;
+    if (error.code == ErrorCode::configuration) return Error{error.code, text};
+    notice(Notice::Level::error, text);
+    if (error.code == ErrorCode::io) {
+      is_unreadable_ = true;
+    } else if (name.ends_with(kSnapshotSuffix)) {  // a peer could fill the quarantine
+      rejected_.push_back(name);
+    }
+    return {};
+  }
+
+  Result<void> start_from_nothing() {
+    std::string text = "the blocks below " + std::to_string(first_.value()) + " are pruned, and " +
+                       paths_.snapshots() + " has no usable snapshot";
+    result_.damage = text;
+    result_.pruned_through = Height(first_.value() - 1);
+    for (const Notice& each : result_.notices) text += "; " + each.text;
+    if (is_unreadable_) return Error{ErrorCode::io, text + "; make it readable, or move it away"};
+    if (options_.blocks.has_peers) return {};
+    return Error{ErrorCode::damaged, text + "; this node has no peers, restore a backup"};
+  }
+
+  Result<void> move_files() {
+    const std::string directory = paths_.snapshots();
+    // First, because it frees space.
+    auto done = remove_heights(disk_, directory, kWritingSuffix);
+    // The last process may have ended between a rename and its sync.
+    if (done && result_.start.snapshot) done = disk_.sync_directory(directory);
+    for (const std::string& name : rejected_) {
+      if (done) done = quarantine_durably(disk_, directory, name, paths_.quarantine());
+    }
+    const Height first = std::max(first_, result_.start.first);
+    if (!done || first == Height(1)) return done;
+    // Also if it is unchanged: it must be durable before files below it are removed.
+    done = write_first_block(disk_, paths_.blocks(), first);
+    if (done) done = remove_heights(disk_, directory, kSnapshotSuffix, Height(first.value() - 2));
+    if (done && damaged_file_) {
+      done = quarantine_durably(disk_, paths_.blocks(), block_file_name(*damaged_file_),
+                                paths_.quarantine());
+    }
+    if (done && !result_.start.snapshot)
+      done = write_first_block(disk_, paths_.blocks(), Height(1));
+    return done;
+  }
+
+  Disk& disk_;
+  const StorageOptions& options_;
+  const SnapshotConsumer& consumer_;
+  const DirectoryPaths paths_;
+  Height first_;                                                              // as found
+  std::set<std::pair<Height, std::string_view>, std::greater<>> candidates_;  // with their suffix
+  std::vector<std::string> rejected_;
+  std::optional<Height> damaged_file_;
+  bool is_unreadable_ = false;  // a snapshot is
+  RecoveredSnapshots result_;
+};
+
+}  // namespace
+
+Result<RecoveredSnapshots> recover_snapshots(Disk& disk, const StorageOptions& options,
+                                             const SnapshotConsumer& consumer) {
+  return SnapshotRecovery(disk, options, consumer).run();
+}
+
+Result<void> finish_snapshots(Disk& disk, const DirectoryPaths& paths,
+                              const RecoveredSnapshots& recovered) {
+  const std::string directory = paths.snapshots();
+  if (recovered.is_received) {
+    const std::string stem = directory + "/" + height_name(recovered.start.snapshot->height, "");
+    auto done =
+        disk.rename(stem + std::string(kReceivedSuffix), stem + std::string(kSnapshotSuffix));
+    if (done) done = disk.sync_directory(directory);
+    if (!done) return done;
+  }
+  return remove_heights(disk, directory, kReceivedSuffix);
+}
+
+}  // namespace paxledger::storage

@@ -1,0 +1,46 @@
+// Chooses the snapshot that a node starts from. It tries them from the newest to the oldest:
+//
+//  1. A damaged snapshot is quarantined, or removed if it is a peer's. An unreadable one stays.
+//  2. A received snapshot above the blocks replaces them: the history starts after it.
+//  3. If blocks below a snapshot are damaged, a node that keeps a full history quarantines the
+//     snapshot, so that it finds the damage while it applies the blocks, and fetches them again. A
+//     node that prunes gives up the files up to the damage. A node without peers gives up nothing.
+//  4. If no snapshot is usable, the history starts at block 1 again: pruned blocks count as lost.
+//
+// None of this changes the log. It holds every acceptance above its complete_above, and the node
+// does not vote below that height, wherever it starts.
+//
+// Nothing is moved before the choice is made, and every step may be repeated after a crash.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/ids.hpp"
+#include "base/result.hpp"
+#include "storage/recovery/recovery.hpp"
+
+namespace paxledger::storage {
+
+struct RecoveredSnapshots {
+  BlockStart start;
+  bool is_received = false;  // start.snapshot is
+  std::set<Height> heights;  // that count
+  Height pruned_through;     // rule 4: these blocks were durable
+  std::string damage;        // if blocks above the snapshot may be lost
+  std::vector<Notice> notices;
+};
+
+// Errors: io, also if the only usable snapshot may be one that cannot be read; configuration (newer
+// format); damaged, only without peers.
+[[nodiscard]] Result<RecoveredSnapshots> recover_snapshots(Disk& disk,
+                                                           const StorageOptions& options,
+                                                           const SnapshotConsumer& consumer);
+
+// Gives the chosen received snapshot its final name, and removes other received ones. Precondition:
+// the blocks are synced.
+Result<void> finish_snapshots(Disk& disk, const DirectoryPaths& paths,
+                              const RecoveredSnapshots& recovered);
+
+}  // namespace paxledger::storage

@@ -1,0 +1,197 @@
+#include "storage/snapshots/snapshot_store.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/invariant.hpp"
+#include "storage/disk/height_files.hpp"
+#include "storage/recovery/quarantine.hpp"
+
+namespace paxledger::storage {
+
+SnapshotStore::SnapshotStore(Disk& disk, const DirectoryPaths& paths, std::set<Height> heights)
+    : disk_(disk),
+      directory_(paths.snapshots()),
+      quarantine_(paths.quarantine()),
+      heights_(std::move(heights)) {}
+
+std::string SnapshotStore::path_of(Height height, std::string_view suffix) const {
+  return directory_ + "/" + height_name(height, suffix);
+}
+
+Height SnapshotStore::newest() const {
+  const std::lock_guard lock(mutex_);
+  return heights_.empty() ? Height(0) : *heights_.rbegin();
+}
+
+std::set<Height> SnapshotStore::heights() const {
+  const std::lock_guard lock(mutex_);
+  return heights_;
+}
+
+// False if it was forgotten before.
+bool SnapshotStore::forget(Height height) {
+  const std::lock_guard lock(mutex_);
+  return heights_.erase(height) > 0;
+}
+
+Result<std::uint64_t> SnapshotStore::write(Height height, const Pieces& next, const Pace& pace) {
+  std::uint64_t size = 0;
+  const auto fill = [&](File& file) -> Result<void> {
+    for (;;) {
+      if (auto paced = pace ? pace() : Result<void>(); !paced) return paced;
+      const auto piece = next();
+      invariant(!piece || !piece->empty(), "only the last frame of a snapshot is empty");
+      const auto frame = SnapshotFrame::of(height, size, piece ? *piece : std::string_view());
+      size = frame.end();
+      auto written = write_steadily(file, frame.offset, frame.bytes.view());
+      if (!written || frame.is_last()) return written;
+    }
+  };
+  const auto done = write_atomically(disk_, path_of(height, kWritingSuffix), path_of(height), fill);
+  if (!done) return done.error();
+  const std::lock_guard lock(mutex_);
+  heights_.insert(height);
+  return size;
+}
+
+Result<Height> SnapshotStore::trim(Height in_use, const Pace& pace) {
+  const auto files = list_heights(disk_, directory_, kSnapshotSuffix);
+  if (!files) return files.error();
+  // Never give up blocks for a snapshot that somebody has deleted.
+  for (const Height height : heights()) {
+    if (!std::binary_search(files->begin(), files->end(), height)) forget(height);
+  }
+  const std::set<Height> all = heights();
+  if (all.size() < 2) return Height(0);
+  const Height older = *std::next(all.rbegin());
+  for (const Height height : *files) {
+    if (height >= older || height == in_use) continue;
+    forget(height);
+    if (auto removed = remove_steadily(disk_, path_of(height), pace); !removed)
+      return removed.error();
+  }
+  if (auto removed = remove_heights(disk_, directory_, kPartialSuffix, older); !removed)
+    return removed.error();
+  return in_use == Height(0) ? older : std::min(older, in_use);
+}
+
+// Quarantines the snapshot if it is damaged.
+Result<void> SnapshotStore::check(Height height) {
+  auto checked = check_snapshot(disk_, path_of(height), height);
+  // The other thread may be removing it.
+  if (checked || !heights().contains(height)) return {};
+  if (checked.error().code == ErrorCode::damaged && forget(height)) {
+    // If this fails, trim() or the next start removes the file.
+    (void)quarantine_durably(disk_, directory_, height_name(height, kSnapshotSuffix), quarantine_);
+  }
+  return checked;
+}
+
+Result<SnapshotFrame> SnapshotStore::read(Height height, std::uint64_t offset) {
+  if (!heights().contains(height)) {
+    height = newest();
+    offset = 0;
+  }
+  if (height == Height(0)) return Error{ErrorCode::not_found, "this node has no snapshot"};
+  auto reader = SnapshotReader::open(disk_, path_of(height), height);
+  if (!reader) return reader.error();
+  auto frame = reader->frame_at(offset);
+  if (frame || frame.error().code != ErrorCode::damaged) return frame;
+  // The peer's offset may be wrong instead of the file.
+  if (const auto checked = check(height); !checked) {
+    return Error{checked.error().code, path_of(height) + ": " + checked.error().message};
+  }
+  return read(Height(0), 0);
+}
+
+Result<std::vector<Problem>> SnapshotStore::verify() {
+  std::vector<Problem> problems;
+  for (const Height height : heights()) {
+    const auto checked = check(height);
+    if (checked) continue;
+    if (checked.error().code != ErrorCode::damaged) return checked.error();
+    problems.push_back({path_of(height), 0, Height(0), checked.error().message});
+  }
+  return problems;
+}
+
+Result<void> SnapshotStore::quarantine_from(Height first) {
+  const auto files = list_heights(disk_, directory_, kSnapshotSuffix);
+  if (!files) return files.error();
+  for (auto height = files->rbegin(); height != files->rend() && *height >= first; ++height) {
+    forget(*height);
+    auto moved =
+        quarantine_durably(disk_, directory_, height_name(*height, kSnapshotSuffix), quarantine_);
+    if (!moved) return moved;
+  }
+  return {};
+}
+
+// --- receiving -------------------------------------------------------------------------------
+
+Result<SnapshotStore::Received> SnapshotStore::receive(const SnapshotFrame& frame) {
+  if (frame.is_intact() && !received_.complete) {
+    if (const auto stored = store_frame(frame); !stored) {
+      (void)remove_heights(disk_, directory_, kPartialSuffix);
+      receiving_ = Height(0);
+      received_ = {};
+      return stored.error();
+    }
+  }
+  return frame.height == receiving_ ? received_ : Received();
+}
+
+Result<void> SnapshotStore::store_frame(const SnapshotFrame& frame) {
+  if (frame.height != receiving_) {
+    if (frame.offset != 0) return {};
+    const auto intact = resume(frame);
+    if (!intact) return intact.error();
+    if (*intact == 0) {
+      if (auto begun = begin_partial(frame.height); !begun) return begun;
+    }
+    receiving_ = frame.height;
+    received_.next = *intact;
+  }
+  if (frame.offset != received_.next) return {};
+  const std::string path = path_of(frame.height, kPartialSuffix);
+  auto file = disk_.open(path, Disk::Access::write);
+  if (!file) return file.error();
+  auto done = write_steadily(**file, frame.offset, frame.bytes.view());
+  received_.next = frame.end();
+  if (!frame.is_last()) return done;
+  if (done) done = (*file)->sync();
+  if (done) done = disk_.rename(path, path_of(frame.height, kReceivedSuffix));
+  if (done) done = disk_.sync_directory(directory_);
+  received_.complete = done.ok();
+  return done;
+}
+
+// Returns the length of the intact part of a partial file that starts with `frame`, or 0.
+Result<std::uint64_t> SnapshotStore::resume(const SnapshotFrame& frame) {
+  const std::string path = path_of(frame.height, kPartialSuffix);
+  std::uint64_t end = 0;
+  auto reader = SnapshotReader::open(disk_, path, frame.height);
+  if (!reader) return end;
+  auto file = disk_.open(path, Disk::Access::write);
+  if (!file) return file.error();
+  for (;;) {
+    const auto kept = reader->frame_at(end);
+    if (!kept || kept->is_last() || (end == 0 && kept->bytes != frame.bytes)) break;
+    // After a failed sync the kernel may hold clean pages that the disk does not have.
+    if (auto written = write_steadily(**file, end, kept->bytes.view()); !written)
+      return written.error();
+    end = kept->end();
+  }
+  if (auto cut = (*file)->truncate(end); !cut) return cut.error();
+  return end;
+}
+
+Result<void> SnapshotStore::begin_partial(Height height) {
+  if (auto removed = remove_heights(disk_, directory_, kPartialSuffix); !removed) return removed;
+  const auto file = disk_.open(path_of(height, kPartialSuffix), Disk::Access::create);
+  return file ? disk_.sync_directory(directory_) : file.error();
+}
+
+}  // namespace paxledger::storage
