@@ -1,4 +1,5 @@
-paxledger_module(node DEPS base ledger paxos kv engine wire storage history net config
+paxledger_module(node FOLDERS clients peers storage http
+                 DEPS base ledger paxos kv engine wire storage history net config
                  LIBS paxledger::zmq paxledger::log PRIVATE_LIBS paxledger::json paxledger::http)
 target_compile_definitions(paxledger_node PUBLIC PAXLEDGER_VERSION="${PROJECT_VERSION}")
 

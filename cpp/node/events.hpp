@@ -12,7 +12,7 @@
 #include "engine/io.hpp"
 #include "kv/changes/past.hpp"
 #include "net/wakeup.hpp"
-#include "node/report.hpp"
+#include "node/http/report.hpp"
 #include "storage/recovery/verify.hpp"
 #include "storage/snapshots/snapshot_store.hpp"
 

@@ -19,7 +19,7 @@
 #include "config/argument_checks.hpp"
 #include "config/configuration.hpp"
 #include "net/descriptors.hpp"
-#include "node/admin.hpp"
+#include "node/clients/admin.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"

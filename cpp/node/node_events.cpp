@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "node/admin.hpp"
+#include "node/clients/admin.hpp"
 #include "node/node.hpp"
 #include "storage/recovery/verify.hpp"
 

@@ -1,4 +1,4 @@
-// Snapshots and pruning on the disk of a node, in the order of node/snapshot_tasks.cpp.
+// Snapshots and pruning on the disk of a node, in the order of node/storage/snapshot_tasks.cpp.
 #include <algorithm>
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "node/block_reads.hpp"
+#include "node/clients/block_reads.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/client_server.hpp"
+#include "node/clients/client_server.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/client_service.hpp"
+#include "node/clients/client_service.hpp"
 
 #include <gtest/gtest.h>
 

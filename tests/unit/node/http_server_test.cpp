@@ -1,4 +1,4 @@
-#include "node/http_server.hpp"
+#include "node/http/http_server.hpp"
 
 #include <gtest/gtest.h>
 #include <netinet/in.h>

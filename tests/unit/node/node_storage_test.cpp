@@ -1,4 +1,4 @@
-#include "node/node_storage.hpp"
+#include "node/storage/node_storage.hpp"
 
 #include <gtest/gtest.h>
 #include <poll.h>

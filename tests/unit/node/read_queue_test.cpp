@@ -1,4 +1,4 @@
-#include "node/read_queue.hpp"
+#include "node/clients/read_queue.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/snapshot_pace.hpp"
+#include "node/storage/snapshot_pace.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/admin.hpp"
+#include "node/clients/admin.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

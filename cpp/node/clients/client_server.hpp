@@ -18,7 +18,7 @@
 #include "net/client_listener.hpp"
 #include "net/drop_counter.hpp"
 #include "net/translator.hpp"
-#include "node/client_service.hpp"
+#include "node/clients/client_service.hpp"
 #include "node/counters.hpp"
 #include "wire/client_codec.hpp"
 #include "wire/client_messages.hpp"

@@ -1,8 +1,8 @@
 // The part of ClientService for watches and for the list of leases.
 #include <algorithm>
 
-#include "node/access.hpp"
-#include "node/client_service.hpp"
+#include "node/clients/access.hpp"
+#include "node/clients/client_service.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -11,7 +11,7 @@
 #include "engine/block_record.hpp"
 #include "history/reader.hpp"
 #include "history/store.hpp"
-#include "node/block_reads.hpp"
+#include "node/clients/block_reads.hpp"
 #include "node/events.hpp"
 #include "storage/blocks/block_thread.hpp"
 #include "storage/disk/background_thread.hpp"

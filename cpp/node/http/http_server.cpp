@@ -1,4 +1,4 @@
-#include "node/http_server.hpp"
+#include "node/http/http_server.hpp"
 
 #include <microhttpd.h>
 #include <openssl/crypto.h>

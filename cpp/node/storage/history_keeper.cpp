@@ -1,4 +1,4 @@
-#include "node/history_keeper.hpp"
+#include "node/storage/history_keeper.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -1,4 +1,4 @@
-#include "node/snapshot_tasks.hpp"
+#include "node/storage/snapshot_tasks.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -9,7 +9,7 @@
 #include "base/invariant.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "node/clock.hpp"
-#include "node/snapshot_pace.hpp"
+#include "node/storage/snapshot_pace.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/recovery/quarantine.hpp"
 

@@ -1,4 +1,4 @@
-#include "node/logged_blocks.hpp"
+#include "node/storage/logged_blocks.hpp"
 
 #include <map>
 

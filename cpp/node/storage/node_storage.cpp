@@ -1,4 +1,4 @@
-#include "node/node_storage.hpp"
+#include "node/storage/node_storage.hpp"
 
 #include <malloc.h>
 #include <spdlog/spdlog.h>

@@ -6,7 +6,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "node/admin.hpp"
+#include "node/clients/admin.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 #include "wire/client_codec.hpp"

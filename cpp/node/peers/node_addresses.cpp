@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "node/access.hpp"
+#include "node/clients/access.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/report.hpp"
+#include "node/http/report.hpp"
 
 namespace paxledger::node {
 namespace {

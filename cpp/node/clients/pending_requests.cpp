@@ -1,4 +1,4 @@
-#include "node/pending_requests.hpp"
+#include "node/clients/pending_requests.hpp"
 
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "node/pending_sends.hpp"
+#include "node/peers/pending_sends.hpp"
 
 #include <iterator>
 #include <utility>

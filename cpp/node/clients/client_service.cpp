@@ -1,4 +1,4 @@
-#include "node/client_service.hpp"
+#include "node/clients/client_service.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -7,7 +7,7 @@
 #include "kv/commands/origin.hpp"
 #include "kv/transactions/evaluation.hpp"
 #include "kv/transactions/transaction_results.hpp"
-#include "node/access.hpp"
+#include "node/clients/access.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::node {

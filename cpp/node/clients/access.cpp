@@ -1,4 +1,4 @@
-#include "node/access.hpp"
+#include "node/clients/access.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "node/address_keeper.hpp"
+#include "node/peers/address_keeper.hpp"
 
 #include <spdlog/spdlog.h>
 

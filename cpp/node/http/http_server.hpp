@@ -10,7 +10,7 @@
 #include "base/result.hpp"
 #include "config/configuration.hpp"
 #include "node/extensions.hpp"
-#include "node/report.hpp"
+#include "node/http/report.hpp"
 
 namespace paxledger::node {
 

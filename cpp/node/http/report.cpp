@@ -1,4 +1,4 @@
-#include "node/report.hpp"
+#include "node/http/report.hpp"
 
 #include <algorithm>
 #include <iterator>

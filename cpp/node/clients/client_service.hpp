@@ -15,10 +15,10 @@
 #include "config/configuration.hpp"
 #include "engine/replica.hpp"
 #include "net/connection_id.hpp"
-#include "node/block_reads.hpp"
+#include "node/clients/block_reads.hpp"
+#include "node/clients/pending_requests.hpp"
+#include "node/clients/read_queue.hpp"
 #include "node/counters.hpp"
-#include "node/pending_requests.hpp"
-#include "node/read_queue.hpp"
 #include "wire/client_messages.hpp"
 
 namespace paxledger::node {

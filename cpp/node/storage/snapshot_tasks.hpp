@@ -8,7 +8,7 @@
 
 #include "engine/io.hpp"
 #include "node/events.hpp"
-#include "node/history_keeper.hpp"
+#include "node/storage/history_keeper.hpp"
 #include "storage/blocks/block_thread.hpp"
 #include "storage/disk/background_thread.hpp"
 #include "storage/snapshots/snapshot_store.hpp"
@@ -51,7 +51,7 @@ class SnapshotTasks {
   [[nodiscard]] std::uint64_t history_bytes() const { return history_bytes_; }
 
  private:
-  // For work that begins now (node/snapshot_pace.hpp).
+  // For work that begins now (node/storage/snapshot_pace.hpp).
   storage::Pace pace_by(std::function<std::uint64_t()> bytes_done);
   storage::Pace pruning_pace();
   SnapshotsUpdated::Cause write_now(engine::StateCopy copy);
