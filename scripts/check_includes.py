@@ -45,7 +45,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
         {
             "base",
             "client",
-            "net/address.hpp",
+            "net/addresses/address.hpp",
             "config",
             "storage/directory.hpp",
             "storage/disk/posix_disk.hpp",
@@ -56,11 +56,20 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
         {"base", "kv", "client", "ledger", "control/client_options.hpp", "config"}
     ),
     "console": frozenset(
-        {"base", "client", "control", "ledger", "kv", "recipes", "net/address.hpp", "config"}
+        {
+            "base",
+            "client",
+            "control",
+            "ledger",
+            "kv",
+            "recipes",
+            "net/addresses/address.hpp",
+            "config",
+        }
     ),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage"}),
     "compat": frozenset(
-        {"base", "ledger", "kv", "engine", "wire", "storage", "net/translator.hpp"}
+        {"base", "ledger", "kv", "engine", "wire", "storage", "net/clients/translator.hpp"}
     ),
     "etcd": frozenset(
         {"base", "net", "kv", "ledger", "client", "engine/range_index.hpp", "config", "cli"}
@@ -78,8 +87,8 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "engine/checkpoints/snapshot.hpp",
             "kv",
             "recipes",
-            "net/address.hpp",
-            "net/curve.hpp",
+            "net/addresses/address.hpp",
+            "net/sockets/curve.hpp",
             "net/input_file.hpp",
             "net/key_file.hpp",
             "config",

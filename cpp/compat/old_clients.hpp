@@ -19,7 +19,7 @@
 
 #include "kv/commands/command.hpp"
 #include "kv/tree/tree.hpp"
-#include "net/translator.hpp"
+#include "net/clients/translator.hpp"
 
 namespace paxledger::compat {
 

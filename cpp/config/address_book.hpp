@@ -12,7 +12,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::config {
 

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "base/ids.hpp"
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::config {
 

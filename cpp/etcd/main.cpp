@@ -17,8 +17,8 @@
 #include "config/argument_checks.hpp"
 #include "etcd/server/server.hpp"
 #include "etcd/service/front.hpp"
-#include "net/curve.hpp"
 #include "net/input_file.hpp"
+#include "net/sockets/curve.hpp"
 
 namespace paxledger::etcd {
 namespace {

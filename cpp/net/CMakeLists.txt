@@ -1,1 +1,2 @@
-paxledger_module(net DEPS base wire LIBS paxledger::zmq)
+paxledger_module(net FOLDERS addresses polling sockets peers clients
+                 DEPS base wire LIBS paxledger::zmq)

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "net/curve.hpp"
+#include "net/sockets/curve.hpp"
 
 namespace paxledger::net {
 

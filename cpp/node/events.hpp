@@ -11,7 +11,7 @@
 #include "base/result.hpp"
 #include "engine/io.hpp"
 #include "kv/changes/past.hpp"
-#include "net/wakeup.hpp"
+#include "net/polling/wakeup.hpp"
 #include "node/http/report.hpp"
 #include "storage/recovery/verify.hpp"
 #include "storage/snapshots/snapshot_store.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "kv/tree/tree.hpp"
-#include "net/translator.hpp"
+#include "net/clients/translator.hpp"
 
 namespace paxledger::node {
 

@@ -18,7 +18,7 @@
 #include "compat/old_node.hpp"
 #include "config/argument_checks.hpp"
 #include "config/configuration.hpp"
-#include "net/descriptors.hpp"
+#include "net/polling/descriptors.hpp"
 #include "node/clients/admin.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"

@@ -20,7 +20,7 @@ using std::chrono::milliseconds;
 constexpr std::size_t kEventsMax = 4096;
 constexpr Duration kReopeningPoll = milliseconds(20);
 constexpr Duration kStopTimeout = milliseconds(500);
-// More than the longest pause of a peer between two attempts to connect (net/dialer.cpp).
+// More than the longest pause of a peer between two attempts to connect (net/sockets/dialer.cpp).
 constexpr Duration kReconnectTime = milliseconds(1000);
 constexpr Duration kSightingsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <system_error>
 
-#include "net/descriptors.hpp"
+#include "net/polling/descriptors.hpp"
 
 namespace paxledger::node {
 

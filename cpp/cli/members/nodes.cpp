@@ -11,7 +11,7 @@
 #include "cli/terminal/json.hpp"
 #include "config/node_list.hpp"
 #include "kv/user.hpp"
-#include "net/curve.hpp"
+#include "net/sockets/curve.hpp"
 
 namespace paxledger::cli {
 namespace {

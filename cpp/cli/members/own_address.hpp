@@ -7,7 +7,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::cli {
 

@@ -18,8 +18,8 @@
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
 #include "kv/user.hpp"
-#include "net/curve.hpp"
 #include "net/key_file.hpp"
+#include "net/sockets/curve.hpp"
 
 namespace paxledger::cli {
 namespace {

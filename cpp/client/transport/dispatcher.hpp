@@ -34,7 +34,7 @@
 #include "client/transport/client.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/session.hpp"
-#include "net/dialer.hpp"
+#include "net/sockets/dialer.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::client {

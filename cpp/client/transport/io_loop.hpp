@@ -16,12 +16,12 @@
 #include "client/transport/client.hpp"
 #include "client/transport/dispatcher.hpp"
 #include "client/transport/request.hpp"
-#include "net/context.hpp"
-#include "net/curve.hpp"
-#include "net/dialer.hpp"
-#include "net/frames.hpp"
-#include "net/poller.hpp"
-#include "net/wakeup.hpp"
+#include "net/polling/poller.hpp"
+#include "net/polling/wakeup.hpp"
+#include "net/sockets/context.hpp"
+#include "net/sockets/curve.hpp"
+#include "net/sockets/dialer.hpp"
+#include "net/sockets/frames.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::client {

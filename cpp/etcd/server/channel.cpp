@@ -10,7 +10,7 @@
 
 #include "base/invariant.hpp"
 #include "etcd/server/tls_context.hpp"
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/time.hpp"
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::etcd {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/text.hpp"
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::etcd {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "etcd/server/connection_pool.hpp"
 #include "etcd/server/tls_context.hpp"
-#include "net/descriptors.hpp"
+#include "net/polling/descriptors.hpp"
 
 namespace paxledger::etcd {
 namespace {

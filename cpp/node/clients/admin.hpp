@@ -8,7 +8,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "net/link_filter.hpp"
+#include "net/peers/link_filter.hpp"
 #include "storage/recovery/verify.hpp"
 
 namespace paxledger::node {

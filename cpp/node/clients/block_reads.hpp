@@ -12,7 +12,7 @@
 #include "base/time.hpp"
 #include "kv/changes/change_page.hpp"
 #include "kv/changes/past.hpp"
-#include "net/connection_id.hpp"
+#include "net/clients/connection_id.hpp"
 
 namespace paxledger::node {
 

@@ -14,7 +14,7 @@
 
 #include "config/configuration.hpp"
 #include "engine/replica.hpp"
-#include "net/connection_id.hpp"
+#include "net/clients/connection_id.hpp"
 #include "node/clients/block_reads.hpp"
 #include "node/clients/pending_requests.hpp"
 #include "node/clients/read_queue.hpp"

@@ -9,7 +9,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "net/connection_id.hpp"
+#include "net/clients/connection_id.hpp"
 
 namespace paxledger::node {
 

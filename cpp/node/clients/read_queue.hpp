@@ -11,7 +11,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "engine/io.hpp"
-#include "net/connection_id.hpp"
+#include "net/clients/connection_id.hpp"
 
 namespace paxledger::node {
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "net/descriptors.hpp"
+#include "net/polling/descriptors.hpp"
 #include "node/clock.hpp"
 
 namespace paxledger::node {

@@ -10,7 +10,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "engine/status.hpp"
-#include "net/peer_transport.hpp"
+#include "net/peers/peer_transport.hpp"
 #include "node/counters.hpp"
 #include "node/resources.hpp"
 

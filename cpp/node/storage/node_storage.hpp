@@ -18,7 +18,7 @@
 #include "engine/io.hpp"
 #include "engine/replica.hpp"
 #include "engine/settings.hpp"
-#include "net/wakeup.hpp"
+#include "net/polling/wakeup.hpp"
 #include "node/clients/block_reads.hpp"
 #include "node/events.hpp"
 #include "node/storage/history_keeper.hpp"

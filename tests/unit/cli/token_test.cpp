@@ -3,7 +3,7 @@
 #include <string>
 
 #include "cli/members/nodes.hpp"
-#include "net/curve.hpp"
+#include "net/sockets/curve.hpp"
 
 namespace paxledger::cli {
 namespace {

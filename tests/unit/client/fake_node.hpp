@@ -15,7 +15,7 @@
 
 #include "client/transport/cluster_tie.hpp"
 #include "kv/commands/command.hpp"
-#include "net/curve.hpp"
+#include "net/sockets/curve.hpp"
 #include "wire/client_codec.hpp"
 
 namespace paxledger::client {

@@ -1,4 +1,4 @@
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "net/client_listener.hpp"
+#include "net/clients/client_listener.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "net/context.hpp"
+#include "net/sockets/context.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "net/dialer.hpp"
+#include "net/sockets/dialer.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <atomic>
 #include <future>
 
-#include "net/poller.hpp"
+#include "net/polling/poller.hpp"
 #include "unit/net/plain_server.hpp"
 #include "unit/net/sockets.hpp"
 

@@ -1,4 +1,4 @@
-#include "net/drop_counter.hpp"
+#include "net/sockets/drop_counter.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "net/link_filter.hpp"
+#include "net/peers/link_filter.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

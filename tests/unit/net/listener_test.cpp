@@ -1,11 +1,11 @@
-#include "net/listener.hpp"
+#include "net/sockets/listener.hpp"
 
 #include <gtest/gtest.h>
 
 #include <list>
 
-#include "net/intake.hpp"
-#include "net/monitor.hpp"
+#include "net/sockets/intake.hpp"
+#include "net/sockets/monitor.hpp"
 #include "unit/net/sockets.hpp"
 
 namespace paxledger::net {

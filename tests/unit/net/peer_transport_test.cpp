@@ -1,4 +1,4 @@
-#include "net/peer_transport.hpp"
+#include "net/peers/peer_transport.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

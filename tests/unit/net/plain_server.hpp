@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "net/address.hpp"
+#include "net/addresses/address.hpp"
 
 namespace paxledger::net::test {
 

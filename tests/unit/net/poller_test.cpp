@@ -1,4 +1,4 @@
-#include "net/poller.hpp"
+#include "net/polling/poller.hpp"
 
 #include <gtest/gtest.h>
 #include <poll.h>
@@ -10,8 +10,8 @@
 #include <string>
 #include <thread>
 
-#include "net/context.hpp"
-#include "net/wakeup.hpp"
+#include "net/polling/wakeup.hpp"
+#include "net/sockets/context.hpp"
 #include "unit/net/sockets.hpp"
 
 namespace paxledger::net {

@@ -1,4 +1,4 @@
-#include "net/tcp_state.hpp"
+#include "net/sockets/tcp_state.hpp"
 
 #include <gtest/gtest.h>
 

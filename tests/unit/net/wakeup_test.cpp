@@ -1,4 +1,4 @@
-#include "net/wakeup.hpp"
+#include "net/polling/wakeup.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
