@@ -25,8 +25,8 @@
 #include "node/peers/pending_sends.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/recovery/recovery.hpp"
-#include "wire/client_codec.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/client/client_codec.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace {
 

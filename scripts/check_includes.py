@@ -49,7 +49,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "config",
             "storage/directory.hpp",
             "storage/disk/posix_disk.hpp",
-            "wire/peer_messages.hpp",
+            "wire/peer/peer_messages.hpp",
         }
     ),
     "paxledger": frozenset(

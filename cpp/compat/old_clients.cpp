@@ -9,7 +9,7 @@
 
 #include "base/byte_reader.hpp"
 #include "compat/old_packets.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::compat {
 namespace {

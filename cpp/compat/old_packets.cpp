@@ -5,8 +5,8 @@
 #include "compat/old_block.hpp"
 #include "compat/old_names.hpp"
 #include "kv/user.hpp"
-#include "wire/client_codec.hpp"
-#include "wire/client_kinds.hpp"
+#include "wire/client/client_codec.hpp"
+#include "wire/client/client_kinds.hpp"
 
 namespace paxledger::compat {
 namespace {

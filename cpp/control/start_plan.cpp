@@ -10,7 +10,7 @@
 
 #include "storage/directory.hpp"
 #include "storage/disk/posix_disk.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::control {
 namespace {

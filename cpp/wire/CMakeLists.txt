@@ -1,1 +1,2 @@
-paxledger_module(wire DEPS base paxos kv ledger PRIVATE_LIBS paxledger::msgpack)
+paxledger_module(wire FOLDERS client peer log
+                 DEPS base paxos kv ledger PRIVATE_LIBS paxledger::msgpack)

@@ -9,7 +9,7 @@
 #include "client/transport/io_loop.hpp"
 #include "client/transport/request.hpp"
 #include "kv/commands/command.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -32,7 +32,7 @@
 #include "client/transport/cluster_tie.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/consistency.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 

@@ -35,7 +35,7 @@
 #include "client/transport/request.hpp"
 #include "client/transport/session.hpp"
 #include "net/sockets/dialer.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 namespace {

@@ -22,7 +22,7 @@
 #include "net/sockets/curve.hpp"
 #include "net/sockets/dialer.hpp"
 #include "net/sockets/frames.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

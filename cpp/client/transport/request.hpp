@@ -15,7 +15,7 @@
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
 #include "kv/commands/command.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 
 namespace paxledger::client {
 

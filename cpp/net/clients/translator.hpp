@@ -7,7 +7,7 @@
 #include "base/bytes.hpp"
 #include "base/time.hpp"
 #include "net/clients/connection_id.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 
 namespace paxledger::net {
 

@@ -12,7 +12,7 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "net/sockets/drop_counter.hpp"
-#include "wire/peer_lanes.hpp"
+#include "wire/peer/peer_lanes.hpp"
 
 namespace paxledger::net {
 

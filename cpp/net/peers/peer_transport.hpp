@@ -31,7 +31,7 @@
 #include "net/sockets/frames.hpp"
 #include "net/sockets/listener.hpp"
 #include "paxos/messages.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::net {
 

@@ -8,7 +8,7 @@
 #include "config/configuration.hpp"
 #include "kv/state_machine.hpp"
 #include "kv/user.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 
 namespace paxledger::node {
 

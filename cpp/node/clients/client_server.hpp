@@ -20,8 +20,8 @@
 #include "net/sockets/drop_counter.hpp"
 #include "node/clients/client_service.hpp"
 #include "node/counters.hpp"
-#include "wire/client_codec.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_codec.hpp"
+#include "wire/client/client_messages.hpp"
 
 namespace paxledger::node {
 

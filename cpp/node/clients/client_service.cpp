@@ -8,7 +8,7 @@
 #include "kv/transactions/evaluation.hpp"
 #include "kv/transactions/transaction_results.hpp"
 #include "node/clients/access.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -19,7 +19,7 @@
 #include "node/clients/pending_requests.hpp"
 #include "node/clients/read_queue.hpp"
 #include "node/counters.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 
 namespace paxledger::node {
 

@@ -9,7 +9,7 @@
 #include "node/clients/admin.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::node {
 namespace {

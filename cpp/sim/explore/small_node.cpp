@@ -10,8 +10,8 @@
 #include "ledger/chain.hpp"
 #include "paxos/hash_messages.hpp"
 #include "sim/world/describe.hpp"
-#include "wire/log_record.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/log/log_record.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::sim {
 

@@ -7,7 +7,7 @@
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/checks/safety.hpp"
 #include "sim/world/describe.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::sim {
 

@@ -9,7 +9,7 @@
 #include "base/prng.hpp"
 #include "base/time.hpp"
 #include "sim/faults/fault.hpp"
-#include "wire/peer_lanes.hpp"
+#include "wire/peer/peer_lanes.hpp"
 
 namespace paxledger::sim {
 

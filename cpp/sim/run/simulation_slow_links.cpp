@@ -4,7 +4,7 @@
 
 #include "sim/run/simulation.hpp"
 #include "sim/world/describe.hpp"
-#include "wire/peer_lanes.hpp"
+#include "wire/peer/peer_lanes.hpp"
 
 namespace paxledger::sim {
 

@@ -13,7 +13,7 @@
 #include "storage/disk/disk.hpp"
 #include "storage/log/log_format.hpp"
 #include "storage/log/log_scan.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

@@ -6,7 +6,7 @@
 
 #include "base/invariant.hpp"
 #include "storage/disk/crc32c.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

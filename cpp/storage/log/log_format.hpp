@@ -23,7 +23,7 @@
 //   trim payload           := begin:u64 complete_above:u64 blocks_through:u64
 //   seal payload           := first:u64                 sequence of this segment's header
 //
-//   records := { length:u32 record:bytes[length] }*    record: wire/log_record.hpp
+//   records := { length:u32 record:bytes[length] }*    record: wire/log/log_record.hpp
 //
 // All integers are little-endian. Sequences number all frames of a log but seals, without a gap. A
 // seal has the sequence of the next segment's header.
@@ -41,7 +41,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "storage/disk/disk.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

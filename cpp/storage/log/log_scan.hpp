@@ -21,7 +21,7 @@
 #include "storage/disk/disk.hpp"
 #include "storage/log/log_format.hpp"
 #include "storage/notice.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

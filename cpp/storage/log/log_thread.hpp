@@ -17,7 +17,7 @@
 #include "storage/disk/sync_counters.hpp"
 #include "storage/log/log.hpp"
 #include "storage/log/log_queue.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

@@ -14,7 +14,7 @@
 #include "storage/log/log.hpp"
 #include "storage/notice.hpp"
 #include "storage/snapshots/snapshot_store.hpp"
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 namespace paxledger::storage {
 

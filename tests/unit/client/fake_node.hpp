@@ -16,7 +16,7 @@
 #include "client/transport/cluster_tie.hpp"
 #include "kv/commands/command.hpp"
 #include "net/sockets/curve.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "kv/state_machine.hpp"
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 namespace paxledger::compat {
 namespace {

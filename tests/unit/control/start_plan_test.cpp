@@ -7,7 +7,7 @@
 #include <fstream>
 #include <map>
 
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::control {
 namespace {

@@ -1,4 +1,4 @@
-#include "wire/client_codec.hpp"
+#include "wire/client/client_codec.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -9,7 +9,7 @@
 
 #include "base/prng.hpp"
 #include "paxos/messages.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 #include "wire/unpack.hpp"
 
 namespace paxledger::wire::test {

@@ -1,4 +1,4 @@
-#include "wire/log_record.hpp"
+#include "wire/log/log_record.hpp"
 
 #include <cstdint>
 #include <variant>

@@ -14,7 +14,7 @@
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "wire/client_messages.hpp"
+#include "wire/client/client_messages.hpp"
 #include "wire/unpack.hpp"
 
 namespace paxledger::wire {

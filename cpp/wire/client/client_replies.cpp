@@ -2,9 +2,9 @@
 #include <utility>
 #include <variant>
 
-#include "wire/client_codec.hpp"
-#include "wire/client_history.hpp"
-#include "wire/client_kinds.hpp"
+#include "wire/client/client_codec.hpp"
+#include "wire/client/client_history.hpp"
+#include "wire/client/client_kinds.hpp"
 #include "wire/pack.hpp"
 
 namespace paxledger::wire {

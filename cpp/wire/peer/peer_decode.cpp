@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "wire/peer_kinds.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_kinds.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::wire {
 

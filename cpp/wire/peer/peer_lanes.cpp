@@ -1,4 +1,4 @@
-#include "wire/peer_lanes.hpp"
+#include "wire/peer/peer_lanes.hpp"
 
 #include <variant>
 

@@ -1,4 +1,4 @@
-#include "wire/client_history.hpp"
+#include "wire/client/client_history.hpp"
 
 #include <string>
 

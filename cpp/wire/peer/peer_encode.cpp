@@ -4,8 +4,8 @@
 #include <variant>
 
 #include "wire/pack.hpp"
-#include "wire/peer_kinds.hpp"
-#include "wire/peer_messages.hpp"
+#include "wire/peer/peer_kinds.hpp"
+#include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::wire {
 
