@@ -24,7 +24,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "engine": frozenset({"base", "ledger", "paxos", "kv", "recipes/recipe.hpp"}),
     "wire": frozenset({"base", "paxos", "kv", "ledger"}),
     "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
-    "history": frozenset({"base", "ledger", "kv", "engine", "storage"}),
+    "history": frozenset({"base", "ledger", "kv", "storage"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
     "client": frozenset({"base", "wire", "ledger", "net", "kv", "recipes"}),
     "config": frozenset(
@@ -71,9 +71,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "compat": frozenset(
         {"base", "ledger", "kv", "engine", "wire", "storage", "net/clients/translator.hpp"}
     ),
-    "etcd": frozenset(
-        {"base", "net", "kv", "ledger", "client", "engine/range_index.hpp", "config", "cli"}
-    ),
+    "etcd": frozenset({"base", "net", "kv", "ledger", "client", "config", "cli"}),
     "cli": frozenset(
         {
             "base",

@@ -11,8 +11,8 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "engine/block_record.hpp"
 #include "engine/state/state_copy.hpp"
+#include "kv/changes/block_record.hpp"
 #include "kv/changes/change_page.hpp"
 #include "kv/consistency.hpp"
 #include "kv/leases/lease_list.hpp"
@@ -238,7 +238,7 @@ struct Output {
   // Blocks that were applied, whether this node derived or fetched them. Append them to the block
   // files, in this order.
   std::vector<ledger::Block> new_blocks;
-  std::vector<BlockRecord> records;  // one for each of them
+  std::vector<kv::BlockRecord> records;  // one for each of them
   std::vector<Reply> replies;
   std::vector<LoadBlocks> loads;
   // Make all blocks so far durable now, then pass BlocksSynced.

@@ -8,7 +8,7 @@ paxledger_module(etcd_api FOLDERS api DEPS base
                  PRIVATE_LIBS paxledger::protobuf paxledger::json OpenSSL::Crypto)
 paxledger_module(etcd_server FOLDERS server DEPS base net LIBS paxledger::etcd_api
                  PRIVATE_LIBS paxledger::http2 paxledger::http1 OpenSSL::SSL)
-paxledger_module(etcd_service FOLDERS service DEPS base kv engine client ledger
+paxledger_module(etcd_service FOLDERS service DEPS base kv client ledger
                  LIBS paxledger::etcd_server PRIVATE_LIBS paxledger::json)
 # It finds its cluster as the command line does, whose library needs the launcher.
 paxledger_program(paxledger-etcd FOLDER ../cli/launcher DEPS cli config net

@@ -1,1 +1,1 @@
-paxledger_module(history DEPS base ledger kv engine storage)
+paxledger_module(history DEPS base ledger kv storage)

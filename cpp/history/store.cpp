@@ -85,7 +85,7 @@ Result<void> Store::remove_other_files() {
   return disk_->sync_directory(directory_);
 }
 
-Result<void> Store::add(engine::BlockRecord record) {
+Result<void> Store::add(kv::BlockRecord record) {
   invariant(record.height == last().next(), "the history has no gap");
   table_.add(std::move(record));
   if (!table_.is_full(table_changes_)) return {};

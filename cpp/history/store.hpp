@@ -37,7 +37,7 @@ class Store {
 
   // Precondition: it is of the block after last(). Errors: io; disk_full, after which the record
   // is added all the same.
-  Result<void> add(engine::BlockRecord record);
+  Result<void> add(kv::BlockRecord record);
   // Makes all durable. Errors: io, disk_full.
   Result<void> save();
   // Precondition: `earlier` is saved, and ends with the block before first().

@@ -61,7 +61,7 @@ void sort_parts(std::span<Sorted> items, std::span<Sorted> spare) {
   if (from != items.data()) std::copy_n(from, items.size(), items.data());
 }
 
-std::vector<Sorted> sort_by_keys(const engine::KeyChanges& changes) {
+std::vector<Sorted> sort_by_keys(const kv::KeyChanges& changes) {
   std::vector<Sorted> items(changes.size());
   std::vector<Sorted> spare(changes.size());
   for (std::uint32_t i = 0; i < items.size(); ++i) items[i].index = i;
@@ -114,7 +114,7 @@ void Table::add(const BlockSummary& block) {
   extend(span_, block);
 }
 
-void Table::add(engine::BlockRecord record) {
+void Table::add(kv::BlockRecord record) {
   add(BlockSummary{record.height, record.time, short_hash(record.hash), record.revision,
                    record.outcomes});
   if (record.deleted.empty()) return changes_.add_all(record.changes);

@@ -7,12 +7,12 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/block_record.hpp"
+#include "kv/changes/block_record.hpp"
 #include "kv/key_range.hpp"
 
 namespace paxledger::history {
 
-using engine::KeyChange;
+using kv::KeyChange;
 
 // What is kept of a block beside its changes. Does not own its bytes.
 //
@@ -61,7 +61,7 @@ class Table {
   explicit Table(Span span) : span_(span) {}
 
   // Precondition: it is of the next block.
-  void add(engine::BlockRecord record);
+  void add(kv::BlockRecord record);
   // To load a segment: its blocks in order, and their changes.
   void add(const BlockSummary& block);
   void add(const KeyChange& change) { changes_.add(change); }
@@ -79,7 +79,7 @@ class Table {
  private:
   Span span_;
   std::vector<BlockPage> pages_;
-  engine::KeyChanges changes_;
+  kv::KeyChanges changes_;
 };
 
 }  // namespace paxledger::history

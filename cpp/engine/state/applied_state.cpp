@@ -45,7 +45,7 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   store_.advance_time(now, height(), proposal.timestamp);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
-  BlockRecorder recorder(applied.block, store_);
+  kv::BlockRecorder recorder(applied.block, store_);
   applied.results.reserve(applied.commands.size());
   for (const ErrorCode flaw : flaws) {
     if (flaw != ErrorCode::ok) {
@@ -65,7 +65,7 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   return applied;
 }
 
-kv::CommandResult AppliedState::run(const kv::Command& command, BlockRecorder& recorder) {
+kv::CommandResult AppliedState::run(const kv::Command& command, kv::BlockRecorder& recorder) {
   if (auto next = apply_change(membership_.epoch(), command)) {
     begin_epoch(std::move(*next));
   } else if (const auto* const checkpoint = command.as<kv::LogCheckpoint>()) {

@@ -9,10 +9,10 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/state_hasher.hpp"
-#include "engine/block_record.hpp"
 #include "engine/settings.hpp"
 #include "engine/state/state_copy.hpp"
 #include "engine/writes/batch.hpp"
+#include "kv/changes/block_record.hpp"
 #include "kv/changes/recent_changes.hpp"
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
@@ -42,7 +42,7 @@ class AppliedState {
     ledger::Block block;
     std::vector<kv::Command> commands;       // those that are well-formed; views into block.ops
     std::vector<kv::CommandResult> results;  // one for each of them
-    BlockRecord record;
+    kv::BlockRecord record;
     std::vector<kv::Tree> released;  // as in Output
   };
 
@@ -108,7 +108,7 @@ class AppliedState {
 
  private:
   Applied run(ledger::Block block, const std::vector<std::string_view>& encoded);
-  kv::CommandResult run(const kv::Command& command, BlockRecorder& recorder);
+  kv::CommandResult run(const kv::Command& command, kv::BlockRecorder& recorder);
   void begin_epoch(paxos::Membership membership);
   void remember_head();
   void begin_checkpoint();

@@ -20,7 +20,7 @@ class Replay {
   using Run = std::function<void(std::function<void()> task)>;
 
   // Gets the record of each block, in the thread of the task.
-  using Sink = std::function<void(const ledger::Block&, BlockRecord)>;
+  using Sink = std::function<void(const ledger::Block&, kv::BlockRecord)>;
 
   // Waiting blocks take the memory that is for pending requests once the node runs.
   Replay(AppliedState& state, Run run, const Limits& limits = {}, Sink sink = {})

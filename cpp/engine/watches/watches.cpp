@@ -4,13 +4,13 @@ namespace paxledger::engine {
 
 void Watches::add(ClientRead read) {
   const Poll& poll = std::get<Poll>(read.what);
-  const RangeIndex::Handle handle = index_.insert(poll.query.range);
+  const kv::RangeIndex::Handle handle = index_.insert(poll.query.range);
   by_end_.emplace(poll.waits_until, handle);
   if (waiting_.size() <= handle) waiting_.resize(handle + 1);
   waiting_[handle] = std::move(read);
 }
 
-ClientRead Watches::take(RangeIndex::Handle handle, Revision unchanged_through) {
+ClientRead Watches::take(kv::RangeIndex::Handle handle, Revision unchanged_through) {
   ClientRead read = *std::exchange(waiting_[handle], std::nullopt);
   Poll& poll = std::get<Poll>(read.what);
   index_.erase(handle);
@@ -22,14 +22,14 @@ ClientRead Watches::take(RangeIndex::Handle handle, Revision unchanged_through) 
   return read;
 }
 
-void Watches::wake(const BlockRecord& record) {
+void Watches::wake(const kv::BlockRecord& record) {
   if (index_.empty()) return;
   const Revision before = kv::revision_before(record.outcomes);
-  std::vector<RangeIndex::Handle> found;
+  std::vector<kv::RangeIndex::Handle> found;
   const auto wake_around = [&](std::string_view first, std::string_view last) {
     found.clear();
     index_.find(first, last, found);
-    for (const RangeIndex::Handle handle : found) woken_.push_back(take(handle, before));
+    for (const kv::RangeIndex::Handle handle : found) woken_.push_back(take(handle, before));
   };
   for (std::size_t i = 0; i < record.changes.size() && !index_.empty(); ++i) {
     wake_around(record.changes.key(i), record.changes.key(i));

@@ -8,7 +8,7 @@
 
 #include "base/state_hasher.hpp"
 #include "engine/io.hpp"
-#include "engine/range_index.hpp"
+#include "kv/changes/range_index.hpp"
 #include "kv/changes/recent_changes.hpp"
 
 namespace paxledger::engine {
@@ -21,7 +21,7 @@ class Watches {
   // Precondition: it is a Poll, and has no changes yet.
   void add(ClientRead read);
   // For each block.
-  void wake(const BlockRecord& record);
+  void wake(const kv::BlockRecord& record);
   // Those that wake() has found.
   [[nodiscard]] std::vector<ClientRead> take_woken() { return std::exchange(woken_, {}); }
   // Those whose time to wait ends by `now`.
@@ -42,11 +42,11 @@ class Watches {
   void hash_into(StateHasher& hasher) const { hasher.add(size()); }
 
  private:
-  ClientRead take(RangeIndex::Handle handle, Revision unchanged_through);
+  ClientRead take(kv::RangeIndex::Handle handle, Revision unchanged_through);
 
-  RangeIndex index_;
+  kv::RangeIndex index_;
   std::vector<std::optional<ClientRead>> waiting_;  // by handle
-  std::set<std::pair<Instant, RangeIndex::Handle>> by_end_;
+  std::set<std::pair<Instant, kv::RangeIndex::Handle>> by_end_;
   std::vector<ClientRead> woken_;
   Instant watched_until_;
   struct Encoded {

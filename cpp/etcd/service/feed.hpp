@@ -8,8 +8,8 @@
 #include <tuple>
 #include <vector>
 
-#include "engine/range_index.hpp"
 #include "etcd/service/backend.hpp"
+#include "kv/changes/range_index.hpp"
 
 namespace paxledger::etcd {
 
@@ -26,7 +26,7 @@ namespace paxledger::etcd {
 // Invariant: each follower was given all changes of its range from its joining up to place().
 class Feed {
  public:
-  using Handle = engine::RangeIndex::Handle;
+  using Handle = kv::RangeIndex::Handle;
   using Changes = std::span<const kv::WatchedChange* const>;
 
   // Its functions may call leave() for itself, and nothing else of the feed.
@@ -68,7 +68,7 @@ class Feed {
   std::optional<kv::PastPlace> place_;
   std::string prefix_;
   std::uint64_t generation_ = 0;  // rises when answers to earlier polls must not count
-  engine::RangeIndex index_;
+  kv::RangeIndex index_;
   std::vector<Member> members_;  // by handle
   std::vector<Handle> due_;
 };

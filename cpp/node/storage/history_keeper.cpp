@@ -36,7 +36,7 @@ void HistoryKeeper::start(storage::BlockThread& blocks) {
   });
 }
 
-void HistoryKeeper::submit(std::vector<engine::BlockRecord> records) {
+void HistoryKeeper::submit(std::vector<kv::BlockRecord> records) {
   const std::lock_guard lock(mutex_);
   std::ranges::move(records, std::back_inserter(submitted_));
 }
@@ -45,7 +45,7 @@ Result<void> HistoryKeeper::follow(storage::BlockStore& blocks) {
   while (store_.last() < blocks.height()) {
     std::unique_lock lock(mutex_);
     invariant(!submitted_.empty(), "a record is submitted before its block");
-    engine::BlockRecord record = std::move(submitted_.front());
+    kv::BlockRecord record = std::move(submitted_.front());
     submitted_.pop_front();
     lock.unlock();
     // On a full disk the table grows only until no block fits either.

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "engine/block_record.hpp"
 #include "history/reader.hpp"
 #include "history/store.hpp"
+#include "kv/changes/block_record.hpp"
 #include "node/clients/block_reads.hpp"
 #include "node/events.hpp"
 #include "storage/blocks/block_thread.hpp"
@@ -33,7 +33,7 @@ class HistoryKeeper {
   void stop() { thread_.stop(); }
 
   // From the event loop, before their blocks are appended.
-  void submit(std::vector<engine::BlockRecord> records);
+  void submit(std::vector<kv::BlockRecord> records);
   // No block may be pruned meanwhile.
   [[nodiscard]] bool is_deriving() const { return is_deriving_; }
 
@@ -59,7 +59,7 @@ class HistoryKeeper {
   const ClusterId cluster_;
   storage::BlockThread* blocks_ = nullptr;
   std::mutex mutex_;
-  std::deque<engine::BlockRecord> submitted_;  // under mutex_
+  std::deque<kv::BlockRecord> submitted_;  // under mutex_
   std::atomic<bool> is_deriving_ = false;
   storage::BackgroundThread thread_{"history", 10};
 };

@@ -97,7 +97,7 @@ struct HistoryRecovery {
   void open(const history::Store::Head& head) {
     if (!store) store = history::Store::open(disk, directory, head);
   }
-  void add(const ledger::Block& block, engine::BlockRecord record) {
+  void add(const ledger::Block& block, kv::BlockRecord record) {
     open({Height(record.height.value() - 1), block.header.previous,
           kv::revision_before(record.outcomes)});
     if (!*store) return;
@@ -261,8 +261,7 @@ void NodeStorage::store_sightings(std::map<NodeId, paxos::Sighting> sightings) {
   });
 }
 
-void NodeStorage::append(std::vector<ledger::Block> blocks,
-                         std::vector<engine::BlockRecord> records) {
+void NodeStorage::append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records) {
   history_->submit(std::move(records));
   keep_as_lost(logged_.replaced_by(blocks));
   snapshots_->count(blocks);

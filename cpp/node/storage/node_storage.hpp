@@ -85,7 +85,7 @@ class NodeStorage {
   // A failure is ignored (storage/sightings_file.hpp).
   void store_sightings(std::map<NodeId, paxos::Sighting> sightings);
 
-  void append(std::vector<ledger::Block> blocks, std::vector<engine::BlockRecord> records);
+  void append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records);
   [[nodiscard]] engine::DiskChanged disk_state() const;
   // Answers by a BlocksDurable event. If no blocks are missing, also cleans the quarantine.
   void sync_blocks(bool has_all_blocks);

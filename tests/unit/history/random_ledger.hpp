@@ -79,7 +79,7 @@ class RandomLedger {
   }
 
   // Checks each result against the model. Some commands are copies of earlier ones.
-  engine::BlockRecord grow() {
+  kv::BlockRecord grow() {
     std::vector<std::string> commands;
     for (std::uint64_t left = prng.below(5); left > 0; --left) {
       commands.push_back(!sent_.empty() && prng.chance(1, 8) ? sent_[prng.below(sent_.size())]

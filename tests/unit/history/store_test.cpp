@@ -261,7 +261,7 @@ TEST(HistoryPages, EndEarlyBetweenLargeSegmentsThatHaveNothing) {
   HistoryNode node(1);
   Store store = *Store::open(node.disk, "/node/large", {}, 1);
   for (std::uint64_t block = 1; block <= kSegments; ++block) {
-    engine::BlockRecord record{.height = Height(block), .revision = Revision(block)};
+    kv::BlockRecord record{.height = Height(block), .revision = Revision(block)};
     for (int key = 0; key < 300; ++key)
       record.changes.add({std::to_string(key) + std::string(4000, 'k'), Revision(block)});
     ASSERT_TRUE(store.add(std::move(record)).ok());

@@ -80,7 +80,7 @@ class NodeStorageTest : public testing::Test {
   // The next `count` blocks of one and the same chain, each with one command.
   void append_blocks(NodeStorage& node_storage, int count) {
     std::vector<ledger::Block> blocks;
-    std::vector<engine::BlockRecord> records;
+    std::vector<kv::BlockRecord> records;
     for (int i = 0; i < count; ++i) {
       std::string ops;
       append_le(ops, std::uint32_t{3});

@@ -12,7 +12,7 @@
 #include "kv/state_machine.hpp"
 #include "ledger/block.hpp"
 
-namespace paxledger::engine {
+namespace paxledger::kv {
 
 // A put or a delete of one key. Does not own its bytes.
 struct KeyChange {
@@ -66,27 +66,27 @@ struct BlockRecord {
   std::string outcomes;  // kv/commands/outcome.hpp
   KeyChanges changes;
   // The further changes: what range deletes removed. Listing those keys may take long.
-  std::vector<std::pair<Revision, kv::Tree>> deleted;
+  std::vector<std::pair<Revision, Tree>> deleted;
 };
 
 // Makes the record of one block, command by command.
 class BlockRecorder {
  public:
   // `store` is the state before the block, and is used until finish().
-  BlockRecorder(const ledger::Block& block, const kv::StateMachine& store);
+  BlockRecorder(const ledger::Block& block, const StateMachine& store);
 
   // For a command that the state machine did not run.
   void add(ErrorCode code) { outcomes_.add(code, store_.revision()); }
-  void add(const kv::Command& command, const kv::Effect& effect);
+  void add(const Command& command, const Effect& effect);
   [[nodiscard]] BlockRecord finish();
 
  private:
   std::uint64_t user_of(std::string_view owner);
 
-  const kv::StateMachine& store_;
+  const StateMachine& store_;
   BlockRecord record_;
-  kv::OutcomeWriter outcomes_;
+  OutcomeWriter outcomes_;
   std::map<std::string, std::uint64_t, std::less<>> users_;  // by their keys
 };
 
-}  // namespace paxledger::engine
+}  // namespace paxledger::kv

@@ -1,4 +1,4 @@
-#include "engine/range_index.hpp"
+#include "kv/changes/range_index.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,19 +7,19 @@
 
 #include "base/prng.hpp"
 
-namespace paxledger::engine {
+namespace paxledger::kv {
 namespace {
 
 TEST(RangeIndex, FindsWhatASearchOfAllRangesFinds) {
   Prng prng(Seed{1});
   const auto key = [&prng] { return std::to_string(prng.below(60)); };
   RangeIndex index;
-  std::map<RangeIndex::Handle, kv::KeyRange> ranges;
+  std::map<RangeIndex::Handle, KeyRange> ranges;
   for (int step = 0; step < 3000; ++step) {
     if (ranges.size() < prng.below(80)) {
-      const std::array kinds{kv::KeyRange::of_key(key()), kv::KeyRange::of_prefix(key()),
-                             kv::KeyRange{key(), ""}, kv::KeyRange{key(), key()}};
-      const kv::KeyRange& range = kinds[prng.below(kinds.size())];
+      const std::array kinds{KeyRange::of_key(key()), KeyRange::of_prefix(key()),
+                             KeyRange{key(), ""}, KeyRange{key(), key()}};
+      const KeyRange& range = kinds[prng.below(kinds.size())];
       ASSERT_TRUE(ranges.emplace(index.insert(range), range).second);
     } else if (!ranges.empty()) {
       const auto place = static_cast<std::ptrdiff_t>(prng.below(ranges.size()));
@@ -40,4 +40,4 @@ TEST(RangeIndex, FindsWhatASearchOfAllRangesFinds) {
 }
 
 }  // namespace
-}  // namespace paxledger::engine
+}  // namespace paxledger::kv

@@ -1,9 +1,9 @@
-#include "engine/block_record.hpp"
+#include "kv/changes/block_record.hpp"
 
 #include "kv/transactions/transaction_results.hpp"
 #include "kv/user.hpp"
 
-namespace paxledger::engine {
+namespace paxledger::kv {
 namespace {
 
 constexpr std::uint64_t kKeyAtMask = (std::uint64_t{1} << 48) - 1;
@@ -31,7 +31,7 @@ void KeyChanges::reserve(std::size_t count) {
   keys_.reserve(count * kUsualKeyBytes);
 }
 
-BlockRecorder::BlockRecorder(const ledger::Block& block, const kv::StateMachine& store)
+BlockRecorder::BlockRecorder(const ledger::Block& block, const StateMachine& store)
     : store_(store),
       record_{block.header.height, block.header.proposal.timestamp, block.hash},
       outcomes_(store.revision()) {
@@ -39,33 +39,33 @@ BlockRecorder::BlockRecorder(const ledger::Block& block, const kv::StateMachine&
 }
 
 std::uint64_t BlockRecorder::user_of(std::string_view owner) {
-  if (owner.empty()) return kv::OutcomeWriter::kNoUser;
+  if (owner.empty()) return OutcomeWriter::kNoUser;
   if (const auto known = users_.find(owner); known != users_.end()) return known->second;
-  const auto entry = store_.find(std::string(kv::kUserPrefix) + std::string(owner));
-  const auto user = entry ? kv::parse_user(entry->value) : std::nullopt;
+  const auto entry = store_.find(std::string(kUserPrefix) + std::string(owner));
+  const auto user = entry ? parse_user(entry->value) : std::nullopt;
   return users_[std::string(owner)] = outcomes_.add_user(user ? user->name : owner);
 }
 
-void BlockRecorder::add(const kv::Command& command, const kv::Effect& effect) {
+void BlockRecorder::add(const Command& command, const Effect& effect) {
   std::uint64_t count = 0;
-  for (const kv::Change& change : effect.changes) {
+  for (const Change& change : effect.changes) {
     if (change.is_of_range()) {
-      count += record_.deleted.emplace_back(change.revision, kv::Tree(change.before)).second.size();
+      count += record_.deleted.emplace_back(change.revision, Tree(change.before)).second.size();
       continue;
     }
     const bool deleted = change.after.get() == nullptr;
-    const kv::Entry before = change.before.get() == nullptr ? kv::Entry() : change.before->entry();
+    const Entry before = change.before.get() == nullptr ? Entry() : change.before->entry();
     record_.changes.add({deleted ? before.key : change.after->entry().key, change.revision, deleted,
                          before.revision, before.created, before.version});
     ++count;
   }
-  const kv::CommandResult& result = effect.result;
+  const CommandResult& result = effect.result;
   const bool has_choices =
-      command.as<kv::Transaction>() != nullptr && result.code == ErrorCode::ok && !effect.repeated;
+      command.as<Transaction>() != nullptr && result.code == ErrorCode::ok && !effect.repeated;
   // The result of a repeat depends on when its client acknowledged the first one.
   outcomes_.add(effect.repeated ? ErrorCode::ok : result.code, store_.revision(), count,
                 user_of(effect.owner), effect.repeated,
-                has_choices ? kv::choices_of(result.value.view()) : "", effect.lease);
+                has_choices ? choices_of(result.value.view()) : "", effect.lease);
 }
 
 BlockRecord BlockRecorder::finish() {
@@ -74,4 +74,4 @@ BlockRecord BlockRecorder::finish() {
   return std::move(record_);
 }
 
-}  // namespace paxledger::engine
+}  // namespace paxledger::kv

@@ -1,12 +1,12 @@
-#include "engine/range_index.hpp"
+#include "kv/changes/range_index.hpp"
 
 #include <utility>
 
 #include "base/prng.hpp"
 
-namespace paxledger::engine {
+namespace paxledger::kv {
 
-RangeIndex::Handle RangeIndex::insert(kv::KeyRange range) {
+RangeIndex::Handle RangeIndex::insert(KeyRange range) {
   if (free_.empty()) {
     free_.push_back(static_cast<Handle>(nodes_.size()));
     nodes_.emplace_back();
@@ -83,4 +83,4 @@ void RangeIndex::find_below(Handle top, std::string_view first, std::string_view
   }
 }
 
-}  // namespace paxledger::engine
+}  // namespace paxledger::kv

@@ -7,7 +7,7 @@
 
 #include "kv/key_range.hpp"
 
-namespace paxledger::engine {
+namespace paxledger::kv {
 
 // Each operation takes about log(size) steps, and as many for each range that it finds.
 class RangeIndex {
@@ -16,7 +16,7 @@ class RangeIndex {
   using Handle = std::uint32_t;
 
   [[nodiscard]] bool empty() const { return root_ == kNone; }
-  Handle insert(kv::KeyRange range);
+  Handle insert(KeyRange range);
   void erase(Handle handle);
   // Appends the ranges that begin at or below `last`, and end above `first`.
   void find(std::string_view first, std::string_view last, std::vector<Handle>& found) const {
@@ -27,7 +27,7 @@ class RangeIndex {
   static constexpr Handle kNone = UINT32_MAX;
 
   struct Node {
-    kv::KeyRange range;
+    KeyRange range;
     std::uint64_t priority = 0;
     Handle left = kNone;
     Handle right = kNone;
@@ -49,4 +49,4 @@ class RangeIndex {
   std::uint64_t inserted_ = 0;
 };
 
-}  // namespace paxledger::engine
+}  // namespace paxledger::kv
