@@ -17,8 +17,8 @@
 #include "client/proofs/receipt.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "config/configuration.hpp"
-#include "control/client_options.hpp"
 #include "errors.hpp"
+#include "members/client_options.hpp"
 #include "transaction_binding.hpp"
 #include "waiting.hpp"
 
@@ -243,7 +243,7 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   client::Options options;
   if (file) {
     const auto configuration = value_or_raise(config::read_configuration(*file));
-    options = value_or_raise(control::client_options(configuration));
+    options = value_or_raise(members::client_options(configuration));
   }
   options.endpoints = std::move(endpoints);
   if (cluster) options.cluster = ClusterId(*cluster);

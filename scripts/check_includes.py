@@ -27,19 +27,11 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "history": frozenset({"base", "ledger", "kv", "storage"}),
     "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
     "client": frozenset({"base", "wire", "ledger", "net", "kv", "recipes"}),
-    "config": frozenset(
-        {
-            "base",
-            "ledger",
-            "net",
-            "kv/user.hpp",
-            "engine/settings.hpp",
-            "client/transport/client.hpp",
-        }
-    ),
+    "config": frozenset({"base", "ledger", "net", "kv/user.hpp"}),
+    "members": frozenset({"base", "kv", "client", "config"}),
     "node": frozenset(
         {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "history", "net", "config"}
-        | {"compat/old_node.hpp"}
+        | {"members", "compat/old_node.hpp"}
     ),
     "control": frozenset(
         {
@@ -47,14 +39,13 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "client",
             "net/addresses/address.hpp",
             "config",
+            "members",
             "storage/directory.hpp",
             "storage/disk/posix_disk.hpp",
             "wire/peer/peer_messages.hpp",
         }
     ),
-    "paxledger": frozenset(
-        {"base", "kv", "client", "ledger", "control/client_options.hpp", "config"}
-    ),
+    "paxledger": frozenset({"base", "kv", "client", "ledger", "members", "config"}),
     "console": frozenset(
         {
             "base",
@@ -65,6 +56,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "recipes",
             "net/addresses/address.hpp",
             "config",
+            "members",
         }
     ),
     "sim": frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage"}),
@@ -90,6 +82,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "net/input_file.hpp",
             "net/key_file.hpp",
             "config",
+            "members",
             "storage/recovery/lost_blocks.hpp",
             "storage/disk/posix_disk.hpp",
             "storage/recovery/recovery.hpp",

@@ -19,8 +19,8 @@
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal/progress.hpp"
 #include "cli/terminal/streams.hpp"
-#include "control/client_options.hpp"
 #include "ledger/sha256.hpp"
+#include "members/client_options.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -106,7 +106,7 @@ Result<client::Options> prepare_connection(const CommonOptions& options, Connect
   if (options.endpoints.empty() || !options.file.empty()) {
     auto configuration = read_configuration(options);
     if (!configuration) return configuration.error();
-    auto its_options = control::client_options(*configuration);
+    auto its_options = members::client_options(*configuration);
     if (!its_options) return its_options.error();
     to = std::move(*its_options);
     if (configuration->secret_key.empty()) connection.data_dir = configuration->data_dir;

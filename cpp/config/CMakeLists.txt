@@ -1,2 +1,2 @@
-paxledger_module(config FOLDERS compat DEPS base ledger net client LIBS paxledger::yaml)
+paxledger_module(config FOLDERS compat DEPS base ledger kv net LIBS paxledger::yaml)
 paxledger_build_quickly(config)

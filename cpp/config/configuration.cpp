@@ -115,17 +115,6 @@ std::vector<NodeId> Configuration::node_ids() const {
   return ids;
 }
 
-engine::Settings Configuration::engine_settings(NodeId self) const {
-  engine::Settings settings;
-  settings.self = self;
-  settings.cluster = cluster_id;
-  settings.timing = timing;
-  settings.limits = limits;
-  settings.work_bits = work_bits;
-  if (cluster_version) settings.allowed_version = *cluster_version;
-  return settings;
-}
-
 namespace {
 
 Result<std::string> read_text(const std::filesystem::path& file) {

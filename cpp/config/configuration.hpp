@@ -12,13 +12,13 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "base/tuning.hpp"
 #include "config/address_book.hpp"
 #include "config/etcd_settings.hpp"
-#include "engine/settings.hpp"
 
 namespace paxledger::config {
 
-// Settings of the daemon around the replica; those of the replica are engine::Settings.
+// Settings of the daemon around the replica; those of the replica are in base/tuning.hpp.
 struct ServiceSettings {
   std::size_t client_outstanding = 8192;  // unanswered requests of one connection
   std::size_t log_segment_bytes = std::size_t{16} << 20;
@@ -53,8 +53,8 @@ struct Configuration {
   bool is_book_changed = false;  // it differs from book_file(), by an edit of this file
   std::string listen;  // the host where this machine's nodes listen for peers and clients, or empty
   std::string secret_key;  // of the user whose credentials the file is; empty otherwise
-  engine::Timing timing;
-  engine::Limits limits;
+  Timing timing;
+  Limits limits;
   ServiceSettings service;
   HistorySettings history;
   EtcdSettings etcd;
@@ -98,7 +98,6 @@ struct Configuration {
   // The nodes of this machine: with keys, those whose secret key is here.
   [[nodiscard]] std::vector<NodeId> nodes_here() const;
   [[nodiscard]] std::vector<NodeId> peers_of(NodeId id) const;
-  [[nodiscard]] engine::Settings engine_settings(NodeId self) const;
 };
 
 // With the nodes of nodes_file(), if they are newer, and the moves of book_file(). Errors:

@@ -166,7 +166,7 @@ void read_timing(YamlDocument& document, const YAML::Node& yaml, Configuration& 
   const YamlSection section(document, yaml, "timing",
                             {"heartbeat", "election_timeout", "resend", "batch_wait"},
                             kOldTimingKey);
-  engine::Timing& timing = configuration.timing;
+  Timing& timing = configuration.timing;
   section.read_duration("heartbeat", timing.heartbeat_interval, milliseconds(1), minutes(1));
   section.read_duration("election_timeout", timing.election_timeout, milliseconds(10), hours(1));
   section.read_duration("resend", timing.resend_interval, milliseconds(5), minutes(10));
@@ -191,7 +191,7 @@ void read_limits(YamlDocument& document, const YAML::Node& yaml, Configuration& 
       {"batch_bytes", "batch_commands", "window_slots", "window_bytes", "queue_commands",
        "queue_bytes", "pending_requests", "catch_up_bytes", "checkpoint_bytes",
        "client_outstanding", "log_segment", "block_file", "data_bytes"});
-  engine::Limits& limits = configuration.limits;
+  Limits& limits = configuration.limits;
   section.read_size("batch_bytes", limits.batch_bytes_max, 4 * kKiB, 2 * kMiB);
   section.read_count("batch_commands", limits.batch_commands_max, 1, 4096);
   section.read_count("window_slots", limits.window_slots, 1, 4096);

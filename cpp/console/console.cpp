@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "control/client_options.hpp"
+#include "members/client_options.hpp"
 
 namespace paxledger::console {
 
 Result<std::unique_ptr<Console>> Console::open(const config::Configuration& configuration) {
-  auto options = control::client_options(configuration);
+  auto options = members::client_options(configuration);
   if (!options) return options.error();
   auto db = client::Client::connect(std::move(*options));
   if (!db) return db.error();

@@ -1,3 +1,3 @@
-paxledger_module(control DEPS base client config storage
+paxledger_module(control DEPS base client config members storage
                  PRIVATE_LIBS paxledger::json paxledger::log)
 paxledger_build_quickly(control)

@@ -13,8 +13,8 @@
 
 #include "base/text.hpp"
 #include "config/credentials.hpp"
-#include "control/client_options.hpp"
 #include "control/process.hpp"
+#include "members/client_options.hpp"
 
 namespace paxledger::control {
 namespace {
@@ -71,7 +71,7 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
 
 // ok, not_found, or why the cluster does not tell.
 ErrorCode look_up_user(const config::Configuration& configuration, const std::string& key) {
-  const auto options = client_options(configuration);
+  const auto options = members::client_options(configuration);
   const auto client = options ? client::Client::connect(*options) : options.error();
   return client ? (*client)->get(key).get().code : client.error().code;
 }

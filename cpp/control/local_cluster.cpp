@@ -16,8 +16,8 @@
 #include <utility>
 
 #include "base/text.hpp"
-#include "control/client_options.hpp"
 #include "control/voters.hpp"
+#include "members/client_options.hpp"
 #include "storage/directory.hpp"
 
 namespace paxledger::control {
@@ -578,7 +578,7 @@ void LocalCluster::tell(const std::string& line) const {
 }
 
 Result<std::unique_ptr<client::Client>> LocalCluster::connect() const {
-  auto options = client_options(configuration_);
+  auto options = members::client_options(configuration_);
   if (!options) return options.error();
   return client::Client::connect(std::move(*options));
 }

@@ -117,21 +117,19 @@ MemoryShare memory_share(const MemoryLimits& limits, std::size_t nodes_here) {
 
 // One quarter is for the data. Two are for what was overwritten while snapshots, scans and proofs
 // need it, or for a peer's snapshot that replaces the data. The last is for the queues.
-engine::Limits fit_into(std::uint64_t memory_bytes, engine::Limits limits,
-                        std::uint64_t data_bytes) {
+Limits fit_into(std::uint64_t memory_bytes, Limits limits, std::uint64_t data_bytes) {
   const std::uint64_t usable = memory_bytes - std::min(kIdleNodeBytes, memory_bytes * 3 / 4);
   const std::uint64_t quarter = std::max(usable / 4 / kMebibyte, std::uint64_t{1}) * kMebibyte;
   limits.data_bytes_max = data_bytes == 0 ? quarter : data_bytes;
-  const auto lower = [&limits](std::size_t engine::Limits::*setting, std::uint64_t bytes) {
-    if (limits.*setting != engine::Limits().*setting) return;
+  const auto lower = [&limits](std::size_t Limits::*setting, std::uint64_t bytes) {
+    if (limits.*setting != Limits().*setting) return;
     limits.*setting = std::clamp<std::uint64_t>(bytes, 2 * kMebibyte, limits.*setting);
   };
-  lower(&engine::Limits::window_bytes, quarter / 16);  // the log and the blocks queue four each
-  lower(&engine::Limits::queue_bytes_max, quarter / 4);
-  lower(&engine::Limits::checkpoint_bytes, quarter / 4);
-  lower(&engine::Limits::recent_bytes_max, quarter / 16);
-  lower(&engine::Limits::pending_bytes_max,
-        std::max<std::uint64_t>(quarter / 2, limits.queue_bytes_max));
+  lower(&Limits::window_bytes, quarter / 16);  // the log and the blocks queue four each
+  lower(&Limits::queue_bytes_max, quarter / 4);
+  lower(&Limits::checkpoint_bytes, quarter / 4);
+  lower(&Limits::recent_bytes_max, quarter / 16);
+  lower(&Limits::pending_bytes_max, std::max<std::uint64_t>(quarter / 2, limits.queue_bytes_max));
   return limits;
 }
 

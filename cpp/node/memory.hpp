@@ -29,8 +29,7 @@ struct MemoryShare {
 
 // Sets the limit for the data, and lowers the queues that have their default size and would not fit
 // beside it. `data_bytes`: of the configuration, or 0.
-[[nodiscard]] engine::Limits fit_into(std::uint64_t memory_bytes, engine::Limits limits,
-                                      std::uint64_t data_bytes);
+[[nodiscard]] Limits fit_into(std::uint64_t memory_bytes, Limits limits, std::uint64_t data_bytes);
 
 // Under a limit of the process, address space counts although it is unused: 8 MiB for the stack of
 // each thread, and 64 MiB for each arena of malloc. This reserves less. Call it before any thread

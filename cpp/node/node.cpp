@@ -161,10 +161,15 @@ void Node::start_replica(NodeStorage::Opened opened) {
   repair_from_ = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
   peers_->set_incarnation(identity.incarnation);
-  engine::Settings settings = configuration_.engine_settings(self_);
-  settings.incarnation = identity.incarnation;
-  settings.program_version = kv::kVersionMax;
-  settings.reconnect_time = kReconnectTime;
+  engine::Settings settings{.self = self_,
+                            .incarnation = identity.incarnation,
+                            .cluster = configuration_.cluster_id,
+                            .timing = configuration_.timing,
+                            .limits = configuration_.limits,
+                            .work_bits = configuration_.work_bits,
+                            .program_version = kv::kVersionMax,
+                            .reconnect_time = kReconnectTime};
+  if (configuration_.cluster_version) settings.allowed_version = *configuration_.cluster_version;
   const bool founds = !identity.founders.empty() && opened.recovered.applied.height() == Height(0);
   ++replicas_started_;
   replica_.emplace(founds ? paxos::Membership(identity.founders)

@@ -3,10 +3,9 @@ if(PAXLEDGER_PREBUILT)
   return()
 endif()
 
-# One file of `control`: the whole module would bring the libraries of the server along.
-add_library(client_library SHARED client.cpp connection.cpp coordination.cpp many_keys.cpp transact.cpp
-                                  ../control/client_options.cpp)
-target_link_libraries(client_library PRIVATE paxledger_options paxledger::client paxledger::config)
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+add_library(client_library SHARED ${sources})
+target_link_libraries(client_library PRIVATE paxledger_options paxledger::client paxledger::members)
 target_compile_features(client_library INTERFACE cxx_std_17)
 # Only the installed headers are visible. In particular, a program must not get the recv() of net/sockets/listener.cpp.
 target_link_options(client_library PRIVATE LINKER:--exclude-libs,ALL LINKER:--as-needed

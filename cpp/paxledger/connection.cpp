@@ -6,8 +6,8 @@
 
 #include "base/text.hpp"
 #include "config/configuration.hpp"
-#include "control/client_options.hpp"
 #include "ledger/block.hpp"
+#include "members/client_options.hpp"
 
 namespace paxledger {
 namespace {
@@ -23,7 +23,7 @@ bool names_a_file(const std::string& address) {
 Result<client::Options> connection_of_file(const std::string& file) {
   const auto configuration = config::read_configuration(file);
   if (!configuration) return configuration.error();
-  return control::client_options(*configuration);
+  return members::client_options(*configuration);
 }
 
 std::string endpoint_of(std::string_view typed) {

@@ -18,12 +18,12 @@
 #include "cli/members/own_address.hpp"
 #include "cli/members/ports.hpp"
 #include "cli/terminal/progress.hpp"
-#include "config/node_list.hpp"
 #include "config/replace_file.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 #include "kv/user.hpp"
 #include "ledger/block.hpp"
+#include "members/node_list.hpp"
 #include "net/input_file.hpp"
 #include "net/key_file.hpp"
 
@@ -166,7 +166,7 @@ Result<void> add_this_machine(config::Configuration& list, const Token& token, c
 // Takes `own` out of the list again, so that the same token works for the next try.
 Error give_up(client::Client& client, const config::Configuration& joined,
               const config::NodeEntry& own) {
-  const auto left = config::change_nodes(client, joined, [&](config::Configuration& list) {
+  const auto left = members::change_nodes(client, joined, [&](config::Configuration& list) {
     std::erase_if(list.nodes, [&](const auto& each) { return each.key == own.key; });
     return Result<void>();
   });
@@ -234,7 +234,7 @@ Result<void> enter(config::Configuration configuration, const Machine& machine,
   const config::Configuration alone{.nodes = {own}, .listen = address->listen};
   const auto probe = PeerProbe::open(alone.listening(own.id).peer);
   if (!probe) return probe.error();
-  const auto joined = config::change_nodes(
+  const auto joined = members::change_nodes(
       **client, configuration,
       [&](config::Configuration& list) { return add_this_machine(list, token, *voters, own); });
   if (!joined) return joined.error();

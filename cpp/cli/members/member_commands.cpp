@@ -16,8 +16,8 @@
 #include "cli/members/nodes.hpp"
 #include "cli/terminal/format.hpp"
 #include "client/proofs/signer_keys.hpp"
-#include "config/node_list.hpp"
 #include "control/voters.hpp"
+#include "members/node_list.hpp"
 #include "net/key_file.hpp"
 
 namespace paxledger::cli {
@@ -148,16 +148,16 @@ Result<void> check_dispensable(const control::Leader& leader, std::uint32_t node
 }
 
 Result<void> forget(Connection& connection, std::uint32_t node) {
-  const auto changed = change_nodes(*connection.client, *connection.configuration,
-                                    [&](config::Configuration& configuration) -> Result<void> {
-                                      std::erase_if(configuration.nodes, [&](const auto& each) {
-                                        return each.id == NodeId(node);
-                                      });
-                                      return {};
-                                    });
+  const auto changed = members::change_nodes(
+      *connection.client, *connection.configuration,
+      [&](config::Configuration& configuration) -> Result<void> {
+        std::erase_if(configuration.nodes,
+                      [&](const auto& each) { return each.id == NodeId(node); });
+        return {};
+      });
   if (!changed) return changed.error();
   // For the next command. The node of this machine stores it too, a moment later.
-  if (changed->secret_key.empty()) (void)config::store_nodes(*changed);
+  if (changed->secret_key.empty()) (void)members::store_nodes(*changed);
   return {};
 }
 
@@ -211,20 +211,20 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   const auto keys = net::read_or_make_key(next);
   if (!keys) return keys.error();
   if (was_interrupted) {
-    auto client = connect_with(configuration, keys->secret_key);
+    auto client = members::connect_with(configuration, keys->secret_key);
     if (!client) return client.error();
     if ((*client)->admin("status").get().ok()) connection->client = std::move(*client);
   }
-  const auto changed = change_nodes(*connection->client, configuration,
-                                    [&](config::Configuration& nodes) -> Result<void> {
-                                      for (auto& each : nodes.nodes) {
-                                        if (each.id == node) each.key = keys->public_key;
-                                      }
-                                      return {};
-                                    });
+  const auto changed = members::change_nodes(*connection->client, configuration,
+                                             [&](config::Configuration& nodes) -> Result<void> {
+                                               for (auto& each : nodes.nodes) {
+                                                 if (each.id == node) each.key = keys->public_key;
+                                               }
+                                               return {};
+                                             });
   if (!changed) return changed.error();
   // Until it hears of the change, the node would start with its old key.
-  if (auto stored = config::store_nodes(*changed); !stored) return stored.error();
+  if (auto stored = members::store_nodes(*changed); !stored) return stored.error();
   std::error_code error;
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};

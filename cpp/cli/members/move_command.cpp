@@ -13,8 +13,8 @@
 #include "cli/connection.hpp"
 #include "cli/members/own_address.hpp"
 #include "cli/members/ports.hpp"
-#include "config/node_list.hpp"
 #include "control/voters.hpp"
+#include "members/node_list.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -128,7 +128,7 @@ Result<std::optional<config::Configuration>> move_in_list(
                              reached, voters)};
   };
   auto list =
-      config::change_nodes(*(serves_there ? after : before).client, *before.configuration, edit);
+      members::change_nodes(*(serves_there ? after : before).client, *before.configuration, edit);
   if (!list) return list.error();
   return std::optional(std::move(*list));
 }
@@ -138,7 +138,7 @@ Result<void> note_move(const config::Configuration& known,
                        const std::optional<config::Configuration>& list,
                        const std::vector<config::NodeEntry>& moved) {
   if (list) {
-    if (auto stored = config::store_nodes(*list); !stored) return stored;
+    if (auto stored = members::store_nodes(*list); !stored) return stored;
   }
   config::AddressBook book = known.book;
   // From here on, an address of cluster.yaml that differs is outdated, not edited.
@@ -199,7 +199,7 @@ Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& a
   set_addresses(next, *moved);
   const auto valid = config::parse_configuration(next.nodes_text(), "the new list of nodes");
   if (!valid) return valid.error();
-  auto client = config::connect_with(next, before->client->options().secret_key);
+  auto client = members::connect_with(next, before->client->options().secret_key);
   if (!client) return client.error();
   Connection after{next, std::move(*client), before->status_timeout};
   const auto list = move_in_list(*before, after, *moved);

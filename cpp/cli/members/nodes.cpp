@@ -9,8 +9,8 @@
 #include "base/text.hpp"
 #include "cli/terminal/format.hpp"
 #include "cli/terminal/json.hpp"
-#include "config/node_list.hpp"
 #include "kv/user.hpp"
+#include "members/node_list.hpp"
 #include "net/sockets/curve.hpp"
 
 namespace paxledger::cli {
@@ -76,7 +76,7 @@ Result<Token> Token::parse(std::string_view text) {
 Result<std::string> invite(client::Client& client, const config::Configuration& known,
                            std::uint32_t node) {
   // The new machine reads them.
-  const auto nodes = config::publish_moves(client, known, kNobody);
+  const auto nodes = members::publish_moves(client, known, kNobody);
   if (!nodes) return nodes.error();
   const auto status = client.admin("status").get();
   if (!status.ok()) return status.error();

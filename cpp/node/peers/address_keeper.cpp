@@ -9,8 +9,8 @@
 #include <mutex>
 #include <utility>
 
-#include "config/node_list.hpp"
 #include "kv/user.hpp"
+#include "members/node_list.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -28,7 +28,7 @@ Result<void> forget_moves(const config::Configuration& replicated,
                           const std::vector<config::Move>& settled) {
   // The list first, or a power loss would bring the old addresses back.
   if (replicated.nodes_version > 0) {
-    if (auto stored = config::store_nodes(replicated); !stored) return stored;
+    if (auto stored = members::store_nodes(replicated); !stored) return stored;
   }
   auto book = config::AddressBook::read(replicated.book_file());  // a command may have added moves
   if (!book) return book.error();
@@ -63,7 +63,7 @@ AddressKeeper::~AddressKeeper() {
 
 void AddressKeeper::store(config::Configuration replicated) {
   files_.run(
-      [replicated = std::move(replicated)] { log_failure(config::store_nodes(replicated)); });
+      [replicated = std::move(replicated)] { log_failure(members::store_nodes(replicated)); });
 }
 
 void AddressKeeper::publish(config::Configuration configuration) {
@@ -75,7 +75,7 @@ void AddressKeeper::publish(config::Configuration configuration) {
 void AddressKeeper::publish_until_settled(const std::stop_token& stop,
                                           config::Configuration known) {
   const auto secret_key = known.read_secret_key(self_);
-  const auto client = secret_key ? config::connect_with(known, *secret_key) : secret_key.error();
+  const auto client = secret_key ? members::connect_with(known, *secret_key) : secret_key.error();
   if (!client) return log_failure(client.error());
   const std::stop_callback interrupt(stop, [&] { (*client)->begin_close(true); });
   std::mutex mutex;
@@ -84,7 +84,7 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop,
   bool has_warned = false;
   for (Duration pause = kPublishPauseMin;; pause = std::min(2 * pause, kPublishPauseMax)) {
     const auto replicated =
-        needs_no_list(**client, known) ? known : config::publish_moves(**client, known, self_);
+        needs_no_list(**client, known) ? known : members::publish_moves(**client, known, self_);
     if (replicated) settle(known, *replicated);
     if (known.book.moves.empty() || stop.stop_requested()) return;
     if (!replicated && !std::exchange(has_warned, true)) {

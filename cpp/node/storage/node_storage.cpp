@@ -109,7 +109,7 @@ struct HistoryRecovery {
 // This thread reads and verifies blocks while another one applies them.
 Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                           const storage::StorageOptions& options,
-                                          engine::AppliedState& state, const engine::Limits& limits,
+                                          engine::AppliedState& state, const Limits& limits,
                                           HistoryRecovery& history) {
   std::future<void> applying;
   engine::Replay replay(
@@ -195,7 +195,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   opened->history_ = std::make_unique<HistoryKeeper>(std::move(**history.store), options.cluster);
   opened->logged_ =
       LoggedBlocks(recovered.applied.head(), recovered.durable,
-                   std::max(configuration.limits.window_slots, engine::Limits().window_slots));
+                   std::max(configuration.limits.window_slots, Limits().window_slots));
   opened->queued_block_bytes_max_ =
       std::min(kQueuedBlockBytesMax, configuration.limits.undurable_bytes_max());
   if (auto listed = opened->announce_lost(); !listed) return start_failure(listed.error());

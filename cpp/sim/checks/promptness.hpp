@@ -39,7 +39,7 @@ class PromptnessCheck {
     bool non_voting = false;
   };
 
-  PromptnessCheck(const engine::Timing& timing, std::uint64_t backlog_bytes_max)
+  PromptnessCheck(const Timing& timing, std::uint64_t backlog_bytes_max)
       : timing_(timing), backlog_bytes_max_(backlog_bytes_max) {}
 
   // `node` starts. It has heard no other node, and nothing waits for its disk.
@@ -107,7 +107,7 @@ class PromptnessCheck {
   [[nodiscard]] std::string check_pre_vote(const OfNode& of, const paxos::PreVoteReply& reply,
                                            bool leads, bool votes, Instant now) const;
 
-  engine::Timing timing_;
+  Timing timing_;
   std::uint64_t backlog_bytes_max_;
   std::map<NodeId, OfNode> nodes_;
 };

@@ -53,8 +53,8 @@ SmallWorldSettings::SmallWorldSettings(std::uint32_t nodes, std::uint32_t comman
   first_block = chain.extend(batch->ops, batch->commands, batch->proposal, 0, 0);
 }
 
-engine::Timing SmallWorldSettings::timing() {
-  engine::Timing timing;
+Timing SmallWorldSettings::timing() {
+  Timing timing;
   timing.heartbeat_interval = std::chrono::milliseconds(10);
   timing.resend_interval = std::chrono::milliseconds(30);
   timing.election_timeout = std::chrono::seconds(1'000'000);

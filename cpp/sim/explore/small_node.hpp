@@ -47,7 +47,7 @@ struct SmallWorldSettings {
   // The clock of a node only moves by these two steps; see TimeClasses. After a tick all heartbeats
   // and resends are due, after a silence all election timeouts as well.
   static constexpr TimeClasses kTime{std::chrono::seconds(1), std::chrono::seconds(100'000'000)};
-  [[nodiscard]] static engine::Timing timing();
+  [[nodiscard]] static Timing timing();
 };
 
 // The rules, checked in every step. Each violation starts with the name of its rule.

@@ -248,7 +248,7 @@ void Reader::script(std::string_view name, std::vector<TimedFault>& into, std::u
 }
 
 void check(const Profile& profile) {
-  const engine::Timing& timing = profile.options.timing;
+  const Timing& timing = profile.options.timing;
   if (timing.heartbeat_interval >= timing.election_timeout) {
     throw Refused("timing: expected heartbeat_us < election_timeout_us");
   }

@@ -51,7 +51,7 @@ void visit(In& in, WorkProfile& work) {
 }
 
 template <class In>
-void visit(In& in, engine::Limits& limits) {
+void visit(In& in, Limits& limits) {
   in.number("batch_bytes_max", limits.batch_bytes_max, 1, kAny);
   in.number("batch_commands_max", limits.batch_commands_max, 1, kAny);
   in.number("window_slots", limits.window_slots, 1, kAny);
@@ -66,7 +66,7 @@ void visit(In& in, engine::Limits& limits) {
 }
 
 template <class In>
-void visit(In& in, engine::Timing& timing) {
+void visit(In& in, Timing& timing) {
   in.time("heartbeat_us", timing.heartbeat_interval, std::chrono::microseconds(1), 100, kHourUs);
   in.time("election_timeout_us", timing.election_timeout, std::chrono::microseconds(1), 100,
           kHourUs);

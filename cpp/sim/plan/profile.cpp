@@ -21,7 +21,7 @@ void draw_settings(Prng& prng, Options& options) {
       options.timing.heartbeat_interval * static_cast<std::int64_t>(prng.between(4, 10));
   options.timing.resend_interval =
       options.timing.heartbeat_interval * static_cast<std::int64_t>(prng.between(1, 4));
-  engine::Limits& limits = options.limits;
+  Limits& limits = options.limits;
   limits.window_slots = prng.chance(1, 3) ? prng.between(1, 3) : prng.between(4, 64);
   limits.batch_commands_max = prng.chance(1, 3) ? prng.between(1, 3) : prng.between(4, 100);
   if (prng.chance(1, 3)) limits.batch_bytes_max = prng.between(1, 300);
@@ -34,7 +34,7 @@ void draw_settings(Prng& prng, Options& options) {
 }
 
 // Zero, the default, or up to half of the resend interval.
-void draw_batch_wait(Prng& prng, engine::Timing& timing) {
+void draw_batch_wait(Prng& prng, Timing& timing) {
   if (prng.chance(1, 3)) {
     timing.batch_wait_max = Duration::zero();
   } else if (prng.chance(1, 2)) {
@@ -272,7 +272,7 @@ std::string Profile::describe() const {
   if (options.program_version > kFirstVersion)
     text += ", version " + std::to_string(options.program_version.value());
   if (work.close_permille > 0) text += ", closed sessions";
-  if (options.limits.checkpoint_bytes < engine::Limits().checkpoint_bytes) text += ", snapshots";
+  if (options.limits.checkpoint_bytes < Limits().checkpoint_bytes) text += ", snapshots";
   if (options.limits.data_bytes_max > 0) text += ", data limit";
   if (options.disk.prunes()) text += ", pruning";
   if (work.proofs_permille > 0) text += ", proofs";

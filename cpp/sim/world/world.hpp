@@ -34,8 +34,8 @@ namespace paxledger::sim {
 
 struct Options {
   std::uint32_t nodes = 3;  // named 1 … nodes
-  engine::Timing timing;
-  engine::Limits limits;
+  Timing timing;
+  Limits limits;
   std::uint8_t work_bits = 0;
   DiskOptions disk;
   Seed seed{1};

@@ -81,7 +81,7 @@ TEST(Configuration, ReadsTheSmallestFileWithDefaultsForTheRest) {
   EXPECT_EQ(configuration->find(NodeId(2))->http.http(), "http://127.0.0.1:7302");
   EXPECT_EQ(configuration->find(NodeId(4)), nullptr);
   EXPECT_FALSE(configuration->fault_injection);
-  EXPECT_EQ(configuration->timing.heartbeat_interval, engine::Timing{}.heartbeat_interval);
+  EXPECT_EQ(configuration->timing.heartbeat_interval, Timing{}.heartbeat_interval);
   EXPECT_TRUE(configuration->warnings.empty());
 }
 
@@ -109,9 +109,8 @@ fault_injection: true
   EXPECT_EQ(configuration->service.log_segment_bytes, 16u << 20);
   EXPECT_EQ(configuration->service.block_file_bytes, 8u << 20);
   EXPECT_TRUE(configuration->fault_injection);
-  const engine::Settings settings = configuration->engine_settings(NodeId(2));
-  EXPECT_EQ(settings.self, NodeId(2));
-  EXPECT_EQ(settings.cluster, ledger::cluster_id("demo"));
+  const Configuration& settings = *configuration;
+  EXPECT_EQ(settings.cluster_id, ledger::cluster_id("demo"));
   EXPECT_EQ(settings.timing.heartbeat_interval, milliseconds(20));
   EXPECT_EQ(settings.timing.election_timeout, milliseconds(1000));
   EXPECT_EQ(settings.timing.resend_interval, milliseconds(100));

@@ -54,12 +54,12 @@ TEST(MemoryShare, DividesTheMachineAndTheCgroupButNotTheLimitOfTheProcess) {
 }
 
 TEST(FitIntoMemory, GivesTheDataAQuarterAndLowersOnlyDefaults) {
-  const engine::Limits large = fit_into(4160 * kMega, {}, 0);
+  const Limits large = fit_into(4160 * kMega, {}, 0);
   EXPECT_EQ(large.data_bytes_max, 1024 * kMega);
-  EXPECT_EQ(large.window_bytes, engine::Limits().window_bytes);
-  EXPECT_EQ(large.pending_bytes_max, engine::Limits().pending_bytes_max);
+  EXPECT_EQ(large.window_bytes, Limits().window_bytes);
+  EXPECT_EQ(large.pending_bytes_max, Limits().pending_bytes_max);
 
-  const engine::Limits small = fit_into(192 * kMega, {.queue_bytes_max = 50 * kMega}, 0);
+  const Limits small = fit_into(192 * kMega, {.queue_bytes_max = 50 * kMega}, 0);
   EXPECT_EQ(small.data_bytes_max, 32 * kMega);
   EXPECT_EQ(small.window_bytes, 2 * kMega);
   EXPECT_EQ(small.queue_bytes_max, 50 * kMega);

@@ -231,14 +231,14 @@ TEST_F(NodeStorageTest, LostBlocksOutliveTheQuarantineAndARestartUntilTheyAreDis
 }
 
 TEST_F(NodeStorageTest, KeepsBlocksThatOnlyTheLogHasIfItShowsThatTheyWereChosen) {
-  replace_logged(engine::Limits().window_slots + 3, 2);
-  EXPECT_EQ(wait_event<LostWritesChanged>().through, Height(engine::Limits().window_slots + 3));
-  EXPECT_EQ(lost_heights().size(), engine::Limits().window_slots + 1);
+  replace_logged(Limits().window_slots + 3, 2);
+  EXPECT_EQ(wait_event<LostWritesChanged>().through, Height(Limits().window_slots + 3));
+  EXPECT_EQ(lost_heights().size(), Limits().window_slots + 1);
   EXPECT_EQ(lost_heights().at(0), 3U);
 }
 
 TEST_F(NodeStorageTest, AnotherLeaderMayReplaceTheLastWindowOfTheLog) {
-  replace_logged(engine::Limits().window_slots + 3, 3);
+  replace_logged(Limits().window_slots + 3, 3);
   EXPECT_TRUE(events_->take_all().empty());
   EXPECT_TRUE(lost_heights().empty());
 }

@@ -1,13 +1,13 @@
-#include "control/client_options.hpp"
+#include "members/client_options.hpp"
 
 #include <utility>
 
-#include "config/node_list.hpp"
+#include "members/node_list.hpp"
 
-namespace paxledger::control {
+namespace paxledger::members {
 
 Result<client::Options> client_options(const config::Configuration& configuration) {
-  client::Options options = config::options_to_reach(configuration);
+  client::Options options = options_to_reach(configuration);
   if (!configuration.has_keys()) return options;
   options.secret_key = configuration.secret_key;
   for (const config::NodeEntry& entry : configuration.nodes) {
@@ -25,4 +25,4 @@ Result<client::Options> client_options(const config::Configuration& configuratio
           "of the cluster"};
 }
 
-}  // namespace paxledger::control
+}  // namespace paxledger::members

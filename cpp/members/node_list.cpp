@@ -1,4 +1,4 @@
-#include "config/node_list.hpp"
+#include "members/node_list.hpp"
 
 #include <fstream>
 #include <iterator>
@@ -8,13 +8,13 @@
 #include "config/replace_file.hpp"
 #include "kv/user.hpp"
 
-namespace paxledger::config {
+namespace paxledger::members {
 
-client::Options options_to_reach(const Configuration& configuration) {
+client::Options options_to_reach(const config::Configuration& configuration) {
   client::Options options;
   options.cluster = configuration.cluster_id;
   options.cluster_name = configuration.cluster;
-  for (const NodeEntry& entry : configuration.nodes) {
+  for (const config::NodeEntry& entry : configuration.nodes) {
     options.endpoints.push_back(configuration.client_address(entry.id).tcp());
     if (entry.key.empty()) continue;
     options.server_keys.emplace(options.endpoints.back(), entry.key);
@@ -23,20 +23,20 @@ client::Options options_to_reach(const Configuration& configuration) {
   return options;
 }
 
-Result<std::unique_ptr<client::Client>> connect_with(const Configuration& configuration,
+Result<std::unique_ptr<client::Client>> connect_with(const config::Configuration& configuration,
                                                      const std::string& secret_key) {
   client::Options options = options_to_reach(configuration);
   options.secret_key = secret_key;
   return client::Client::connect(std::move(options));
 }
 
-Result<Configuration> change_nodes(client::Client& client, Configuration known,
-                                   const EditNodes& edit) {
+Result<config::Configuration> change_nodes(client::Client& client, config::Configuration known,
+                                           const EditNodes& edit) {
   for (;;) {
     const auto current = client.get(kv::kNodesKey).get();
     if (!current.ok() && current.code != ErrorCode::not_found) return current.error();
     if (current.ok()) {
-      auto newest = parse_configuration(current.value.view(), known.nodes_file());
+      auto newest = config::parse_configuration(current.value.view(), known.nodes_file());
       if (!newest) return newest.error();
       known.nodes = std::move(newest->nodes);
       known.nodes_version = newest->nodes_version;
@@ -48,7 +48,7 @@ Result<Configuration> change_nodes(client::Client& client, Configuration known,
     if (current.ok() && known.nodes_text() == before) return known;
     ++known.nodes_version;
     const std::string text = known.nodes_text();
-    auto valid = parse_configuration(text, "the new list of nodes");
+    auto valid = config::parse_configuration(text, "the new list of nodes");
     if (!valid) return valid.error();
     known.nodes = std::move(valid->nodes);  // in order
     const auto written = client.execute(kv::Put{kv::kNodesKey, text, current.revision}).get();
@@ -57,10 +57,10 @@ Result<Configuration> change_nodes(client::Client& client, Configuration known,
   }
 }
 
-Result<Configuration> publish_moves(client::Client& client, const Configuration& known,
-                                    NodeId self) {
+Result<config::Configuration> publish_moves(client::Client& client,
+                                            const config::Configuration& known, NodeId self) {
   std::set<NodeId> moving;
-  for (const Move& move : known.book.moves) moving.insert(move.to.id);
+  for (const config::Move& move : known.book.moves) moving.insert(move.to.id);
   std::vector<std::pair<NodeId, std::future<client::Outcome>>> answers;
   for (std::size_t i = 0; i < known.nodes.size(); ++i) {
     const NodeId node = known.nodes[i].id;
@@ -71,24 +71,24 @@ Result<Configuration> publish_moves(client::Client& client, const Configuration&
   for (auto& [node, answer] : answers) {
     if (!answer.get().ok()) moving.erase(node);
   }
-  return change_nodes(client, known, [&](Configuration& list) -> Result<void> {
-    for (NodeEntry& node : list.nodes) {
+  return change_nodes(client, known, [&](config::Configuration& list) -> Result<void> {
+    for (config::NodeEntry& node : list.nodes) {
       if (moving.contains(node.id)) node = known.book.moved(node);
     }
     return {};
   });
 }
 
-Result<void> store_nodes(const Configuration& replicated) {
+Result<void> store_nodes(const config::Configuration& replicated) {
   const auto file = replicated.nodes_file();
   std::ifstream in(file, std::ios::binary);
   const auto stored =
-      parse_configuration(std::string(std::istreambuf_iterator<char>(in), {}), file);
+      config::parse_configuration(std::string(std::istreambuf_iterator<char>(in), {}), file);
   if (stored && stored->cluster == replicated.cluster &&
       stored->nodes_version >= replicated.nodes_version) {
     return {};
   }
-  return replace_file_durably(file, replicated.nodes_text());
+  return config::replace_file_durably(file, replicated.nodes_text());
 }
 
-}  // namespace paxledger::config
+}  // namespace paxledger::members

@@ -1,0 +1,2 @@
+paxledger_module(members DEPS base kv client config)
+paxledger_build_quickly(members)
