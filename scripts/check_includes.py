@@ -29,6 +29,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "client": frozenset({"base", "wire", "ledger", "net", "kv", "recipes"}),
     "config": frozenset({"base", "ledger", "net", "kv/user.hpp"}),
     "members": frozenset({"base", "kv", "client", "config"}),
+    "terminal": frozenset({"base", "net", "client", "config", "members"}),
     "node": frozenset(
         {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "history", "net", "config"}
         | {"members", "compat/old_node.hpp"}
@@ -63,7 +64,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
     "compat": frozenset(
         {"base", "ledger", "kv", "engine", "wire", "storage", "net/clients/translator.hpp"}
     ),
-    "etcd": frozenset({"base", "net", "kv", "ledger", "client", "config", "cli"}),
+    "etcd": frozenset({"base", "net", "kv", "ledger", "client", "config", "terminal"}),
     "cli": frozenset(
         {
             "base",
@@ -72,6 +73,7 @@ MAY_INCLUDE: dict[str, frozenset[str]] = {
             "console",
             "control",
             "sim",
+            "terminal",
             "ledger",
             "engine/state/applied_state.hpp",
             "engine/checkpoints/snapshot.hpp",

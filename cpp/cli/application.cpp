@@ -11,9 +11,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/compat/old_names.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/progress.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 #include "client/transport/client.hpp"
 #include "config/argument_checks.hpp"
 #include "ledger/block.hpp"

@@ -7,7 +7,7 @@
 namespace paxledger::cli {
 
 // Runs one command, e.g. {"put", "alice", "555-0100"}; returns the exit code
-// (cli/terminal/report.hpp). Writes results to standard output, everything else to standard error.
+// (terminal/report.hpp). Writes results to standard output, everything else to standard error.
 int run(const std::vector<std::string>& arguments);
 
 }  // namespace paxledger::cli

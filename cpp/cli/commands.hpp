@@ -9,8 +9,9 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 #include "net/input_file.hpp"
+#include "terminal/options.hpp"
 
 namespace paxledger::cli {
 
@@ -28,7 +29,7 @@ struct CommandLine {
   void add_delegate(const char* name, const char* description, Action action);
 
   // A file to read or to write. `-` becomes kStandardInput or kStandardOutput
-  // (cli/terminal/streams.hpp).
+  // (terminal/streams.hpp).
   CLI::Option* add_input(CLI::App& command, const std::string& name, std::string& target,
                          const std::string& description);
   CLI::Option* add_output(CLI::App& command, const std::string& name, std::string& target,
@@ -46,22 +47,11 @@ struct CommandLine {
 [[nodiscard]] Result<ExitCode> become_program(const char* name, std::vector<std::string> arguments,
                                               const char* build_command);
 
-// -f, --endpoint and --timeout, which cli/connection.hpp takes. Returns the option -f.
-CLI::Option* add_connection_options(CLI::App& app, CommonOptions& common);
-
-// A folder, or a file that is changed in place: it cannot be a pipe.
-CLI::Option* add_path(CLI::App& app, const std::string& name, std::string& target,
-                      const std::string& description);
-
 // --keys, a cluster.pub.
 CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& target,
                              const std::string& description);
 
-// An option or argument such as "50ms". Its default is the value that `target` has, unless 0.
-CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
-                          const std::string& description);
-
-// The same for a time to live, in milliseconds.
+// A time to live, in milliseconds.
 CLI::Option* add_ttl(CLI::App& app, const std::string& name, std::uint64_t& target,
                      const std::string& description);
 

@@ -16,43 +16,12 @@
 #include <utility>
 
 #include "base/text.hpp"
-#include "cli/recovery/new_cluster.hpp"
-#include "cli/terminal/progress.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "ledger/sha256.hpp"
-#include "members/client_options.hpp"
+#include "terminal/cluster_options.hpp"
 
 namespace paxledger::cli {
 namespace {
-
-bool is_piped(const CommonOptions& options) {
-  std::error_code missing;
-  return std::filesystem::is_other(options.file, missing) ||
-         (options.file == kStandardInput &&
-          !std::filesystem::exists(std::filesystem::canonical(options.file, missing), missing));
-}
-
-Result<config::Configuration> read_configuration(const CommonOptions& options) {
-  if (is_piped(options)) {
-    const auto bytes = net::read_whole_file(options.file);
-    if (!bytes) return bytes.error();
-    // As if it were a file of this folder.
-    return config::read_configuration(
-        options.file == kStandardInput ? "(standard input)" : "(pipe)", *bytes);
-  }
-  std::error_code ignored;
-  if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
-    return Error{
-        ErrorCode::configuration,
-        "no cluster.yaml in this directory. `paxledger up --nodes 3` creates a cluster here; "
-        "-f FILE names another configuration, and --endpoint HOST:PORT a node"};
-  }
-  auto configuration =
-      config::read_configuration(options.file.empty() ? "cluster.yaml" : options.file);
-  if (!configuration) return configuration;
-  if (auto complete = check_complete(*configuration); !complete) return complete.error();
-  return configuration;
-}
 
 // Keys do not grow with the cluster, but the signatures of its checkpoints do.
 void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys) {
@@ -74,61 +43,6 @@ std::shared_ptr<client::Verifier> make_verifier(client::Client& client,
     say("warning: this checkpoint is not remembered: " + error.message);
   });
   return verifier;
-}
-
-std::vector<net::Address> addresses_of(std::string_view endpoint) {
-  constexpr std::string_view kScheme = "tcp://";
-  if (!endpoint.starts_with(kScheme)) return {};
-  const auto address = net::parse_address(endpoint.substr(kScheme.size()));
-  const auto found = address ? net::resolve(*address) : address.error();
-  return found ? *found : std::vector<net::Address>();
-}
-
-// --endpoint may name a node whose IP address the configuration has, or the other way round.
-void find_server_key(client::Options& to, const std::string& endpoint) {
-  if (to.server_keys.empty() || to.server_keys.contains(endpoint)) return;
-  const auto wanted = addresses_of(endpoint);
-  for (const auto& [known, key] : to.server_keys) {
-    const auto found = addresses_of(known);
-    if (std::ranges::find_first_of(found, wanted) == found.end()) continue;
-    to.server_keys.emplace(endpoint, key);
-    return;
-  }
-}
-
-// Sets all of `connection` but its client, and returns the options for that.
-Result<client::Options> prepare_connection(const CommonOptions& options, Connection& connection) {
-  const auto or_default = [&](Duration otherwise) {
-    return options.timeout > Duration::zero() ? options.timeout : otherwise;
-  };
-  connection.status_timeout = or_default(std::chrono::seconds(1));
-  client::Options to;
-  if (options.endpoints.empty() || !options.file.empty()) {
-    auto configuration = read_configuration(options);
-    if (!configuration) return configuration.error();
-    auto its_options = members::client_options(*configuration);
-    if (!its_options) return its_options.error();
-    to = std::move(*its_options);
-    if (configuration->secret_key.empty()) connection.data_dir = configuration->data_dir;
-    if (options.endpoints.empty()) connection.configuration = std::move(*configuration);
-  }
-  if (!options.endpoints.empty()) to.endpoints.clear();
-  to.deadline = or_default(std::chrono::seconds(5));
-  to.session_ttl = std::chrono::seconds(30);
-  for (const std::string& typed : options.endpoints) {
-    const std::string endpoint(trimmed(typed));
-    std::error_code missing;
-    if (endpoint.find(':') == std::string::npos &&
-        std::filesystem::is_regular_file(endpoint, missing)) {
-      return Error{ErrorCode::configuration,
-                   fmt::format("--endpoint: {} is a file, not HOST:PORT; use -f {}", endpoint,
-                               shell_word(endpoint))};
-    }
-    to.endpoints.push_back(endpoint.find("://") == std::string::npos ? "tcp://" + endpoint
-                                                                     : endpoint);
-    find_server_key(to, to.endpoints.back());
-  }
-  return to;
 }
 
 }  // namespace
@@ -241,22 +155,18 @@ std::vector<client::Outcome> Connection::ask(std::string_view action,
   return outcomes;
 }
 
-Result<client::Options> client_options(const CommonOptions& options) {
-  Connection unused;
-  return prepare_connection(options, unused);
-}
-
 Result<Connection> connect(const CommonOptions& options) {
-  Connection connection;
-  auto to = prepare_connection(options, connection);
-  if (!to) return to.error();
-  auto client = client::Client::connect(std::move(*to));
+  auto cluster = find_cluster(options);
+  if (!cluster) return cluster.error();
+  auto client = client::Client::connect(std::move(cluster->options));
   if (!client && client.error().code == ErrorCode::bad_request) {
     return Error{ErrorCode::configuration, client.error().message};
   }
   if (!client) return client.error();
-  connection.client = std::move(*client);
-  return connection;
+  const Duration status_timeout =
+      options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(1);
+  return Connection{std::move(cluster->configuration), std::move(*client), status_timeout,
+                    cluster->data_dir};
 }
 
 std::string no_answer_reason(const Error& error) {

@@ -12,8 +12,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/terminal/json.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 #include "client/proofs/verifier.hpp"
 #include "client/transport/client.hpp"
 #include "config/configuration.hpp"
@@ -52,11 +51,8 @@ struct Connection {
                                                  std::optional<Duration> timeout = std::nullopt);
 };
 
-// --endpoint wins over -f, -f over ./cluster.yaml. Errors: configuration, io.
+// Errors: configuration, io.
 [[nodiscard]] Result<Connection> connect(const CommonOptions& options);
-
-// What connect() gives its client. Errors: configuration, io.
-[[nodiscard]] Result<client::Options> client_options(const CommonOptions& options);
 
 // Why a node did not answer: "cannot connect", "does not answer", or its own words.
 [[nodiscard]] std::string no_answer_reason(const Error& error);

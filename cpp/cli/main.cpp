@@ -1,7 +1,7 @@
 #include <csignal>
 
 #include "cli/application.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 
 int main(int argc, char** argv) {
   // A reader that went away (`paxledger scan | head`) ends the output, with an error and no signal.

@@ -10,6 +10,5 @@ paxledger_module(etcd_server FOLDERS server DEPS base net LIBS paxledger::etcd_a
                  PRIVATE_LIBS paxledger::http2 paxledger::http1 OpenSSL::SSL)
 paxledger_module(etcd_service FOLDERS service DEPS base kv client ledger
                  LIBS paxledger::etcd_server PRIVATE_LIBS paxledger::json)
-# It finds its cluster as the command line does, whose library needs the launcher.
-paxledger_program(paxledger-etcd FOLDER ../cli/launcher DEPS cli config net
+paxledger_program(paxledger-etcd DEPS terminal config net
                   LIBS paxledger::etcd_service paxledger::json paxledger::cli11)

@@ -11,14 +11,14 @@
 #include <filesystem>
 #include <thread>
 
-#include "cli/commands.hpp"
-#include "cli/connection.hpp"
-#include "cli/terminal/streams.hpp"
 #include "config/argument_checks.hpp"
 #include "etcd/server/server.hpp"
 #include "etcd/service/front.hpp"
 #include "net/input_file.hpp"
 #include "net/sockets/curve.hpp"
+#include "terminal/cluster_options.hpp"
+#include "terminal/options.hpp"
+#include "terminal/streams.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -28,7 +28,7 @@ constexpr Duration kRequestTime = std::chrono::seconds(7);  // as etcd's
 constexpr Duration kDrainTime = std::chrono::seconds(3);
 
 struct Flags {
-  cli::CommonOptions common;
+  terminal::CommonOptions common;
   std::string listen = "127.0.0.1:2379";
   std::vector<std::string> advertised;
   TlsOptions tls;
@@ -38,7 +38,7 @@ struct Flags {
 };
 
 void add_flags(CLI::App& app, Flags& flags) {
-  cli::add_connection_options(app, flags.common);
+  terminal::add_connection_options(app, flags.common);
   app.add_option("--listen", flags.listen,
                  "Address for clients of etcd; off loopback it needs TLS and client certificates")
       ->type_name("HOST:PORT")
@@ -47,15 +47,15 @@ void add_flags(CLI::App& app, Flags& flags) {
                  "The URLs of all fronts, for the member list; by default its own")
       ->type_name("URL,…")
       ->delimiter(',');
-  cli::add_path(app, "--cert-file", flags.tls.cert_file, "Certificate of the front");
-  cli::add_path(app, "--key-file", flags.tls.key_file, "Its private key");
-  cli::add_path(app, "--trusted-ca-file", flags.tls.trusted_ca_file,
-                "Authorities that sign the certificates of clients");
+  terminal::add_path(app, "--cert-file", flags.tls.cert_file, "Certificate of the front");
+  terminal::add_path(app, "--key-file", flags.tls.key_file, "Its private key");
+  terminal::add_path(app, "--trusted-ca-file", flags.tls.trusted_ca_file,
+                     "Authorities that sign the certificates of clients");
   app.add_flag("--client-cert-auth", flags.tls.client_cert_auth,
                "Demand a certificate of each client");
-  cli::add_path(app, "--client-crl-file", flags.tls.client_crl_file,
-                "Revoked certificates of clients");
-  cli::add_duration(
+  terminal::add_path(app, "--client-crl-file", flags.tls.client_crl_file,
+                     "Revoked certificates of clients");
+  terminal::add_duration(
       app, "--watch-progress-notify-interval", flags.progress_interval,
       "How often a quiet watch hears of the revision, if it asks for that; default 10min");
   app.add_flag("--describe-api", flags.describes)->group("");
@@ -90,16 +90,17 @@ Result<FrontOptions> front_options(const Flags& flags, const net::Address& addre
                       flags.advertised, flags.progress_interval, log_line};
 }
 
-bool has_piped_file(const cli::CommonOptions& common) {
+bool has_piped_file(const terminal::CommonOptions& common) {
   std::error_code missing;
   return common.file == net::kStandardInput || std::filesystem::is_other(common.file, missing);
 }
 
 // A file says which cluster is meant. Without one that can be read again, the nodes do.
-bool is_replaced(const cli::CommonOptions& common, const client::Options& used) {
+bool is_replaced(const terminal::CommonOptions& common, const client::Options& used) {
   if (common.file.empty() ? common.endpoints.empty() : !has_piped_file(common)) {
-    const auto named = cli::client_options(common);
-    return named && (named->cluster != used.cluster || named->secret_key != used.secret_key);
+    const auto named = terminal::find_cluster(common);
+    return named &&
+           (named->options.cluster != used.cluster || named->options.secret_key != used.secret_key);
   }
   if (!used.cluster) return false;  // the backend finds that out
   client::Options any = used;
@@ -127,21 +128,22 @@ int block_end_signals() {
   const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
   if (!has_piped_file(flags.common)) ::execv(program.c_str(), arguments);
   log_line("cannot read its configuration or its program again; start the front anew");
-  std::_Exit(static_cast<int>(cli::ExitCode::other));
+  std::_Exit(static_cast<int>(terminal::ExitCode::other));
 }
 
 // Returns only an error.
 Error run_front(const Flags& flags, char** arguments) {
   const auto address = net::parse_address(flags.listen, kEtcdPort);
   if (!address) return bad_flag("--listen", address.error().message);
-  auto cluster = cli::client_options(flags.common);
-  if (!cluster) return cluster.error();
-  if (flags.common.timeout == Duration::zero()) cluster->deadline = kRequestTime;
+  auto named = terminal::find_cluster(flags.common);
+  if (!named) return named.error();
+  client::Options& cluster = named->options;
+  if (flags.common.timeout == Duration::zero()) cluster.deadline = kRequestTime;
   // The server limits the calls, and is fair about it.
   const ServerLimits limits;
-  cluster->outstanding_max = 2 * (limits.calls + 2 * limits.lasting_calls +
-                                  3 * limits.connections * limits.reserved_calls);
-  auto options = front_options(flags, *address, *cluster);
+  cluster.outstanding_max = 2 * (limits.calls + 2 * limits.lasting_calls +
+                                 3 * limits.connections * limits.reserved_calls);
+  auto options = front_options(flags, *address, cluster);
   if (!options) return options.error();
 
   const int signals = block_end_signals();
@@ -157,7 +159,7 @@ Error run_front(const Flags& flags, char** arguments) {
     log_line("the cluster or the user was replaced; restarting");
     loop.post(stop);
   };
-  const auto client = client::Client::connect(*cluster);
+  const auto client = client::Client::connect(cluster);
   if (!client) return client.error();
   Front front(loop, **client, *options);
   const auto server =
@@ -187,7 +189,7 @@ Error run_front(const Flags& flags, char** arguments) {
 
 int main(int argc, char** argv) {
   using namespace paxledger;
-  cli::occupy_standard_descriptors();
+  terminal::occupy_standard_descriptors();
   CLI::App app("Serve etcd's API, for programs that were written for etcd", "paxledger etcd");
   etcd::Flags flags;
   etcd::add_flags(app, flags);
@@ -195,12 +197,12 @@ int main(int argc, char** argv) {
   try {
     app.parse(config::parser_input({argv + 1, argv + argc}, {}));
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : static_cast<int>(cli::ExitCode::usage);
+    return app.exit(error) == 0 ? 0 : static_cast<int>(terminal::ExitCode::usage);
   }
   if (flags.describes) return std::fputs(etcd::describe_api().c_str(), stdout) < 0 ? 1 : 0;
   if (flags.parent != 0) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != flags.parent) return 0;  // it has ended already
   }
-  return static_cast<int>(cli::report(flags.common, etcd::run_front(flags, argv)));
+  return static_cast<int>(terminal::report(flags.common, etcd::run_front(flags, argv)));
 }

@@ -17,9 +17,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/block_view.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 

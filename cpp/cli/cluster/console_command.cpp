@@ -12,9 +12,9 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/end_signals.hpp"
 #include "console/console.hpp"
 #include "console/web_server.hpp"
+#include "terminal/end_signals.hpp"
 
 namespace paxledger::cli {
 namespace {

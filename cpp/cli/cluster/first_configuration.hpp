@@ -4,7 +4,7 @@
 #include <cstddef>
 
 #include "base/result.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 #include "config/configuration.hpp"
 
 namespace paxledger::cli {

@@ -7,8 +7,7 @@
 #include <chrono>
 #include <iostream>
 
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
+#include "cli/terminal.hpp"
 #include "control/health.hpp"
 #include "control/start_plan.hpp"
 

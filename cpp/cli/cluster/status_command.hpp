@@ -5,7 +5,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 
 namespace paxledger::cli {
 

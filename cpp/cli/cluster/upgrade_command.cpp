@@ -7,8 +7,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "compat/upgrade.hpp"
 
 namespace paxledger::cli {

@@ -8,9 +8,7 @@
 
 #include "cli/cluster/status_command.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/listing.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/scan.hpp"
 
 namespace paxledger::cli {

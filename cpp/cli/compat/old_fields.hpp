@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 
 namespace paxledger::cli {
 

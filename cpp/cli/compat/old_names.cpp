@@ -10,7 +10,7 @@
 
 #include "cli/compat/old_commands.hpp"
 #include "cli/compat/old_fields.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "config/quantities.hpp"
 
 namespace paxledger::cli {

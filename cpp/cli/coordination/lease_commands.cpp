@@ -2,8 +2,7 @@
 #include <fmt/format.h>
 
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/listing.hpp"
+#include "cli/terminal.hpp"
 #include "config/quantities.hpp"
 
 namespace paxledger::cli {

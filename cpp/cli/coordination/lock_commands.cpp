@@ -8,7 +8,7 @@
 #include "cli/coordination/supervisor.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/escape.hpp"
+#include "cli/terminal.hpp"
 #include "client/coordination/overview.hpp"
 #include "recipes/lock.hpp"
 

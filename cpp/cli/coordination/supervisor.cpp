@@ -16,7 +16,7 @@
 #include <ctime>
 #include <iostream>
 
-#include "cli/terminal/escape.hpp"
+#include "cli/terminal.hpp"
 #include "kv/commands/layout.hpp"
 
 namespace paxledger::cli {

@@ -5,8 +5,7 @@
 
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
+#include "cli/terminal.hpp"
 #include "client/coordination/overview.hpp"
 #include "config/quantities.hpp"
 #include "recipes/group.hpp"

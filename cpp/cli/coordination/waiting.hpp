@@ -4,10 +4,10 @@
 #include <future>
 #include <memory>
 
-#include "cli/terminal/end_signals.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 #include "client/coordination/hold.hpp"
 #include "client/coordination/watch.hpp"
+#include "terminal/end_signals.hpp"
 
 namespace paxledger::cli {
 

@@ -5,7 +5,7 @@
 
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/escape.hpp"
+#include "cli/terminal.hpp"
 
 namespace paxledger::cli {
 namespace {

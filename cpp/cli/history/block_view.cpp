@@ -6,8 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
+#include "cli/terminal.hpp"
 #include "kv/commands/command.hpp"
 
 namespace paxledger::cli {

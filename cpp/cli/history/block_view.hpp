@@ -6,9 +6,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/json.hpp"
-#include "cli/terminal/listing.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
 #include "config/configuration.hpp"
 #include "ledger/block.hpp"

@@ -7,8 +7,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/listing.hpp"
+#include "cli/terminal.hpp"
 
 namespace paxledger::cli {
 namespace {

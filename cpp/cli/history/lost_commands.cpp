@@ -11,7 +11,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/block_view.hpp"
-#include "cli/terminal/escape.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/recovery/lost_blocks.hpp"

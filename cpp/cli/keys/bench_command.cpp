@@ -11,7 +11,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/keys/load.hpp"
-#include "cli/terminal/format.hpp"
+#include "cli/terminal.hpp"
 #include "control/voters.hpp"
 
 namespace paxledger::cli {

@@ -9,8 +9,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/keys/import_filter.hpp"
-#include "cli/terminal/progress.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/put_batch.hpp"
 
 namespace paxledger::cli {

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
 #include "recipes/group.hpp"
 #include "recipes/lock.hpp"

@@ -6,9 +6,7 @@
 #include <utility>
 
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/guarded_write.hpp"
 #include "client/keys/reads.hpp"
 #include "kv/transactions/transaction_results.hpp"

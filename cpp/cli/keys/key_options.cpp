@@ -5,9 +5,7 @@
 #include <iostream>
 #include <utility>
 
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::cli {

@@ -8,7 +8,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 
 namespace paxledger::cli {
 

@@ -3,8 +3,7 @@
 #include <utility>
 
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/listing.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 

@@ -7,7 +7,7 @@
 #include "base/text.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/keys/transaction_json.hpp"
-#include "cli/terminal/escape.hpp"
+#include "cli/terminal.hpp"
 #include "client/keys/guarded_write.hpp"
 
 namespace paxledger::cli {

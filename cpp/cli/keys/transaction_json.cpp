@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cli/keys/key_options.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::cli {

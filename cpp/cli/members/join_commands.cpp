@@ -17,7 +17,7 @@
 #include "cli/members/nodes.hpp"
 #include "cli/members/own_address.hpp"
 #include "cli/members/ports.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "config/replace_file.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"

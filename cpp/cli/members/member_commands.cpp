@@ -14,7 +14,7 @@
 #include "cli/connection.hpp"
 #include "cli/members/move_command.hpp"
 #include "cli/members/nodes.hpp"
-#include "cli/terminal/format.hpp"
+#include "cli/terminal.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "control/voters.hpp"
 #include "members/node_list.hpp"

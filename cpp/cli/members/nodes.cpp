@@ -7,8 +7,7 @@
 #include <utility>
 
 #include "base/text.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 #include "kv/user.hpp"
 #include "members/node_list.hpp"
 #include "net/sockets/curve.hpp"

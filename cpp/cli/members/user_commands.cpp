@@ -13,10 +13,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/terminal/escape.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/progress.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "kv/user.hpp"
 #include "net/key_file.hpp"
 #include "net/sockets/curve.hpp"

@@ -11,8 +11,7 @@
 
 #include "base/byte_reader.hpp"
 #include "cli/history/file_kind.hpp"
-#include "cli/terminal/progress.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"

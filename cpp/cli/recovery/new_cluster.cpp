@@ -12,7 +12,7 @@
 #include "base/text.hpp"
 #include "cli/connection.hpp"
 #include "cli/recovery/folder_change.hpp"
-#include "cli/terminal/progress.hpp"
+#include "cli/terminal.hpp"
 #include "net/input_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 
@@ -58,10 +58,6 @@ class WritePipeline {
   std::deque<Write> writes_;
   std::size_t bytes_ = 0;
 };
-
-std::string incomplete_file(const config::Configuration& configuration) {
-  return configuration.file.string() + config::Configuration::kIncompleteSuffix;
-}
 
 // The text of cluster.yaml with another name.
 Result<std::string> renamed(const std::filesystem::path& file, const std::string& name) {
@@ -204,17 +200,6 @@ std::filesystem::path old_trust_file(const config::Configuration& old) {
   return file;
 }
 
-std::string how_to_start_over(const config::Configuration& old) {
-  // After an interruption, a folder node-N may still be the old one.
-  return fmt::format(
-      "To start over, delete {}, and those folders {}/node-N whose file `identity` names another "
-      "cluster than {}{}",
-      incomplete_file(old), old.data_dir.string(), old.cluster,
-      std::filesystem::exists(old_data_folder(old))
-          ? fmt::format(", and move the content of {} back", old_data_folder(old).string())
-          : "");
-}
-
 }  // namespace
 
 Result<std::string> found_cluster(const config::Configuration& old, const EarlierData& data) {
@@ -268,19 +253,6 @@ Result<void> check_can_found(const config::Configuration& configuration, const E
                  archive.string() + " has blocks of the old cluster; move the folder away"};
   }
   return {};
-}
-
-Result<void> check_complete(const config::Configuration& configuration) {
-  std::error_code ignored;
-  if (!std::filesystem::exists(incomplete_file(configuration), ignored)) return {};
-  return Error{ErrorCode::configuration,
-               "the cluster is INCOMPLETE: `paxledger restore` or `recover` still runs, or was "
-               "interrupted. " +
-                   how_to_start_over(configuration)};
-}
-
-std::filesystem::path old_data_folder(const config::Configuration& old) {
-  return old.data_dir / ("old-" + old.cluster);
 }
 
 void mention_leased_keys(std::uint64_t count, Json& json, std::string& text) {

@@ -13,8 +13,9 @@
 #include <string_view>
 
 #include "base/result.hpp"
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 #include "config/configuration.hpp"
+#include "config/restore_files.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/leases/leases.hpp"
 
@@ -46,12 +47,6 @@ inline constexpr const char* kLowerRevisionsHelp =
 // would mix two histories in a folder, or cannot go on with higher revisions.
 [[nodiscard]] Result<void> check_can_found(const config::Configuration& configuration,
                                            const EarlierData& data);
-
-// Errors: configuration, with what to do, if found_cluster() has begun and not ended.
-[[nodiscard]] Result<void> check_complete(const config::Configuration& configuration);
-
-// Where `recover` keeps the data that it replaces.
-[[nodiscard]] std::filesystem::path old_data_folder(const config::Configuration& old);
 
 // A key with a time to live gets all of it again. Other leases end with their cluster: nobody
 // could renew them.

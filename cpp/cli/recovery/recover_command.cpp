@@ -15,7 +15,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/recovery/new_cluster.hpp"
-#include "cli/terminal/escape.hpp"
+#include "cli/terminal.hpp"
 #include "config/credentials.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "kv/state_keys.hpp"

@@ -8,8 +8,7 @@
 
 #include "base/time.hpp"
 #include "cli/commands.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 #include "sim/explore/explorer.hpp"
 
 namespace paxledger::cli {

@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/terminal/json.hpp"
+#include "cli/terminal.hpp"
 #include "sim/plan/plan_json.hpp"
 
 namespace paxledger::cli {

@@ -22,14 +22,13 @@
 #include "cli/commands.hpp"
 #include "cli/simulator/played_world.hpp"
 #include "cli/simulator/seed_workers.hpp"
-#include "cli/terminal/end_signals.hpp"
-#include "cli/terminal/json.hpp"
-#include "cli/terminal/streams.hpp"
+#include "cli/terminal.hpp"
 #include "compat/sim_case.hpp"
 #include "console/web_server.hpp"
 #include "sim/plan/minimize.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/plan/run.hpp"
+#include "terminal/end_signals.hpp"
 
 namespace paxledger::cli {
 namespace {

@@ -18,8 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/terminal/json.hpp"
-#include "cli/terminal/report.hpp"
+#include "cli/terminal.hpp"
 #include "unit/client/fake_node.hpp"
 
 namespace paxledger::cli {

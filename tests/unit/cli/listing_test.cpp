@@ -1,4 +1,4 @@
-#include "cli/terminal/listing.hpp"
+#include "cli/terminal.hpp"
 
 #include <gtest/gtest.h>
 

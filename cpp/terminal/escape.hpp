@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 [[nodiscard]] std::string escape(std::string_view bytes);
 
@@ -26,4 +26,4 @@ namespace paxledger::cli {
 // How many columns of a terminal escaped text takes.
 [[nodiscard]] std::size_t width(std::string_view text);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -11,7 +11,7 @@
 #include "base/text.hpp"
 #include "net/input_file.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 // What the options of commands make of `-`.
 using net::kStandardInput;
@@ -78,4 +78,4 @@ class TextBuffer : public std::streambuf {
 // this process would take the number, and be read as input or overwritten by output.
 void occupy_standard_descriptors();
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

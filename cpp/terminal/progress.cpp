@@ -1,4 +1,4 @@
-#include "cli/terminal/progress.hpp"
+#include "terminal/progress.hpp"
 
 #include <fmt/format.h>
 #include <sys/ioctl.h>
@@ -12,9 +12,9 @@
 #include <thread>
 #include <utility>
 
-#include "cli/terminal/escape.hpp"
+#include "terminal/escape.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 namespace {
 
 constexpr std::string_view kEraseLine = "\r\033[K";
@@ -94,4 +94,4 @@ void say(std::string_view message) {
   progress_line().say(escape_message(message) + "\n");
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -1,11 +1,11 @@
-#include "cli/terminal/listing.hpp"
+#include "terminal/listing.hpp"
 
 #include <iostream>
 #include <utility>
 
 #include "client/transport/files.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 namespace {
 
 // Without the braces.
@@ -96,4 +96,4 @@ void Listing::write() {
   has_written_ = true;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

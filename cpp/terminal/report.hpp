@@ -9,7 +9,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 // The options of every command.
 struct CommonOptions {
@@ -52,4 +52,4 @@ ExitCode report(const CommonOptions& options, const Error& error, bool outcome_u
 ExitCode print(const CommonOptions& options, const nlohmann::ordered_json& json,
                const std::string& text);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

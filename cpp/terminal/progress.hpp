@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 [[nodiscard]] bool is_progress_shown();
 
@@ -20,4 +20,4 @@ void end_progress();
 // Prints a line that stays, also in a log. Escapes what a terminal would interpret.
 void say(std::string_view message);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -1,4 +1,4 @@
-#include "cli/terminal/format.hpp"
+#include "terminal/format.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -8,9 +8,9 @@
 #include <chrono>
 #include <ctime>
 
-#include "cli/terminal/escape.hpp"
+#include "terminal/escape.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 std::string format_table(const Rows& rows) {
   std::vector<std::size_t> widths;
@@ -117,4 +117,4 @@ std::optional<std::uint64_t> parse_time(const std::string& text) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(time.count(), 0));
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -8,7 +8,7 @@
 #include <initializer_list>
 #include <utility>
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 class EndSignals {
  public:
@@ -51,4 +51,4 @@ class EndSignals {
   sigset_t signals_{};
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -8,12 +8,12 @@
 #include <string_view>
 #include <vector>
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 inline constexpr std::size_t kHashDigits = 12;  // of a block's hash in a table
 
 // Aligned columns. The first row has the titles; every row has as many cells. Precondition: cells
-// are safe to print (cli/terminal/escape.hpp). A cell of more than 80 columns widens only its own
+// are safe to print (terminal/escape.hpp). A cell of more than 80 columns widens only its own
 // row.
 using Rows = std::vector<std::vector<std::string>>;
 [[nodiscard]] std::string format_table(const Rows& rows);
@@ -32,4 +32,4 @@ using Rows = std::vector<std::vector<std::string>>;
 // changes that `history` shows with it.
 [[nodiscard]] std::optional<std::uint64_t> parse_time(const std::string& text);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

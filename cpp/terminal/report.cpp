@@ -1,13 +1,13 @@
-#include "cli/terminal/report.hpp"
+#include "terminal/report.hpp"
 
 #include <fmt/format.h>
 
 #include <iostream>
 
-#include "cli/terminal/json.hpp"
-#include "cli/terminal/progress.hpp"
+#include "terminal/json.hpp"
+#include "terminal/progress.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 ExitCode exit_code_of(ErrorCode code) {
   switch (code) {
@@ -77,4 +77,4 @@ ExitCode print(const CommonOptions& options, const Json& json, const std::string
   return ExitCode::ok;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

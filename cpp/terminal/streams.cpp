@@ -1,4 +1,4 @@
-#include "cli/terminal/streams.hpp"
+#include "terminal/streams.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -10,11 +10,11 @@
 #include <iostream>
 #include <system_error>
 
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/progress.hpp"
 #include "net/key_file.hpp"
+#include "terminal/format.hpp"
+#include "terminal/progress.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 bool is_standard_output(const std::string& file) {
   struct stat named {};
@@ -104,4 +104,4 @@ void occupy_standard_descriptors() {
   }
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -10,7 +10,7 @@
 #include <type_traits>
 #include "base/result.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 using Json = nlohmann::ordered_json;
 
@@ -40,4 +40,4 @@ template <class Value>
   }
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "cli/terminal/format.hpp"
-#include "cli/terminal/json.hpp"
-#include "cli/terminal/report.hpp"
+#include "terminal/format.hpp"
+#include "terminal/json.hpp"
+#include "terminal/report.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 // Holds about a mebibyte back. So a short table has the widths of all its rows, and an early error
 // is all that is printed. The methods for the form that --output does not name do nothing.
@@ -58,4 +58,4 @@ class Listing {
   bool has_written_ = false;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -1,4 +1,4 @@
-#include "cli/terminal/escape.hpp"
+#include "terminal/escape.hpp"
 
 #include <fmt/format.h>
 #include <locale.h>
@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "base/utf8.hpp"
-#include "cli/terminal/format.hpp"
+#include "terminal/format.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 namespace {
 
 constexpr auto kUnlimited = std::numeric_limits<std::size_t>::max();
@@ -130,4 +130,4 @@ std::size_t width(std::string_view text) {
   return width;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

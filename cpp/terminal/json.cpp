@@ -1,10 +1,10 @@
-#include "cli/terminal/json.hpp"
+#include "terminal/json.hpp"
 
 #include <openssl/evp.h>
 
 #include "base/utf8.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::terminal {
 
 void set_bytes(Json& json, const std::string& name, std::string_view bytes) {
   if (utf8_length(bytes) == bytes.size()) {
@@ -56,4 +56,4 @@ Json parse(std::string_view text) {
   return Json::parse(text, nullptr, false);
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::terminal

@@ -1,0 +1,35 @@
+#include "config/restore_files.hpp"
+
+#include <fmt/format.h>
+
+namespace paxledger::config {
+
+std::string incomplete_file(const Configuration& configuration) {
+  return configuration.file.string() + Configuration::kIncompleteSuffix;
+}
+
+std::filesystem::path old_data_folder(const Configuration& old) {
+  return old.data_dir / ("old-" + old.cluster);
+}
+
+std::string how_to_start_over(const Configuration& old) {
+  // After an interruption, a folder node-N may still be the old one.
+  return fmt::format(
+      "To start over, delete {}, and those folders {}/node-N whose file `identity` names another "
+      "cluster than {}{}",
+      incomplete_file(old), old.data_dir.string(), old.cluster,
+      std::filesystem::exists(old_data_folder(old))
+          ? fmt::format(", and move the content of {} back", old_data_folder(old).string())
+          : "");
+}
+
+Result<void> check_complete(const Configuration& configuration) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(incomplete_file(configuration), ignored)) return {};
+  return Error{ErrorCode::configuration,
+               "the cluster is INCOMPLETE: `paxledger restore` or `recover` still runs, or was "
+               "interrupted. " +
+                   how_to_start_over(configuration)};
+}
+
+}  // namespace paxledger::config
