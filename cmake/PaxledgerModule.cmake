@@ -22,15 +22,18 @@ function(paxledger_library name)
   add_library(paxledger::${name} ALIAS paxledger_${name})
 endfunction()
 
-# paxledger_module(NAME [FOLDERS subfolder…] [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
+# paxledger_module(NAME [PART] [FOLDERS subfolder…] [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
 #
 # One folder = one module = one static library `paxledger_NAME` with the alias `paxledger::NAME`,
 # made of every .cpp file of the folder and FOLDERS but main.cpp. DEPS are the modules that it may include
-# (scripts/check_includes.py checks them against its table).
+# (scripts/check_includes.py checks them against its table). A PART has only the files of FOLDERS.
 function(paxledger_module name)
-  cmake_parse_arguments(ARG "" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "PART" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
   list(TRANSFORM ARG_FOLDERS APPEND /*.cpp)
-  file(GLOB sources CONFIGURE_DEPENDS *.cpp ${ARG_FOLDERS})
+  if(NOT ARG_PART)
+    list(APPEND ARG_FOLDERS *.cpp)
+  endif()
+  file(GLOB sources CONFIGURE_DEPENDS ${ARG_FOLDERS})
   list(FILTER sources EXCLUDE REGEX "/main\\.cpp$")
   if(NOT sources)
     set(sources ${stand_in})

@@ -13,85 +13,43 @@ import re
 import sys
 from pathlib import Path
 
-# Which module may include which, from low to high. An entry with a slash allows one header instead
-# of the whole module (docs/decisions/0002). docs/internals/architecture.md describes the modules.
-MAY_INCLUDE: dict[str, frozenset[str]] = {
-    "base": frozenset(),
-    "ledger": frozenset({"base"}),
-    "paxos": frozenset({"base"}),
-    "kv": frozenset({"base", "ledger"}),
-    "recipes": frozenset({"base", "kv"}),
-    "engine": frozenset({"base", "ledger", "paxos", "kv", "recipes/recipe.hpp"}),
-    "wire": frozenset({"base", "paxos", "kv", "ledger"}),
-    "storage": frozenset({"base", "ledger", "wire", "paxos/records.hpp"}),
-    "history": frozenset({"base", "ledger", "kv", "storage"}),
-    "net": frozenset({"base", "wire", "paxos/messages.hpp"}),
-    "client": frozenset({"base", "wire", "ledger", "net", "kv", "recipes"}),
-    "config": frozenset({"base", "ledger", "net", "kv/user.hpp"}),
-    "members": frozenset({"base", "kv", "client", "config"}),
-    "terminal": frozenset({"base", "net", "client", "config", "members"}),
-    "node": frozenset(
-        {"base", "ledger", "paxos", "kv", "engine", "wire", "storage", "history", "net", "config"}
-        | {"members", "compat/old_node.hpp"}
-    ),
-    "control": frozenset(
-        {
-            "base",
-            "client",
-            "net/addresses/address.hpp",
-            "config",
-            "members",
-            "storage/directory.hpp",
-            "storage/disk/posix_disk.hpp",
-            "wire/peer/peer_messages.hpp",
-        }
-    ),
-    "paxledger": frozenset({"base", "kv", "client", "ledger", "members", "config"}),
-    "console": frozenset(
-        {
-            "base",
-            "client",
-            "control",
-            "ledger",
-            "kv",
-            "recipes",
-            "net/addresses/address.hpp",
-            "config",
-            "members",
-        }
-    ),
-    "sim": frozenset({"base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage"}),
-    "compat": frozenset(
-        {"base", "ledger", "kv", "engine", "wire", "storage", "net/clients/translator.hpp"}
-    ),
-    "etcd": frozenset({"base", "net", "kv", "ledger", "client", "config", "terminal"}),
-    "cli": frozenset(
-        {
-            "base",
-            "client",
-            "compat",
-            "console",
-            "control",
-            "sim",
-            "terminal",
-            "ledger",
-            "engine/state/applied_state.hpp",
-            "engine/checkpoints/snapshot.hpp",
-            "kv",
-            "recipes",
-            "net/addresses/address.hpp",
-            "net/sockets/curve.hpp",
-            "net/input_file.hpp",
-            "net/key_file.hpp",
-            "config",
-            "members",
-            "storage/recovery/lost_blocks.hpp",
-            "storage/disk/posix_disk.hpp",
-            "storage/recovery/recovery.hpp",
-            "storage/recovery/verify.hpp",
-        }
-    ),
+# Which folder may include what, from low to high: a module, a subfolder or one header
+# (docs/decisions/0002). A subfolder without a row follows that of its module.
+# docs/internals/architecture.md describes the modules.
+NET = "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp"
+PACK = "base wire/pack.hpp wire/unpack.hpp"
+CLIENT = f"{PACK} {NET} wire/client ledger kv"
+ROWS = {
+    "base": "",
+    "ledger": "base",
+    "paxos": "base",
+    "kv": "base ledger",
+    "recipes": "base kv",
+    "engine": "base ledger paxos kv recipes/recipe.hpp",
+    "wire": "base paxos kv ledger",
+    "wire/client": f"{PACK} kv ledger",
+    "storage": "base ledger wire/log paxos/records.hpp",
+    "history": "base ledger kv storage",
+    "net": "base wire paxos/messages.hpp",
+    "net/sockets": f"{PACK} {NET}",
+    "config": f"base ledger {NET} kv/user.hpp",
+    "client": f"{CLIENT} recipes",
+    "members": "base kv client config",
+    "terminal": f"base {NET} client config members",
+    "node": "base ledger paxos kv engine wire storage history net config members "
+    "compat/old_node.hpp",
+    "control": "base client net/addresses config members storage/directory.hpp "
+    "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
+    "paxledger": "base kv client ledger config members",
+    "console": "base client control ledger kv recipes net/addresses config members",
+    "sim": "base ledger paxos kv recipes engine wire storage",
+    "compat": "base ledger kv engine wire storage net/clients/translator.hpp",
+    "etcd": f"base {NET} kv ledger client config terminal",
+    "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
+    "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
+    "storage/disk/posix_disk.hpp",
 }
+MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
 # The module `compat`, and a subfolder of that name in another module, serve old releases.
 # Outside of them, only these files call them, each through one header.
@@ -123,11 +81,9 @@ MODULE_CALL = re.compile(r"paxledger_(module|program)\s*\(([^)]*)\)")
 KEYWORDS = frozenset({"FOLDER", "FOLDERS", "DEPS", "LIBS", "PRIVATE_LIBS"})
 
 
-def is_allowed(module: str, header: str) -> bool:
-    """Whether a file of `module` may include "header", a path like "wire/codec.hpp"."""
-    owner = header.split("/")[0]
-    allowed = MAY_INCLUDE[module]
-    return owner == module or owner in allowed or header in allowed
+def is_allowed(folder: str, header: str) -> bool:
+    """Whether a file of the row `folder` may include "header", a path like "wire/pack.hpp"."""
+    return any(Path(header).is_relative_to(each) for each in {folder, *MAY_INCLUDE[folder]})
 
 
 def is_compat(file: str) -> bool:
@@ -139,6 +95,7 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
     """The faults of one source file; adds the modules that it includes to `edges`."""
     module = path.relative_to(cpp).parts[0]
     source = str(path.relative_to(cpp))
+    folder = max((row for row in MAY_INCLUDE if source.startswith(f"{row}/")), key=len)
     faults = []
     text = path.read_text(encoding="utf-8")
     for match in INCLUDE.finditer(text):
@@ -154,9 +111,9 @@ def check_source(cpp: Path, path: Path, edges: dict[str, set[str]]) -> list[str]
         owner = header.split("/")[0]
         if owner != module:
             edges.setdefault(module, set()).add(owner)
-        if not is_allowed(module, header):
-            rows = ", ".join(sorted(MAY_INCLUDE[module])) or "nothing"
-            faults.append(f'{where}: {module} may not include "{header}" (allowed: {rows})')
+        if not is_allowed(folder, header):
+            rows = ", ".join(sorted(MAY_INCLUDE[folder])) or "nothing"
+            faults.append(f'{where}: {folder} may not include "{header}" (allowed: {rows})')
         elif is_compat(header) and not is_compat(source) and COMPAT_HOOKS.get(source) != header:
             faults.append(f'{where}: only the files of COMPAT_HOOKS may include "{header}"')
     return faults
@@ -179,7 +136,7 @@ def check_cmake(cpp: Path, path: Path) -> list[str]:
         for word in arguments.split():
             if word in KEYWORDS:
                 keyword = word
-            elif keyword == "DEPS" and word != module and word not in linkable(module):
+            elif keyword == "DEPS" and word.split("_")[0] not in {module, *linkable(module)}:
                 where = path.relative_to(cpp.parent)
                 faults.append(f"{where}: paxledger_{kind} of {module} may not depend on {word}")
     return faults

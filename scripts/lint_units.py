@@ -103,7 +103,7 @@ def main() -> None:
     if options.changed is not None:
         entries = covering(entries, [ROOT / name for name in options.changed], ROOT)
     (folder / "compile_commands.json").write_text(json.dumps(entries, indent=1), encoding="utf-8")
-    print("(" + "|".join([r"cpp/[a-z/]+/[a-z0-9_]+\.[ch]pp", *options.names]) + ")$")
+    print("(" + "|".join([r"cpp/[a-z_/]+/[a-z0-9_]+\.[ch]pp", *options.names]) + ")$")
 
 
 if __name__ == "__main__":

@@ -1,3 +1,3 @@
 
 paxledger_module(client FOLDERS transport keys coordination proofs
-                 DEPS base kv recipes ledger wire net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)
+                 DEPS base kv recipes ledger wire_client net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)
