@@ -46,9 +46,43 @@ enum class ErrorCode : std::uint8_t {
          code == ErrorCode::shutting_down || code == ErrorCode::repairing;
 }
 
+// Which case of its code an error is. Code branches on this, never on the message.
+// Never reuse a number.
+enum class Reason : std::uint8_t {
+  none = 0,
+
+  // Of the state machine, which stores these numbers (kv/commands/refusal.hpp).
+  key_written_twice = 1,
+  too_many_keys_read = 2,
+  too_many_bytes_read = 3,
+  block_read_too_much = 4,
+  unknown_lease = 5,
+  lease_of_another_user = 6,
+  lease_of_one_key = 7,
+  too_many_keys_of_lease = 8,
+  too_many_leases = 9,
+  ranges_too_deep = 10,
+  not_a_number = 11,
+  number_out_of_range = 12,
+
+  // Of a node.
+  data_limit = 64,
+  results_lost = 65,  // the transaction has run, but what it read is no longer kept
+
+  // Of a client. These never leave a process.
+  node_too_old = 128,  // no node that could be asked knows requests of this kind
+  cannot_connect = 129,
+  lock_lost = 130,  // or a message is no longer held
+  conflict = 131,   // a transaction gave up, because others kept changing what it had read
+  out_of_descriptors = 132,
+  history_changed = 133,  // two signed checkpoints contradict each other
+  closed = 134,           // the watch, subscription or cache was closed, or its client
+};
+
 struct Error {
   ErrorCode code = ErrorCode::bad_request;
   std::string message;  // what happened, where, and what was expected; never empty in a Result
+  Reason reason = Reason::none;
 };
 
 template <class T>

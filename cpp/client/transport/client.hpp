@@ -106,10 +106,14 @@ struct Outcome {
   std::uint64_t version = 0;
   std::uint64_t count = 0;
   LeaseId lease;
+  Reason reason = Reason::none;
 
+  [[nodiscard]] static Outcome of(const Error& error) {
+    return {.code = error.code, .message = error.message, .reason = error.reason};
+  }
   [[nodiscard]] bool ok() const { return code == ErrorCode::ok; }
   [[nodiscard]] Error error() const {
-    return {code, message.empty() ? std::string(to_string(code)) : message};
+    return {code, message.empty() ? std::string(to_string(code)) : message, reason};
   }
 };
 
@@ -135,6 +139,12 @@ std::future<Value> as_future(Start start) {
   auto future = promise->get_future();
   start([promise](Value value) { promise->set_value(std::move(value)); });
   return future;
+}
+
+// The same, and waits for the value.
+template <class Value = Outcome, class Start>
+Value await(Start start) {
+  return as_future<Value>(std::move(start)).get();
 }
 
 // Invariants:

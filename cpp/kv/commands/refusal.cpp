@@ -44,8 +44,9 @@ Error Refusal::error() const {
     case Reason::ranges_too_deep:
       return {ErrorCode::too_large,
               "the transaction has too many ranges among long, similar keys; split it"};
+    default:
+      return {ErrorCode::bad_request, "the command was refused"};
   }
-  return {ErrorCode::bad_request, "the command was refused"};
 }
 
 }  // namespace paxledger::kv

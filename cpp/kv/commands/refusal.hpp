@@ -19,20 +19,6 @@ namespace paxledger::kv {
 
 // Does not own its bytes.
 struct Refusal {
-  // Never reuse a number.
-  enum class Reason : std::uint8_t {
-    key_written_twice = 1,
-    too_many_keys_read = 2,
-    too_many_bytes_read = 3,
-    block_read_too_much = 4,
-    unknown_lease = 5,
-    lease_of_another_user = 6,
-    lease_of_one_key = 7,
-    too_many_keys_of_lease = 8,
-    too_many_leases = 9,
-    ranges_too_deep = 10,
-  };
-
   Reason reason = Reason::key_written_twice;
   LeaseId lease;
   std::string_view key;

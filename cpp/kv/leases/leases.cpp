@@ -45,7 +45,7 @@ Result<void> check_ttl(std::uint64_t milliseconds) {
 }
 
 Error unknown_lease(LeaseId id) {
-  return Refusal{Refusal::Reason::unknown_lease, id}.error();
+  return Refusal{Reason::unknown_lease, id}.error();
 }
 
 std::string encode_lease_ids(std::span<const LeaseId> ids) {

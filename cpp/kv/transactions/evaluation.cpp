@@ -73,7 +73,7 @@ class Evaluation {
       if (const auto refusal = prepare_puts()) return CommandResult::of(*refusal);
     }
     if (const auto key = find_conflict(steps_)) {
-      return CommandResult::of({.reason = Refusal::Reason::key_written_twice, .key = *key});
+      return CommandResult::of({.reason = Reason::key_written_twice, .key = *key});
     }
     if (choices_.find('\0') == std::string::npos) choices_.clear();
     if (!choices_.empty() || std::ranges::any_of(steps_, &Step::has_result)) {
@@ -90,10 +90,10 @@ class Evaluation {
     work.bytes += results_.size();
     if (is_too_deep()) return refuse_depth();
     if (work.keys > kTransactionWorkMax.keys) {
-      return CommandResult::of({Refusal::Reason::too_many_keys_read});
+      return CommandResult::of({Reason::too_many_keys_read});
     }
     if (work.bytes > kTransactionWorkMax.bytes) {
-      return CommandResult::of({Refusal::Reason::too_many_bytes_read});
+      return CommandResult::of({Reason::too_many_bytes_read});
     }
     for (const Step& step : has_leases_or_numbers_ ? std::span(steps_) : std::span<Step>()) {
       if (step.ttl_ms != 0) writes_->grant(step.lease, step.ttl_ms, true);
@@ -116,7 +116,7 @@ class Evaluation {
 
   [[nodiscard]] bool is_too_deep() const { return work.levels > levels_max_; }
   [[nodiscard]] CommandResult refuse_depth() const {
-    using enum Refusal::Reason;
+    using enum Reason;
     return CommandResult::of({levels_max_ == 0 ? block_read_too_much : ranges_too_deep});
   }
   void count_levels(std::uint64_t depth, std::uint64_t keys_read = 0) {
@@ -293,7 +293,7 @@ class Evaluation {
 CommandResult evaluate(std::string_view transaction, WriteTransaction& writes) {
   ReadWork& block = writes.block_work();
   if (block.keys > kBlockWorkMax.keys || block.bytes > kBlockWorkMax.bytes) {
-    return CommandResult::of({Refusal::Reason::block_read_too_much});
+    return CommandResult::of({Reason::block_read_too_much});
   }
   Evaluation evaluation(writes.tree(), &writes, 0);
   CommandResult result = evaluation.run(transaction);

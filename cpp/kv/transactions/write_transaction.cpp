@@ -113,20 +113,20 @@ void WriteTransaction::follow_changes() {
 
 std::optional<Refusal> WriteTransaction::check_use(LeaseId id,
                                                    const std::optional<Lease>& lease) const {
-  if (!lease) return Refusal{Refusal::Reason::unknown_lease, id};
+  if (!lease) return Refusal{Reason::unknown_lease, id};
   if (lease->owner == owner_) return std::nullopt;
   // Nodes are administrators. They are the only senders that are no users.
   const auto entry = find(std::string(kUserPrefix).append(owner_));
   if (!entry || parse_user(entry->value).value_or(User()).role == Role::admin) return std::nullopt;
-  return Refusal{Refusal::Reason::lease_of_another_user, id};
+  return Refusal{Reason::lease_of_another_user, id};
 }
 
 std::optional<Refusal> WriteTransaction::check_attach(LeaseId id, std::size_t further_keys) {
   const auto lease = Leases::find(space_->tree, id);
   if (auto refusal = check_use(id, lease)) return refusal;
-  if (lease->is_of_one_key) return Refusal{Refusal::Reason::lease_of_one_key, id};
+  if (lease->is_of_one_key) return Refusal{Reason::lease_of_one_key, id};
   if (space_->leases.has_room(space_->tree, id, further_keys)) return std::nullopt;
-  return Refusal{Refusal::Reason::too_many_keys_of_lease, id};
+  return Refusal{Reason::too_many_keys_of_lease, id};
 }
 
 // Who takes the id of an ended lease makes the renewals of its former holder fail, also of others.
@@ -137,7 +137,7 @@ bool WriteTransaction::is_free(LeaseId id) const {
 
 std::optional<Refusal> WriteTransaction::check_new_leases(std::size_t count) const {
   if (space_->leases.size() + count <= kLeasesMax) return std::nullopt;
-  return Refusal{Refusal::Reason::too_many_leases};
+  return Refusal{Reason::too_many_leases};
 }
 
 void WriteTransaction::grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key, bool is_chosen) {

@@ -23,7 +23,7 @@ TEST(Refusals, KeepTheSentencesOfClusterVersion2) {
       {too_large,
        "the cluster would have more than 1000000 leases; each key with a time to live has one"}};
   for (std::size_t i = 0; i < frozen.size(); ++i) {
-    const Error error = Refusal{static_cast<Refusal::Reason>(i + 1), LeaseId(7), "k"}.error();
+    const Error error = Refusal{static_cast<Reason>(i + 1), LeaseId(7), "k"}.error();
     EXPECT_EQ(error.code, frozen[i].code);
     EXPECT_EQ(error.message, frozen[i].message);
   }
