@@ -34,6 +34,9 @@ ROWS = {
     "net/sockets": f"{PACK} {NET}",
     "config": f"base ledger {NET} kv/user.hpp",
     "client": f"{CLIENT} recipes",
+    "client/transport": CLIENT,
+    "client/proofs": f"{CLIENT} client/transport",
+    "client/keys": f"{CLIENT} client/transport client/proofs",
     "members": "base kv client config",
     "terminal": f"base {NET} client config members",
     "node": "base ledger paxos kv engine wire storage history net config members "

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/keys/spool.hpp"
 #include "client/proofs/verifier.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/spool.hpp"
 #include "paxledger/client.hpp"
 
 namespace paxledger {

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "base/result.hpp"
-#include "client/keys/spool.hpp"
+#include "client/transport/spool.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/leases/leases.hpp"
 #include "kv/tree/tree.hpp"

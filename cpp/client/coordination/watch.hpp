@@ -8,8 +8,8 @@
 #include <memory>
 #include <optional>
 
-#include "client/keys/spool.hpp"
 #include "client/transport/background.hpp"
+#include "client/transport/spool.hpp"
 
 namespace paxledger::client {
 

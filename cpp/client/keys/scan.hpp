@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
-#include "client/keys/spool.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/spool.hpp"
 #include "kv/tree/proof.hpp"
 
 namespace paxledger::client {

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "client/keys/spool.hpp"
 #include "client/proofs/trust.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/spool.hpp"
 #include "kv/tree/proof.hpp"
 #include "ledger/signed_note.hpp"
 

@@ -6,9 +6,9 @@
 #include <mutex>
 #include <vector>
 
-#include "client/coordination/renewals.hpp"
 #include "client/transport/client.hpp"
 #include "client/transport/file_thread.hpp"
+#include "client/transport/renewals.hpp"
 
 namespace paxledger::client {
 

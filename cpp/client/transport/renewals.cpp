@@ -1,4 +1,4 @@
-#include "client/coordination/renewals.hpp"
+#include "client/transport/renewals.hpp"
 
 #include <algorithm>
 

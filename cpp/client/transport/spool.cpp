@@ -1,6 +1,6 @@
 // In the file:  page := proof:str {key:str value:str revision:u64 created:u64 version:u64
 // lease:u64}*
-#include "client/keys/spool.hpp"
+#include "client/transport/spool.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
