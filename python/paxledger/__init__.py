@@ -1,8 +1,6 @@
 """Paxledger for Python."""
 
-from typing import TYPE_CHECKING as _TYPE_CHECKING
-
-from paxledger import _core, _old_names, op
+from paxledger import _core, op
 from paxledger.aio import AsyncClient
 from paxledger.base_cluster import BaseCluster
 from paxledger.chain import Block, Chain, Operation, Outcome
@@ -10,6 +8,7 @@ from paxledger.client import Client, PendingFutures
 from paxledger.cluster import Cluster
 from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.commits import Commit
+from paxledger.compat import hooks as _hooks
 from paxledger.entries import Change
 from paxledger.errors import (
     BadRequest,
@@ -115,6 +114,4 @@ __all__ = [
     "op",
 ]
 
-
-if not _TYPE_CHECKING:
-    __getattr__ = _old_names.old_names(__name__, "package.NAMES")
+_hooks.install()

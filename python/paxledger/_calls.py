@@ -11,7 +11,6 @@ from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, T
 
 from paxledger import _core
 from paxledger._connection import Connection, seconds, whole
-from paxledger._old_names import adapter
 from paxledger.codecs import Codec, find_codec, name_of
 from paxledger.errors import (
     BadRequest,
@@ -120,15 +119,12 @@ def operation(build: Callable[Concatenate[Any, P], Call[T]]) -> _Operation[P, T]
     def method(self: Caller, /, *args: P.args, **kwargs: P.kwargs) -> Any:
         if not kwargs:
             return self._run(build(self, *args, **kwargs))
-        if "deadline" in kwargs:
-            kwargs = adapter("renamed.keywords")(build.__name__, kwargs, {"deadline": "timeout"})
         call = build(self, *args, **kwargs)
         timeout: Any = kwargs.get("timeout")
         if timeout is not None:
             call.patience = timeout_of(timeout)
         return self._run(call)
 
-    vars(method)["_old_keywords"] = ("deadline",)
     result = str(build.__annotations__["return"]).removeprefix("Call[").removesuffix("]")
     method.__annotations__ = {**build.__annotations__, "return": result}
     signature = inspect.signature(build).replace(return_annotation=result)

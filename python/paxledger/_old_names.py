@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import importlib
 import importlib.util
+import inspect
 import sys
 from abc import ABCMeta
 from collections.abc import Callable
@@ -22,6 +23,15 @@ def adapter(path: str) -> Any:
     """Import and return an adapter, such as "cluster.CLUSTER"."""
     module, _, name = path.rpartition(".")
     return getattr(importlib.import_module(f"paxledger.compat.{module}"), name)
+
+
+def wrap(cls: type, name: str, *hooks: Callable[[Any], Any]) -> None:
+    """Decorate a method of a class, also an inherited one or a class method."""
+    found = inspect.getattr_static(cls, name)
+    function = getattr(found, "__func__", found)
+    for hook in hooks:
+        function = hook(function)
+    setattr(cls, name, type(found)(function) if hasattr(found, "__func__") else function)
 
 
 def old_names(module: str, table: str) -> Callable[[str], Any]:
@@ -54,6 +64,8 @@ def old_members(table: str, *special: str) -> Callable[[C], C]:
         hooks = {"_old_members": table, "__getattr__": find, **{n: forward(n) for n in special}}
         for name, hook in hooks.items():
             setattr(cls, name, hook)
+        if type(cls) is ABCMeta:
+            cls.__class__ = OldClassMembers
         return cls
 
     return decorate
@@ -76,6 +88,8 @@ def old_keywords(**successors: str | None) -> Callable[[F], F]:
     def decorate(function: F) -> F:
         @functools.wraps(function)
         def call(*args: Any, **kwargs: Any) -> Any:
+            if not kwargs:
+                return function(*args)
             if not successors.keys().isdisjoint(kwargs):
                 kwargs = adapter("renamed.keywords")(function.__qualname__, kwargs, successors)
             return function(*args, **kwargs)

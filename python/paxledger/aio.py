@@ -9,9 +9,8 @@ import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from types import TracebackType
-from typing import TYPE_CHECKING
 
-from paxledger import _core, _old_names, transactions
+from paxledger import _core, transactions
 from paxledger._calls import Call, Key, Outcome, RawOutcome, T
 from paxledger._connection import Connection
 from paxledger._turns import NO_TURN, Progress
@@ -318,7 +317,3 @@ class AsyncClient(Asynchronous, CoordinatesAsync):
     def __repr__(self) -> str:
         state = "closed" if self.closed else "open"
         return f"<paxledger.AsyncClient of {', '.join(self.endpoints)}: {state}>"
-
-
-if not TYPE_CHECKING:
-    __getattr__ = _old_names.old_names(__name__, "aio.NAMES")

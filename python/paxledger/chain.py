@@ -9,7 +9,6 @@ from datetime import datetime, timedelta, timezone
 from typing import overload
 
 from paxledger import _core, audit, display
-from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger.errors import BadRequest, CorruptionError
 
 # datetime.UTC does not exist in Python 3.10.
@@ -127,9 +126,8 @@ class Operation:
         return f"{self.kind}({', '.join(parts)}{', receipt=True' if self.receipt else ''})"
 
 
-@old_members("chain.BLOCK")
 @dataclass(frozen=True, repr=False)
-class Block(audit.Block, metaclass=OldClassMembers):
+class Block(audit.Block):
     """A block of the chain.
 
     Attributes:
@@ -155,7 +153,6 @@ class Block(audit.Block, metaclass=OldClassMembers):
     encoded_outcomes: bytes = field(default=b"", compare=False)
 
     @classmethod
-    @old_keywords(octets="encoded")
     def decode(cls, encoded: bytes) -> Block:
         """Decode a block and verify its Merkle root and proof of work.
 
@@ -226,8 +223,7 @@ class Block(audit.Block, metaclass=OldClassMembers):
         )
 
 
-@old_members("chain.CHAIN")
-class Chain(Sequence[Block], metaclass=OldClassMembers):
+class Chain(Sequence[Block]):
     """Consecutive blocks, like a list. A notebook shows it as a table.
 
     Attributes:
@@ -239,9 +235,6 @@ class Chain(Sequence[Block], metaclass=OldClassMembers):
         (1, True)
     """
 
-    _node: int | None = None  # where it was read
-
-    @old_calls("chain.with_node", "node")
     def __init__(self, blocks: Iterable[Block], *, genesis: bytes | None = None) -> None:
         """Create a chain without verifying it."""
         self._blocks = tuple(blocks)
@@ -256,9 +249,7 @@ class Chain(Sequence[Block], metaclass=OldClassMembers):
     def __getitem__(self, index: slice) -> Chain: ...
     def __getitem__(self, index: int | slice) -> Block | Chain:
         if isinstance(index, slice):
-            part = Chain(self._blocks[index], genesis=self.genesis)
-            part._node = self._node
-            return part
+            return Chain(self._blocks[index], genesis=self.genesis)
         return self._blocks[index]
 
     def __eq__(self, other: object) -> bool:

@@ -11,8 +11,6 @@ from typing import Any
 from paxledger import transactions
 from paxledger._calls import Key, T, missing
 from paxledger._connection import Connection
-from paxledger._old_names import old_keywords, old_members
-from paxledger._old_results import was_a_list
 from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
 from paxledger.codecs import Codec
@@ -27,7 +25,6 @@ from paxledger.transactions import Transaction
 __all__ = ["Client", "PendingFutures"]
 
 
-@old_members("client.CLIENT")
 class Client(Blocking, Coordinates):
     """A client of a cluster.
 
@@ -99,8 +96,6 @@ class Client(Blocking, Coordinates):
         """
         return PendingFutures(self._connection, self._codec)
 
-    @old_keywords(deadline="timeout")
-    @was_a_list
     def scan(
         self,
         prefix: Key = "",
@@ -235,7 +230,6 @@ class Client(Blocking, Coordinates):
         """
         return transactions.run(self, function, self._choose(codec), timeout, retry_for, guard)
 
-    @old_keywords(deadline="timeout")
     def chain(
         self,
         first: int | None = None,

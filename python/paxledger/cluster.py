@@ -388,9 +388,7 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
         node, db = self._client_of("leader" if node is None else node)
         with db:
             genesis = audit.genesis(audit.cluster_id(self.name))
-            chain = Chain(db.chain(first, last, node=node), genesis=genesis)
-        chain._node = node
-        return chain
+            return Chain(db.chain(first, last, node=node), genesis=genesis)
 
     def kv(self, node: NodeName, prefix: str = "", codec: str | Codec = "bytes") -> dict[str, Any]:
         """Return the keys and values that a node has.

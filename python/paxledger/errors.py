@@ -15,9 +15,8 @@ about its outcome:
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 
-from paxledger import _old_names
 from paxledger._core import ErrorCode
 
 
@@ -241,7 +240,3 @@ def error_of(code: int, message: str) -> Error:
     if kind is Timeout:
         return Timeout(message, outcome_unknown=True)
     return kind(message)
-
-
-if not TYPE_CHECKING:
-    __getattr__ = _old_names.old_names(__name__, "package.ERRORS")

@@ -14,8 +14,8 @@ LAYERS = (
     "_core _old_names _old_results errors _paths programs ports audit codecs display "
     "status chain _connection _calls _turns _waits entries holds leases locks watches "
     "block_reader op subscriptions topics coordination commits many_keys transactions operations "
-    "futures client aio faults base_cluster widget cluster lab sim notebooks __init__ __main__ "
-    "compat"
+    "futures client aio faults base_cluster widget cluster lab sim notebooks compat __init__ "
+    "__main__"
 ).split()
 # The only import statement that leads up to `compat`; all other hooks are in `_old_names`.
 READERS = {"lab/result.py": {"compat.lab_result"}}
@@ -64,14 +64,14 @@ def naming(word: str) -> set[str]:
 
 def test_only_two_hooks_use_the_readers_of_old_formats() -> None:
     outside = {file for file in naming("compat") if not file.startswith("compat/")}
-    assert outside == {"audit/formats.py", "lab/result.py"}
+    assert outside == {"__init__.py", "audit/old_names.py", "lab/result.py"}
 
 
 def test_only_the_listed_files_have_hooks_for_old_names() -> None:
     hooked = naming("_old_names") | naming("old_names") | naming("_old_hooks")
     assert {file.removesuffix(".py") for file in hooked if not file.startswith("compat/")} == set(
-        "__init__ _calls _old_results aio base_cluster chain client cluster errors faults status "
-        "audit/__init__ audit/block_files audit/blocks audit/nodes audit/program "
+        "_old_results base_cluster cluster faults status "
+        "audit/__init__ "
         "lab/__init__ lab/_old lab/result lab/schedule lab/workload "
         "sim/__init__ sim/_old sim/plan sim/runs sim/world".split()
     )

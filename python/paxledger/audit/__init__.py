@@ -12,9 +12,7 @@ This is a second implementation of docs/reference/chain-format.md and proof-form
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.
 """
 
-from typing import TYPE_CHECKING
-
-from . import _old_hooks
+from . import old_names as _old_names
 from .block_files import crc32c
 from .blocks import (
     FORMAT_VERSION,
@@ -68,5 +66,4 @@ __all__ = [
     "verify_receipt",
 ]
 
-if not TYPE_CHECKING:
-    __getattr__ = _old_hooks.old_name
+_old_names.install(globals())

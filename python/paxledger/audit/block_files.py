@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import BinaryIO
 
-from ._old_hooks import old_keyword
 from .reader import Damage
 
 FILE_HEADER = struct.Struct("<4sHHQQ32sI")
@@ -39,7 +38,6 @@ def _crc_table() -> list[int]:
 _CRC_OF_TWO = _crc_table()
 
 
-@old_keyword("octets", "data")
 def crc32c(data: bytes) -> int:
     """The checksum of every frame on disk (RFC 3720).
 
@@ -124,7 +122,6 @@ def read_frames(file: BinaryIO, size: int) -> Iterator[tuple[int, int, bytes]]:
         offset += FRAME_HEADER.size + length
 
 
-@old_keyword("octets", "data")
 def is_interrupted_write(data: bytes, offset: int) -> bool:
     """Whether a broken frame may be a write that never completed.
 

@@ -5,9 +5,7 @@ from __future__ import annotations
 import hashlib
 import struct
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
-from ._old_hooks import old_keyword, old_member
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
 from .transactions import TTL_MS, check_transaction
@@ -111,7 +109,6 @@ def split_ops(ops: bytes, op_count: int) -> tuple[bytes, ...]:
     return tuple(commands)
 
 
-@old_keyword("octets", "data")
 def decode_block(data: bytes) -> Block:
     """Reads a block and checks all that can be checked from it alone. Raises Damage."""
     if len(data) < HEADER.size:
@@ -159,10 +156,7 @@ class Head:
 
     height: int
     hash: bytes
-    _timestamp: int = field(default=0, repr=False, compare=False)  # for `old_names`
-
-    if not TYPE_CHECKING:
-        __getattr__ = old_member
+    timestamp: int = field(default=0, repr=False, compare=False)  # of its block, if it was read
 
     def then(self, block: Block) -> Head:
         """The head after `block`. Raises Damage if it does not link to this one."""
@@ -194,7 +188,6 @@ class Command:
     receipt: bool = False
 
 
-@old_keyword("octets", "data")
 def parse_command(data: bytes) -> Command:
     """Reads a command. Raises ValueError: "bad request" or "too large", as the database says."""
     if len(data) < COMMAND.size:

@@ -6,12 +6,12 @@ import contextlib
 import os
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
-from . import compat
+from . import blocks
 from .block_files import FILE_NAME, crc32c, read_file_header, read_frames
-from .blocks import FORMAT_VERSION, Block, Command, decode_block, parse_command
+from .blocks import FORMAT_VERSION, Block, Command
 from .reader import Damage, OtherFormat
 
 DIRECTORY_VERSIONS = (3, 4, 5)  # they have the same chain
@@ -22,8 +22,11 @@ class ChainFormat:
     """The readers for one chain."""
 
     version: int = FORMAT_VERSION
-    decode_block: Callable[[bytes], Block] = decode_block
-    parse_command: Callable[[bytes], Command] = parse_command
+    decode_block: Callable[[bytes], Block] = field(default_factory=lambda: blocks.decode_block)
+    parse_command: Callable[[bytes], Command] = field(default_factory=lambda: blocks.parse_command)
+
+
+CHAIN_FORMATS: dict[int, Callable[[], ChainFormat]] = {FORMAT_VERSION: ChainFormat}
 
 
 def _directory_version(root: Path) -> int | None:
@@ -59,8 +62,6 @@ def find_format(root: Path) -> ChainFormat:
     if directory not in (None, 1):
         raise OtherFormat.of(f"{root}: the directory", directory, DIRECTORY_VERSIONS[-1])
     version = _first_block_version(root) or directory or FORMAT_VERSION
-    if version > FORMAT_VERSION:
+    if version not in CHAIN_FORMATS:
         raise OtherFormat.of(f"{root}: the chain", version, FORMAT_VERSION)
-    if version == FORMAT_VERSION:
-        return ChainFormat()
-    return ChainFormat(1, compat.OldDecoder(), compat.parse_old_command)
+    return CHAIN_FORMATS[version]()

@@ -8,9 +8,8 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO
+from typing import BinaryIO
 
-from ._old_hooks import adapters, old_keyword, old_member
 from .block_files import (
     FILE_HEADER,
     FILE_NAME,
@@ -64,9 +63,6 @@ class NodeAudit:
     snapshots: list[Snapshot] = field(default_factory=list)  # intact ones, the oldest first
     confirmed: Checkpoint | None = None  # the newest one that matches its chain
     format: ChainFormat = field(default_factory=ChainFormat)
-
-    if not TYPE_CHECKING:
-        __getattr__ = old_member
 
     def show(self, block: Block) -> None:
         """Is called with every intact block in order; a subclass may look at it."""
@@ -317,13 +313,8 @@ def compare_nodes(audits: Sequence[NodeAudit]) -> list[Problem]:
     return problems
 
 
-@old_keyword("text", "kept")
 def check_checkpoint(audits: Sequence[NodeAudit], kept: Checkpoint) -> str | None:
     """Return why the chains do not continue a checkpoint that was kept outside, or None."""
-    if isinstance(kept, str):
-        adapters().warn("a checkpoint as text", "a signed Checkpoint")
-        complaint: str | None = adapters().check_checkpoint(audits, kept)
-        return complaint
     is_covered = False
     for audit in audits:
         if audit.cluster not in (None, kept.cluster):

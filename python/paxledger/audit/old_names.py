@@ -1,16 +1,18 @@
-"""The names of the first release's auditor, and its unsigned checkpoints."""
+"""Wraps the auditor with the names, format and unsigned checkpoints of the first release."""
 
 from __future__ import annotations
 
-import importlib
+import functools
 import re
 import sys
 import warnings
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from .blocks import Head, genesis
+from . import block_files, blocks, compat, formats, nodes, program
+from .blocks import genesis
 from .nodes import NodeAudit
 
 # The module that each name is in now.
@@ -46,20 +48,19 @@ def warn(old: str, successor: str) -> None:
 
 
 def moved(name: str) -> Any:
-    """Return a name of `MOVED`."""
+    """Return a name of `MOVED`, as the `__getattr__` of the package."""
+    if name not in MOVED:
+        raise AttributeError(f"module {__package__!r} has no attribute {name!r}")
     warn(f"audit.{name}", f"audit.{MOVED[name]}.{name}")
-    return getattr(importlib.import_module(f".{MOVED[name]}", __package__), name)
+    return getattr(sys.modules[f"{__package__}.{MOVED[name]}"], name)
 
 
-def member(owner: object, name: str) -> int:
-    """Return `Head.timestamp` or `NodeAudit.octets`. Raises AttributeError."""
-    if name == "timestamp" and isinstance(owner, Head):
-        warn("Head.timestamp", "Block.timestamp")
-        return owner._timestamp
-    if name == "octets" and isinstance(owner, NodeAudit):
-        warn("NodeAudit.octets", "the sizes of the files")
-        return sum(file.stat().st_size for file in owner.path.glob("blocks/*.blocks"))
-    raise AttributeError(f"{type(owner).__name__!r} object has no attribute {name!r}")
+def member(owner: NodeAudit, name: str) -> Any:
+    """Return `octets`, as the `__getattr__` of `NodeAudit`."""
+    if name != "octets":
+        return object.__getattribute__(owner, name)
+    warn("NodeAudit.octets", "the sizes of the files")
+    return sum(file.stat().st_size for file in owner.path.glob("blocks/*.blocks"))
 
 
 def check_checkpoint(audits: Sequence[NodeAudit], text: str) -> str | None:
@@ -77,3 +78,51 @@ def check_checkpoint(audits: Sequence[NodeAudit], text: str) -> str | None:
         if (known := audit.hashes[height]) != head:
             return f"{audit.path} has {known.hex()} at height {height}, expected {head.hex()}"
     return None if having else f"no node has an intact block {height}"
+
+
+def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[..., Any]:
+    @functools.wraps(function)
+    def call(*args: Any, **kwargs: Any) -> Any:
+        if old not in kwargs:
+            return function(*args, **kwargs)
+        warn(f"the argument {old}=", f"{new}=")
+        value = kwargs.pop(old)
+        return function(*args, **kwargs, **{new: value})
+
+    vars(call)["_old_keywords"] = (old,)
+    return call
+
+
+def install(package: dict[str, Any]) -> None:
+    """Wrap the modules of the auditor, and the names that its package has taken from them."""
+    check_signed, check_of_file = nodes.check_checkpoint, program._checkpoint_check
+
+    @functools.wraps(check_signed)
+    def check_either(audits: Sequence[NodeAudit], kept: Any) -> str | None:
+        if not isinstance(kept, str):
+            return check_signed(audits, kept)
+        warn("a checkpoint as text", "a signed Checkpoint")
+        return check_checkpoint(audits, kept)
+
+    def check_of_either(file: Path) -> Callable[[Sequence[NodeAudit]], str | None]:
+        if not str(file).lstrip().startswith("paxledger/checkpoint/1 "):
+            return check_of_file(file)
+        print("warning: --checkpoint TEXT is deprecated; use --head HEX", file=sys.stderr)
+        return lambda audits: check_checkpoint(audits, str(file))
+
+    nodes.check_checkpoint, program._checkpoint_check = check_either, check_of_either
+    for module, name, old, new in (
+        (blocks, "decode_block", "octets", "data"),
+        (blocks, "parse_command", "octets", "data"),
+        (block_files, "crc32c", "octets", "data"),
+        (block_files, "is_interrupted_write", "octets", "data"),
+        (nodes, "check_checkpoint", "text", "kept"),
+    ):
+        setattr(module, name, _with_keyword(getattr(module, name), old, new))
+        if name in package:
+            package[name] = getattr(module, name)
+    package["__getattr__"] = moved
+    NodeAudit.__getattr__ = member  # type: ignore[attr-defined]
+    formats.CHAIN_FORMATS[1] = lambda: formats.ChainFormat(
+        1, compat.OldDecoder(), compat.parse_old_command
+    )

@@ -6,10 +6,9 @@ import argparse
 import re
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
-from ._old_hooks import adapters
 from .blocks import Block, Head, cluster_id
 from .checkpoints import Checkpoint, ClusterKeys
 from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
@@ -131,14 +130,19 @@ def _path(argument: str) -> Path:
     return STANDARD_INPUT if _text(argument) == "-" else Path(argument)
 
 
+def _checkpoint_check(file: Path) -> Callable[[Sequence[NodeAudit]], str | None]:
+    """Read the checkpoint now, so that a bad file does not wait for a long audit."""
+    kept = Checkpoint.parse(read_note(file))
+    return lambda audits: check_checkpoint(audits, kept)
+
+
 def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> int:
     nodes = find_nodes(options.path)
     if not nodes:
         print(f"{options.path}: no blocks/ and no node-*/blocks/ in it", file=sys.stderr)
         return 2
     cluster = None if options.cluster is None else cluster_id(options.cluster)
-    is_text = str(options.checkpoint).lstrip().startswith("paxledger/checkpoint/1 ")
-    kept = not is_text and options.checkpoint and Checkpoint.parse(read_note(options.checkpoint))
+    check = options.checkpoint and _checkpoint_check(options.checkpoint)
     audits = []
     for node in nodes:
         shown = _Shown(node)
@@ -154,13 +158,8 @@ def _audit_directory(options: argparse.Namespace, keys: ClusterKeys | None) -> i
         wanted = options.head.lower()
         if not any(found.hex() == wanted for audit in audits for found in audit.hashes.values()):
             complaints.append(f"no node has an intact block with the hash {wanted}")
-    if kept and (complaint := check_checkpoint(audits, kept)):
+    if check and (complaint := check(audits)):
         complaints.append(complaint)
-    if is_text:
-        print("warning: --checkpoint TEXT is deprecated; use --head HEX", file=sys.stderr)
-        complaints.extend(
-            filter(None, [adapters().check_checkpoint(audits, str(options.checkpoint))])
-        )
     if keys:
         complaints.extend(_check_signatures(audits, keys))
     for complaint in complaints:

@@ -11,10 +11,11 @@ from typing import Any
 
 from paxledger._calls import Call, T
 from paxledger._connection import Connection
-from paxledger._old_names import old_keywords, old_members
+from paxledger._old_names import old_members
 from paxledger.aio import AsyncClient
 from paxledger.codecs import Codec
 from paxledger.compat import client, operations
+from paxledger.compat.hooks.client import takes_deadline, with_deadlines
 from paxledger.compat.pipelined import check_batch
 from paxledger.compat.renamed import OldNames
 from paxledger.operations import Operations
@@ -26,6 +27,7 @@ OPERATIONS.add("async for over AsyncClient.scan()")(operations.scan)
 
 @NAMES.add("AsyncClient")
 @old_members("aio.OPERATIONS")
+@with_deadlines
 class Pipelined(Operations):
     """What `Client` and `Batch` share."""
 
@@ -35,7 +37,7 @@ class Client(Pipelined, AsyncClient):
     """A client for asyncio."""
 
     scan = property(lambda self: OPERATIONS.of_instance(self, "scan"))
-    chain = old_keywords(deadline="timeout")(AsyncClient.chain)
+    chain = takes_deadline(AsyncClient.chain)
 
     def __init__(self, connection: Connection, codec: str | Codec = "bytes") -> None:
         Operations.__init__(self, connection, codec)

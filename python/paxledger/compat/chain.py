@@ -27,13 +27,13 @@ def with_node(
     """Create a chain that knows its node."""
     renamed.warn("Chain(node=)", "Chain()")
     current(self, *args, **options)
-    self._node = node
+    vars(self)["_node"] = node
 
 
 @CHAIN.add("the argument of cluster.chain()", property)
 def node(self: Chain) -> int | None:
     """Return the node whose chain it is, or None."""
-    return self._node
+    return vars(self).get("_node")
 
 
 @CHAIN.add("cluster.chain()", staticmethod)
@@ -67,7 +67,7 @@ class Comparison:
     @property
     def heights(self) -> dict[int | None, int]:
         """The height of each chain, by node."""
-        return {chain._node: chain.height for chain in self.chains}
+        return {node(chain): chain.height for chain in self.chains}
 
     def _verdict(self) -> str:
         height = self.first_difference
@@ -84,7 +84,7 @@ class Comparison:
             ]
             for height in sorted(set().union(*hashes))[-self.last :]
         ]
-        columns = ["block", *(f"node {chain._node}" for chain in self.chains)]
+        columns = ["block", *(f"node {node(chain)}" for chain in self.chains)]
         return display.page(f"Chains: {self._verdict()}", display.table(columns, rows))
 
     def __repr__(self) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from paxledger._calls import Call, Caller, Key, Outcome, operation
+from paxledger.compat.hooks.client import takes_deadline
 from paxledger.compat.renamed import OldNames
 from paxledger.entries import Entry
 from paxledger.operations import Operations
@@ -29,6 +30,7 @@ def _listing(
     return Call(call.start, finish)
 
 
+@takes_deadline
 @operation
 def compare_and_put(self: Any, /, key: Key, value: Any, revision: int, **options: Any) -> Call[int]:
     """Store a value if the key has this revision."""
@@ -38,6 +40,7 @@ def compare_and_put(self: Any, /, key: Key, value: Any, revision: int, **options
     return call
 
 
+@takes_deadline
 @operation
 def contains(self: Any, /, key: Key, **options: Any) -> Call[bool]:
     """Return whether a key exists."""
@@ -45,18 +48,21 @@ def contains(self: Any, /, key: Key, **options: Any) -> Call[bool]:
     return Call(call.start, lambda outcome: call.result(outcome) is not None)
 
 
+@takes_deadline
 @operation
 def scan(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Entry]]:
     """Return all entries whose keys begin with `prefix`."""
     return _listing(self, prefix, options, lambda entry: entry)
 
 
+@takes_deadline
 @operation
 def keys(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Any]]:
     """Return all keys that begin with `prefix`."""
     return _listing(self, prefix, {"keys_only": True, **options}, lambda entry: entry.key)
 
 
+@takes_deadline
 @operation
 def items(self: Any, /, prefix: Key = "", **options: Any) -> Call[list[Any]]:
     """Return all (key, value) whose keys begin with `prefix`."""

@@ -12,6 +12,7 @@ from paxledger._calls import Call, T
 from paxledger._connection import seconds
 from paxledger.codecs import Codec
 from paxledger.compat import operations
+from paxledger.compat.hooks.client import with_deadlines
 from paxledger.errors import ClosedError, Timeout
 from paxledger.futures import PendingFutures
 from paxledger.operations import Operations
@@ -69,6 +70,7 @@ def _limit(timeout: float | None) -> float | None:
     return None if timeout is None else seconds(timeout, "timeout")
 
 
+@with_deadlines
 class Pipelined(Operations):
     """The operations of a client as futures."""
 

@@ -1,0 +1,79 @@
+"""The hooks on clients and chains."""
+
+from __future__ import annotations
+
+import functools
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from paxledger._old_names import C, adapter, old_calls, old_keywords, old_members, old_names, wrap
+from paxledger._old_results import was_a_list
+from paxledger.aio import AsyncClient
+from paxledger.chain import Block, Chain
+from paxledger.client import Client
+from paxledger.cluster import Cluster
+from paxledger.futures import PendingFutures
+
+takes_deadline = old_keywords(deadline="timeout")
+
+_WITH_DEADLINE = (
+    "put get entry delete admin member_keys commit put_many get_many count delete_prefix "
+    "delete_all grant renew revoke leases"
+).split()
+
+
+def with_deadlines(cls: C) -> C:
+    """Let the operations of a kind of client take `deadline=`."""
+    for name in _WITH_DEADLINE:
+        wrap(cls, name, takes_deadline)
+    return cls
+
+
+def _slices_keep_node(current: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(current)
+    def item(self: Chain, index: int | slice) -> Any:
+        part = current(self, index)
+        if isinstance(index, slice):
+            part._node = vars(self).get("_node")
+        return part
+
+    return item
+
+
+def _notes_node(current: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(current)
+    def chain(self: Cluster, node: Any = None, *args: Any, **kwargs: Any) -> Any:
+        node = self._id("leader" if node is None else node)
+        found = current(self, node, *args, **kwargs)
+        found._node = node
+        return found
+
+    return chain
+
+
+def _block_of(cls: type[Block], block: Any) -> Any:
+    """Deprecated; use `decode`."""
+    return adapter("chain.BLOCK").of_class(cls, "of")(block)
+
+
+def install() -> None:
+    """Wrap them."""
+    for module, table in {
+        "paxledger": "package.NAMES",
+        "paxledger.aio": "aio.NAMES",
+        "paxledger.errors": "package.ERRORS",
+    }.items():
+        vars(sys.modules[module])["__getattr__"] = old_names(module, table)
+    for kind in (Client, AsyncClient, PendingFutures):
+        with_deadlines(kind)
+    old_members("client.CLIENT")(Client)
+    wrap(Client, "scan", was_a_list, takes_deadline)
+    wrap(Client, "chain", takes_deadline)
+
+    Block.of = classmethod(_block_of)  # type: ignore[attr-defined]
+    wrap(Block, "decode", old_keywords(octets="encoded"))
+    old_members("chain.CHAIN")(Chain)
+    wrap(Chain, "__init__", old_calls("chain.with_node", "node"))
+    wrap(Chain, "__getitem__", _slices_keep_node)
+    wrap(Cluster, "chain", _notes_node)
