@@ -2,14 +2,26 @@
 
 from paxledger import _core, op
 from paxledger.aio import AsyncClient
-from paxledger.base_cluster import BaseCluster
 from paxledger.chain import Block, Chain, Operation, Outcome
-from paxledger.client import Client, PendingFutures
-from paxledger.cluster import Cluster
+from paxledger.client.blocking import Client, PendingFutures
+from paxledger.client.operations import Checkpoint, Entry, Key
+from paxledger.client.transactions import AsyncTransaction, Transaction
+from paxledger.cluster.base import BaseCluster
+from paxledger.cluster.faults import Fault, LinkEffect
+from paxledger.cluster.local import Cluster
+from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec, Lenient, Undecodable
-from paxledger.commits import Commit
 from paxledger.compat import hooks as _hooks
-from paxledger.entries import Change
+from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
+from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
+from paxledger.coordination.subscriptions import (
+    AsyncMessage,
+    AsyncSubscription,
+    Message,
+    Subscription,
+)
+from paxledger.coordination.topics import AsyncTopic, Topic
+from paxledger.coordination.watches import AsyncWatch, Watch
 from paxledger.errors import (
     BadRequest,
     ClosedError,
@@ -36,15 +48,8 @@ from paxledger.errors import (
     UnsupportedType,
     VerificationError,
 )
-from paxledger.faults import Fault, LinkEffect
-from paxledger.leases import AsyncLease, Lease, LeaseStatus
-from paxledger.locks import AsyncElection, AsyncLock, Election, Lock
-from paxledger.operations import Checkpoint, Entry, Key
-from paxledger.status import ClusterStatus, NodeStatus
-from paxledger.subscriptions import AsyncMessage, AsyncSubscription, Message, Subscription
-from paxledger.topics import AsyncTopic, Topic
-from paxledger.transactions import AsyncTransaction, Transaction
-from paxledger.watches import AsyncWatch, Watch
+from paxledger.keys.commits import Commit
+from paxledger.keys.entries import Change
 
 __version__ = _core.__version__
 

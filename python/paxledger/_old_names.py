@@ -65,7 +65,7 @@ def old_members(table: str, *special: str) -> Callable[[C], C]:
         for name, hook in hooks.items():
             setattr(cls, name, hook)
         if type(cls) is ABCMeta:
-            cls.__class__ = OldClassMembers
+            cls.__class__ = OldClassMembers  # type: ignore[assignment]
         return cls
 
     return decorate

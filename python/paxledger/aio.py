@@ -10,20 +10,21 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from types import TracebackType
 
-from paxledger import _core, transactions
-from paxledger._calls import Call, Key, Outcome, RawOutcome, T
-from paxledger._connection import Connection
-from paxledger._turns import NO_TURN, Progress
-from paxledger._waits import Wait
-from paxledger.block_reader import BlockReader
+from paxledger import _core
 from paxledger.chain import Block
+from paxledger.client import transactions
+from paxledger.client.coordination import CoordinatesAsync
+from paxledger.client.many_keys import HistoryCursor
+from paxledger.client.operations import Asynchronous
+from paxledger.client.transactions import AsyncTransaction
 from paxledger.codecs import Codec
-from paxledger.coordination import CoordinatesAsync
-from paxledger.entries import Change, Entry
-from paxledger.holds import Held
-from paxledger.many_keys import HistoryCursor
-from paxledger.operations import Asynchronous
-from paxledger.transactions import AsyncTransaction
+from paxledger.coordination.holds import Held
+from paxledger.keys.block_reader import BlockReader
+from paxledger.keys.entries import Change, Entry
+from paxledger.transport.calls import Call, Key, Outcome, RawOutcome, T
+from paxledger.transport.connection import Connection
+from paxledger.transport.turns import NO_TURN, Progress
+from paxledger.transport.waits import Wait
 
 
 class LoopBridge:

@@ -23,10 +23,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
-from paxledger._calls import U64_MAX, Key, key_bytes, key_range
-from paxledger._connection import whole
 from paxledger.codecs import Codec
-from paxledger.holds import Held, Ttl, lease_and_ttl
+from paxledger.coordination.holds import Held, Ttl, lease_and_ttl
+from paxledger.transport.calls import U64_MAX, Key, key_bytes, key_range
+from paxledger.transport.connection import whole
 
 __all__ = [
     "Condition",

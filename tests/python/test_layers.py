@@ -9,12 +9,10 @@ from graphlib import TopologicalSorter
 from cluster import ROOT
 
 PACKAGE = ROOT / "python/paxledger"
-# From low to high.
+# From low to high. Commas join the parts of one layer.
 LAYERS = (
-    "_core _old_names _old_results errors _paths programs ports audit codecs display "
-    "status chain _connection _calls _turns _waits entries holds leases locks watches "
-    "block_reader op subscriptions topics coordination commits many_keys transactions operations "
-    "futures client aio faults base_cluster widget cluster lab sim notebooks compat __init__ "
+    "_core _old_names _old_results errors _paths programs audit codecs display "
+    "chain transport keys,op,coordination client aio cluster lab sim notebooks compat __init__ "
     "__main__"
 ).split()
 # The only import statement that leads up to `compat`; all other hooks are in `_old_names`.
@@ -45,7 +43,8 @@ def test_modules_import_lower_layers_only() -> None:
         module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
         graph[module] = imported(file) - READERS.get(file, set())
         package = module.partition(".")[0]
-        lower = LAYERS[: LAYERS.index(package) + (PACKAGE / package).is_dir()]
+        level = [package in layer.split(",") for layer in LAYERS].index(True)
+        lower = ",".join(LAYERS[: level + 1]).split(",")
         for other in graph[module]:
             assert other.partition(".")[0] in lower, f"{module} imports {other}"
     TopologicalSorter(graph).prepare()  # raises CycleError
@@ -70,7 +69,7 @@ def test_only_two_hooks_use_the_readers_of_old_formats() -> None:
 def test_only_the_listed_files_have_hooks_for_old_names() -> None:
     hooked = naming("_old_names") | naming("old_names") | naming("_old_hooks")
     assert {file.removesuffix(".py") for file in hooked if not file.startswith("compat/")} == set(
-        "_old_results base_cluster cluster faults status "
+        "_old_results cluster/base cluster/local cluster/faults cluster/status "
         "audit/__init__ "
         "lab/__init__ lab/_old lab/result lab/schedule lab/workload "
         "sim/__init__ sim/_old sim/plan sim/runs sim/world".split()

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, TypeVar
 
-from paxledger._calls import Caller
-from paxledger._connection import Connection, seconds, whole
 from paxledger._old_results import Scan
-from paxledger.client import Client
+from paxledger.client.blocking import Client
 from paxledger.codecs import Codec
 from paxledger.compat import renamed
 from paxledger.compat.operations import old_operations
 from paxledger.compat.pipelined import Batch, Pipelined
+from paxledger.transport.calls import Caller
+from paxledger.transport.connection import Connection, seconds, whole
 
 AnyClient = TypeVar("AnyClient", bound=Caller)
 

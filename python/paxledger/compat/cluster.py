@@ -11,9 +11,9 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from paxledger import _connection
-from paxledger.client import Client
-from paxledger.cluster import _OLD_OPTIONS, Cluster
+from paxledger.client.blocking import Client
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.local import _OLD_OPTIONS, Cluster
 from paxledger.codecs import Codec
 from paxledger.compat import aio, renamed
 from paxledger.compat.chain import Comparison
@@ -21,7 +21,7 @@ from paxledger.compat.client import client_of, connection_to
 from paxledger.compat.node import Node
 from paxledger.compat.renamed import OldNames
 from paxledger.errors import Error
-from paxledger.faults import Fault, Link, LinkEffect
+from paxledger.transport import connection
 
 CLUSTER = OldNames("Cluster", fail_node="kill", fail_link="cut", fix_link="reconnect")
 
@@ -92,7 +92,7 @@ def queue(self: Cluster, node: int) -> list[dict[str, Any]]:
 @CLUSTER.add("Chain.diff()")
 def compare(self: Cluster, last: int = 12) -> Comparison:
     """Return the chains of all nodes that run, side by side."""
-    last = _connection.whole(last, "last", 1, sys.maxsize)
+    last = connection.whole(last, "last", 1, sys.maxsize)
     chains = []
     for node in self.ids:
         try:
@@ -106,8 +106,8 @@ def compare(self: Cluster, last: int = 12) -> Comparison:
 @CLUSTER.add("the console")
 def watch(self: Cluster, seconds: float | None = None, interval: float = 0.25) -> None:
     """Show the status, in a notebook or a terminal, for some seconds or until Ctrl-C."""
-    length = math.inf if seconds is None else _connection.seconds(seconds, "seconds")
-    pause = max(0.05, _connection.seconds(interval, "interval"))
+    length = math.inf if seconds is None else connection.seconds(seconds, "seconds")
+    pause = max(0.05, connection.seconds(interval, "interval"))
     end, shown, handle = time.monotonic() + length, "", None
     page = importlib.import_module("IPython.display") if "ipykernel" in sys.modules else None
     with contextlib.suppress(KeyboardInterrupt):

@@ -18,9 +18,9 @@ from typing import Any
 import pandas as pd
 
 from paxledger import _core
-from paxledger._connection import whole
 from paxledger.aio import AsyncClient
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
+from paxledger.cluster.status import NodeStatus
 from paxledger.compat.lab_results import OldResult
 from paxledger.compat.lab_schedule import Schedule, Step, number, word
 from paxledger.compat.lab_script import Script
@@ -31,7 +31,7 @@ from paxledger.lab.experiment import _FILL_BATCH, Run, _in_thread
 from paxledger.lab.load import _PAUSE_AFTER_ERROR_S, _POLL_S, Load
 from paxledger.lab.schedule import Player
 from paxledger.lab.workload import Operation, Workload
-from paxledger.status import NodeStatus
+from paxledger.transport.connection import whole
 
 _FILL_S = 10.0  # for so long the first keys are tried again
 _FINAL = (BadRequest, ClosedError, CodecError, TooLarge)

@@ -14,7 +14,6 @@ from matplotlib import pyplot
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from paxledger._connection import whole
 from paxledger.compat import lab_result, lab_summary, lab_tables
 from paxledger.compat.lab_schedule import Moment, Schedule, Seconds, Step, number, word
 from paxledger.compat.lab_summary import Summary
@@ -22,6 +21,7 @@ from paxledger.compat.lab_tables import COLUMNS, leaders_of, old_columns, table_
 from paxledger.compat.renamed import OldNames, warn
 from paxledger.lab import plots
 from paxledger.lab.result import Result, gaps_after
+from paxledger.transport.connection import whole
 
 RESULT = OldNames("Result")
 

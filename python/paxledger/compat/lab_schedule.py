@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from functools import partialmethod
 from typing import Any
 
-from paxledger._connection import whole
 from paxledger.compat.renamed import warn
+from paxledger.transport.connection import whole
 
 Node = int | str
 Seconds = float | None

@@ -6,8 +6,8 @@ import math
 from functools import partial
 from typing import Any
 
+from paxledger.cluster.faults import Fault
 from paxledger.compat.lab_schedule import Schedule, Step
-from paxledger.faults import Fault
 from paxledger.lab.schedule import Player
 
 _METHODS = {"fail_node": "kill", "fix_node": "start", "fail_link": "cut", "fix_link": "reconnect"}

@@ -10,11 +10,11 @@ from itertools import accumulate
 from random import Random
 from typing import Any
 
-from paxledger._connection import whole
 from paxledger.codecs import Codec, find_codec
 from paxledger.compat.lab_schedule import number, word
 from paxledger.compat.renamed import OldNames, warn
 from paxledger.lab.workload import Operation, Workload
+from paxledger.transport.connection import whole
 
 KINDS = ("get", "put", "delete", "compare_and_put")
 _CONSISTENCIES = ("linearizable", "local", "ledger")

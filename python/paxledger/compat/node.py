@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from paxledger._old_names import adapter
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
+from paxledger.cluster.status import NodeStatus
 from paxledger.compat import renamed
 from paxledger.compat.renamed import OldNames
 from paxledger.errors import ClosedError
-from paxledger.status import NodeStatus
 
 # Of `/status`; they are None for a node that does not answer.
 _REPORTED = (

@@ -6,11 +6,11 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
-from paxledger._calls import Call, Caller, Key, Outcome, operation
+from paxledger.client.operations import Operations
 from paxledger.compat.hooks.client import takes_deadline
 from paxledger.compat.renamed import OldNames
-from paxledger.entries import Entry
-from paxledger.operations import Operations
+from paxledger.keys.entries import Entry
+from paxledger.transport.calls import Call, Caller, Key, Outcome, operation
 
 # These return the call instead of running it.
 _put, _get, _scan = map(inspect.unwrap, (Operations.put, Operations.get, Operations._scan))

@@ -8,14 +8,14 @@ from collections.abc import Iterable
 from types import TracebackType
 from typing import Any, Generic, NamedTuple
 
-from paxledger._calls import Call, T
-from paxledger._connection import seconds
+from paxledger.client.futures import PendingFutures
+from paxledger.client.operations import Operations
 from paxledger.codecs import Codec
 from paxledger.compat import operations
 from paxledger.compat.hooks.client import with_deadlines
 from paxledger.errors import ClosedError, Timeout
-from paxledger.futures import PendingFutures
-from paxledger.operations import Operations
+from paxledger.transport.calls import Call, T
+from paxledger.transport.connection import seconds
 
 
 class Future(Generic[T]):

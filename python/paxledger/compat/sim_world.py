@@ -10,15 +10,15 @@ from typing import Any
 
 import pandas as pd
 
-from paxledger._connection import whole
-from paxledger.base_cluster import NodeName
+from paxledger.cluster.base import NodeName
+from paxledger.cluster.status import ClusterStatus
 from paxledger.compat.lab_schedule import Schedule, Seconds, Step, number
 from paxledger.compat.node import BaseNode
 from paxledger.compat.renamed import OldNames, warn
 from paxledger.compat.sim_schedule import OldWorld, WorldMoment
 from paxledger.sim.plan import Clients
 from paxledger.sim.world import World
-from paxledger.status import ClusterStatus
+from paxledger.transport.connection import whole
 
 _FRAME = ["node", "state", "role", "leader", "ballot", "height", "lag", "keys", "decided"]
 _STATUS = "head revision abstaining repairing hears_quorum queued in_flight elections damage peers"

@@ -12,13 +12,13 @@ from random import Random
 from typing import Any
 
 from paxledger.aio import AsyncClient
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
+from paxledger.cluster.status import NodeStatus
 from paxledger.errors import ClosedError
 from paxledger.lab.load import PENDING_MAX, Load
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.lab.workload import Workload
-from paxledger.status import NodeStatus
 
 _FILL_BATCH = 256
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from paxledger._old_names import adapter
-from paxledger.status import ClusterStatus
+from paxledger.cluster.status import ClusterStatus
 
 
 def is_old_schedule(schedule: object) -> bool:

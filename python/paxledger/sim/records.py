@@ -8,7 +8,7 @@ from itertools import chain
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger.faults import LinkEffect
+from paxledger.cluster.faults import LinkEffect
 from paxledger.lab.schedule import FAULTS
 
 

@@ -14,11 +14,12 @@ import pandas as pd
 
 from paxledger import _core
 from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
-from paxledger.base_cluster import BaseCluster, NodeName
 from paxledger.chain import Block, Chain
+from paxledger.cluster.base import BaseCluster, NodeName
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
 from paxledger.errors import BadRequest, NoQuorum
-from paxledger.faults import Fault, Link, LinkEffect
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
@@ -26,7 +27,6 @@ from paxledger.sim._old import Values, WorldStatus, is_old_play
 from paxledger.sim.plan import Clients, Network, Timing, make_plan
 from paxledger.sim.planted import planted_simulation
 from paxledger.sim.records import Event, Request
-from paxledger.status import ClusterStatus
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -440,7 +440,7 @@ class World(BaseCluster, metaclass=OldClassMembers):
         }
 
     def _make_console(self) -> Any:
-        from paxledger.widget import WorldWidget
+        from paxledger.cluster.widget import WorldWidget
 
         return WorldWidget(self)
 

@@ -11,11 +11,11 @@ from paxledger._old_names import C, adapter, old_calls, old_keywords, old_member
 from paxledger._old_results import was_a_list
 from paxledger.aio import AsyncClient
 from paxledger.chain import Block, Chain
-from paxledger.client import Client
-from paxledger.cluster import Cluster
-from paxledger.futures import PendingFutures
+from paxledger.client.blocking import Client
+from paxledger.client.futures import PendingFutures
+from paxledger.cluster.local import Cluster
 
-takes_deadline = old_keywords(deadline="timeout")
+takes_deadline: Callable[[Any], Any] = old_keywords(deadline="timeout")
 
 _WITH_DEADLINE = (
     "put get entry delete admin member_keys commit put_many get_many count delete_prefix "

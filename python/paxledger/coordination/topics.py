@@ -7,12 +7,20 @@ from functools import partial
 from typing import Any
 
 from paxledger import _core
-from paxledger._calls import U64_MAX, Call, Key, Outcome, encode_value, error_from, timeout_of
-from paxledger._connection import whole
-from paxledger._waits import run_blocking
 from paxledger.codecs import Codec
-from paxledger.holds import Ttl, name_bytes, ttl_ms
-from paxledger.subscriptions import AsyncSubscription, Subscription
+from paxledger.coordination.holds import Ttl, name_bytes, ttl_ms
+from paxledger.coordination.subscriptions import AsyncSubscription, Subscription
+from paxledger.transport.calls import (
+    U64_MAX,
+    Call,
+    Key,
+    Outcome,
+    encode_value,
+    error_from,
+    timeout_of,
+)
+from paxledger.transport.connection import whole
+from paxledger.transport.waits import run_blocking
 
 
 class BaseTopic:

@@ -10,8 +10,8 @@ import time
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
-from paxledger._calls import Outcome, T
-from paxledger._connection import seconds
+from paxledger.transport.calls import Outcome, T
+from paxledger.transport.connection import seconds
 
 # How long an interrupted operation waits for the cluster to take back what it had got.
 CLEAN_UP_S = 0.5

@@ -8,19 +8,19 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import Any
 
-from paxledger import transactions
-from paxledger._calls import Key, T, missing
-from paxledger._connection import Connection
-from paxledger.block_reader import BlockReader
 from paxledger.chain import Block
+from paxledger.client import transactions
+from paxledger.client.coordination import Coordinates
+from paxledger.client.futures import PendingFutures
+from paxledger.client.many_keys import HistoryCursor
+from paxledger.client.operations import Blocking
+from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
-from paxledger.coordination import Coordinates
-from paxledger.entries import Change, Entry
-from paxledger.futures import PendingFutures
-from paxledger.holds import Held
-from paxledger.many_keys import HistoryCursor
-from paxledger.operations import Blocking
-from paxledger.transactions import Transaction
+from paxledger.coordination.holds import Held
+from paxledger.keys.block_reader import BlockReader
+from paxledger.keys.entries import Change, Entry
+from paxledger.transport.calls import Key, T, missing
+from paxledger.transport.connection import Connection
 
 __all__ = ["Client", "PendingFutures"]
 

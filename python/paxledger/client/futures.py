@@ -11,14 +11,15 @@ from concurrent.futures import Future
 from concurrent.futures._base import FINISHED, RUNNING
 from typing import Any
 
-from paxledger import _core, transactions
-from paxledger._calls import Call, RawOutcome, T
-from paxledger._connection import Connection
-from paxledger._turns import NO_TURN, Progress
+from paxledger import _core
+from paxledger.client import transactions
+from paxledger.client.operations import Blocking, Futures
+from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
-from paxledger.holds import Held
-from paxledger.operations import Blocking, Futures
-from paxledger.transactions import Transaction
+from paxledger.coordination.holds import Held
+from paxledger.transport.calls import Call, RawOutcome, T
+from paxledger.transport.connection import Connection
+from paxledger.transport.turns import NO_TURN, Progress
 
 _log = logging.getLogger("paxledger")
 _FULL_S = 0.0005  # between two looks whether another request may be sent

@@ -8,8 +8,15 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, NamedTuple
 
-from paxledger import _core, commits, op
-from paxledger._calls import (
+from paxledger import _core, op
+from paxledger._paths import typed_path
+from paxledger.codecs import Codec, find_codec
+from paxledger.coordination.holds import Held, guards_of, lock_lost
+from paxledger.errors import BadRequest, CodecError, Error, ReceiptError
+from paxledger.keys import commits
+from paxledger.keys.commits import Commit
+from paxledger.keys.entries import Change, Entry, make_entry
+from paxledger.transport.calls import (
     EPOCH,
     U64_MAX,
     Call,
@@ -27,13 +34,7 @@ from paxledger._calls import (
     revision_of,
     timeout_of,
 )
-from paxledger._connection import whole
-from paxledger._paths import typed_path
-from paxledger.codecs import Codec, find_codec
-from paxledger.commits import Commit
-from paxledger.entries import Change, Entry, make_entry
-from paxledger.errors import BadRequest, CodecError, Error, ReceiptError
-from paxledger.holds import Held, guards_of, lock_lost
+from paxledger.transport.connection import whole
 
 _HISTORY_PAGE = 1000
 # key, value, revision, created, version, lease

@@ -17,14 +17,16 @@ from types import TracebackType
 from typing import Any, TypeVar
 
 from paxledger import _core, audit, display
-from paxledger._connection import Connection, close_all
 from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger._old_results import Directory
 from paxledger._paths import typed_path
 from paxledger.aio import AsyncClient
-from paxledger.base_cluster import BaseCluster, NodeName
 from paxledger.chain import Chain
-from paxledger.client import Client
+from paxledger.client.blocking import Client
+from paxledger.cluster.base import BaseCluster, NodeName
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.ports import PortBlock
+from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec
 from paxledger.errors import (
     BadRequest,
@@ -34,10 +36,8 @@ from paxledger.errors import (
     ForkedError,
     ProcessError,
 )
-from paxledger.faults import Fault, Link, LinkEffect
-from paxledger.ports import PortBlock
 from paxledger.programs import find_program
-from paxledger.status import ClusterStatus
+from paxledger.transport.connection import Connection, close_all
 
 _log = logging.getLogger("paxledger.cluster")
 _STATUS_TIMEOUT_S = 1.0
@@ -454,7 +454,7 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
         return {link: effect for link, effect in links.items() if effect != LinkEffect()}
 
     def _make_console(self) -> Any:
-        from paxledger.widget import ConsoleWidget
+        from paxledger.cluster.widget import ConsoleWidget
 
         return None if self._closed or self._forked else ConsoleWidget(self)
 

@@ -17,7 +17,15 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger._calls import (
+from paxledger._paths import typed_path
+from paxledger.client.many_keys import ManyKeys
+from paxledger.codecs import Codec, find_codec
+from paxledger.coordination.holds import Held, Ttl, guard_of, lease_and_ttl, lock_lost
+from paxledger.coordination.leases import LeaseCalls
+from paxledger.errors import BadRequest, CompareFailed, ReceiptError
+from paxledger.keys.block_reader import BlockReader, ChainPage
+from paxledger.keys.entries import Entry, make_entry
+from paxledger.transport.calls import (
     EPOCH,
     U64_MAX,
     Call,
@@ -38,15 +46,7 @@ from paxledger._calls import (
     revision_of,
     timeout_of,
 )
-from paxledger._connection import whole
-from paxledger._paths import typed_path
-from paxledger.block_reader import BlockReader, ChainPage
-from paxledger.codecs import Codec, find_codec
-from paxledger.entries import Entry, make_entry
-from paxledger.errors import BadRequest, CompareFailed, ReceiptError
-from paxledger.holds import Held, Ttl, guard_of, lease_and_ttl, lock_lost
-from paxledger.leases import LeaseCalls
-from paxledger.many_keys import ManyKeys
+from paxledger.transport.connection import whole
 
 __all__ = [
     "Asynchronous",

@@ -15,8 +15,8 @@ from typing import Any
 
 import anywidget
 
+from paxledger.cluster.faults import LinkEffect
 from paxledger.errors import Error
-from paxledger.faults import LinkEffect
 from paxledger.programs import find_program
 
 _TIMEOUT_S = 40.0
@@ -29,8 +29,8 @@ class _PageWidget(anywidget.AnyWidget):
     Faults are injected through the cluster, so that they appear in its `faults()`.
     """
 
-    _esm = Path(__file__).with_name("console.js").read_text(encoding="utf-8")
-    _css = Path(__file__).with_name("console.css").read_text(encoding="utf-8")
+    _esm = Path(__file__).parent.with_name("console.js").read_text(encoding="utf-8")
+    _css = Path(__file__).parent.with_name("console.css").read_text(encoding="utf-8")
 
     def __init__(self, cluster: Any) -> None:
         self._cluster = cluster

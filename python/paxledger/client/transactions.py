@@ -16,14 +16,14 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from paxledger import op
-from paxledger._calls import Key, T, decode_value, encode_value, key_bytes, key_like
-from paxledger._connection import seconds
+from paxledger.client.many_keys import Pages, RawEntry
 from paxledger.codecs import Codec, find_codec
-from paxledger.entries import Entry, make_entry
+from paxledger.coordination.holds import Held, Ttl, lease_and_ttl
+from paxledger.coordination.subscriptions import BaseMessage
 from paxledger.errors import BadRequest, Conflict, Pruned
-from paxledger.holds import Held, Ttl, lease_and_ttl
-from paxledger.many_keys import Pages, RawEntry
-from paxledger.subscriptions import BaseMessage
+from paxledger.keys.entries import Entry, make_entry
+from paxledger.transport.calls import Key, T, decode_value, encode_value, key_bytes, key_like
+from paxledger.transport.connection import seconds
 
 _PAUSE_MIN_S = 0.001
 _PAUSE_MAX_S = 0.25

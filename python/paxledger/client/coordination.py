@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from paxledger._calls import Caller, Key
 from paxledger.codecs import Codec
-from paxledger.holds import Ttl
-from paxledger.leases import AsyncLease, Lease
-from paxledger.locks import AsyncElection, AsyncLock, Election, Lock
-from paxledger.topics import AsyncTopic, Topic
-from paxledger.watches import AsyncWatch, Watch, WatchArguments
+from paxledger.coordination.holds import Ttl
+from paxledger.coordination.leases import AsyncLease, Lease
+from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
+from paxledger.coordination.topics import AsyncTopic, Topic
+from paxledger.coordination.watches import AsyncWatch, Watch, WatchArguments
+from paxledger.transport.calls import Caller, Key
 
 
 class Coordinates(Caller):

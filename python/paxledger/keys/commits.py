@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxledger import _core, op
-from paxledger._calls import decode_value, encode_value, key_like
 from paxledger.codecs import Codec, Lenient, find_codec
-from paxledger.entries import make_entry
 from paxledger.errors import TooLarge
+from paxledger.keys.entries import make_entry
+from paxledger.transport.calls import decode_value, encode_value, key_like
 
 # The numbers and the limit of cpp/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}

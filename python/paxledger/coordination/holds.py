@@ -10,10 +10,10 @@ from numbers import Real
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger._calls import U64_MAX, Caller, Key, Outcome, error_from, key_bytes, named
-from paxledger._connection import whole
-from paxledger._waits import Deadline, Steps, Wait, outcome_of
 from paxledger.errors import BadRequest, Error, LockLost
+from paxledger.transport.calls import U64_MAX, Caller, Key, Outcome, error_from, key_bytes, named
+from paxledger.transport.connection import whole
+from paxledger.transport.waits import Deadline, Steps, Wait, outcome_of
 
 Ttl = float | timedelta
 _TTL_MIN_S = 0.1

@@ -6,7 +6,7 @@ import time
 from typing import Any
 
 from paxledger import _core
-from paxledger._calls import Call, RawOutcome
+from paxledger.transport.calls import Call, RawOutcome
 
 _TIMEOUT = _core.ErrorCode.timeout.value
 _UNANSWERED = (_TIMEOUT, _core.ErrorCode.no_quorum.value)

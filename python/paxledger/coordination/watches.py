@@ -9,7 +9,10 @@ from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger._calls import (
+from paxledger.codecs import Codec, Lenient, Undecodable
+from paxledger.errors import BadRequest, ClosedError, CodecError
+from paxledger.keys.entries import Change, make_entry
+from paxledger.transport.calls import (
     U64_MAX,
     Caller,
     Key,
@@ -20,11 +23,8 @@ from paxledger._calls import (
     key_range,
     timeout_of,
 )
-from paxledger._connection import whole
-from paxledger._waits import Deadline, Steps, Wait, outcome_of, run_async, run_blocking
-from paxledger.codecs import Codec, Lenient, Undecodable
-from paxledger.entries import Change, make_entry
-from paxledger.errors import BadRequest, ClosedError, CodecError
+from paxledger.transport.connection import whole
+from paxledger.transport.waits import Deadline, Steps, Wait, outcome_of, run_async, run_blocking
 
 _CHANGES_PER_TURN = 256  # of the event loop
 _START_WAIT_MIN_S = 0.5  # so that a first `next(timeout=0)` sees what is there

@@ -8,9 +8,17 @@ from functools import partial
 from typing import Any
 
 from paxledger import _core
-from paxledger._calls import Call, Caller, Outcome, error_from, key_like, operation, timeout_of
-from paxledger._waits import Steps, run_async, run_blocking
-from paxledger.holds import Held, Ttl, lease_id, ttl_ms
+from paxledger.coordination.holds import Held, Ttl, lease_id, ttl_ms
+from paxledger.transport.calls import (
+    Call,
+    Caller,
+    Outcome,
+    error_from,
+    key_like,
+    operation,
+    timeout_of,
+)
+from paxledger.transport.waits import Steps, run_async, run_blocking
 
 _NOT_FOUND = _core.ErrorCode.not_found.value
 

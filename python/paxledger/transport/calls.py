@@ -10,7 +10,6 @@ from datetime import datetime, timezone
 from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Protocol, TypeVar, overload
 
 from paxledger import _core
-from paxledger._connection import Connection, seconds, whole
 from paxledger.codecs import Codec, find_codec, name_of
 from paxledger.errors import (
     BadRequest,
@@ -21,6 +20,7 @@ from paxledger.errors import (
     UnsupportedType,
     error_of,
 )
+from paxledger.transport.connection import Connection, seconds, whole
 
 P = ParamSpec("P")
 T = TypeVar("T")

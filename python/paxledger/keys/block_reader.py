@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from paxledger._calls import U64_MAX
-from paxledger._connection import whole
 from paxledger.audit import Damage, Head, decode_block
 from paxledger.chain import Block
 from paxledger.errors import CorruptionError
+from paxledger.transport.calls import U64_MAX
+from paxledger.transport.connection import whole
 
 
 class ChainPage(NamedTuple):

@@ -7,12 +7,12 @@ from collections.abc import Generator
 from typing import Any, Generic, TypeVar
 
 from paxledger import _core, op
-from paxledger._calls import Key, decode_value, error_from, named
-from paxledger._waits import Deadline, Steps, run_async, run_blocking
 from paxledger.codecs import Codec
+from paxledger.coordination.holds import Claim, Held, name_bytes, ttl_ms
+from paxledger.coordination.watches import AsyncStart, BaseWatch, WatchArguments
 from paxledger.errors import ClosedError
-from paxledger.holds import Claim, Held, name_bytes, ttl_ms
-from paxledger.watches import AsyncStart, BaseWatch, WatchArguments
+from paxledger.transport.calls import Key, decode_value, error_from, named
+from paxledger.transport.waits import Deadline, Steps, run_async, run_blocking
 
 _NOT_FOUND = _core.ErrorCode.not_found.value
 _DIGITS = 20  # of the revision in a key

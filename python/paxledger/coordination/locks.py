@@ -6,13 +6,13 @@ from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
 from paxledger import _core
-from paxledger._calls import Key, decode_value, encode_value, error_from, key_like, named
-from paxledger._connection import seconds
-from paxledger._waits import Steps, run_async, run_blocking
 from paxledger.codecs import Codec
-from paxledger.entries import Change
+from paxledger.coordination.holds import Claim, Held, Ttl, lock_lost, name_bytes, ttl_ms
 from paxledger.errors import BadRequest, Timeout
-from paxledger.holds import Claim, Held, Ttl, lock_lost, name_bytes, ttl_ms
+from paxledger.keys.entries import Change
+from paxledger.transport.calls import Key, decode_value, encode_value, error_from, key_like, named
+from paxledger.transport.connection import seconds
+from paxledger.transport.waits import Steps, run_async, run_blocking
 
 _NOT_FOUND = _core.ErrorCode.not_found.value
 

@@ -14,10 +14,10 @@ from typing import Any
 from paxledger import display
 from paxledger._old_names import adapter, old_calls
 from paxledger.chain import Chain
+from paxledger.cluster.faults import Fault, Link, LinkEffect
+from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest, Error, NoQuorum
-from paxledger.faults import Fault, Link, LinkEffect
-from paxledger.status import ClusterStatus, NodeStatus
 
 NodeName = int | str  # an id, or "leader"
 

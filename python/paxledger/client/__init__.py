@@ -1,0 +1,1 @@
+"""The operations of a client, and the ways to wait for them."""

@@ -1,0 +1,1 @@
+"""Starts, observes and disturbs the nodes of a cluster."""

@@ -1,0 +1,92 @@
+"""Keeps the import paths of releases working, also for pickles."""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from collections.abc import Callable
+from importlib.machinery import ModuleSpec
+from types import ModuleType
+from typing import Any
+
+# Where a release had something, and where it is today; both are below `paxledger`.
+#
+#     "module": "module"               all names that have no entry of their own
+#     "module:Name Other": "module"    these names
+#     "module:Name": "module:NewName"
+MOVED = {
+    "_calls": "transport.calls",
+    "_connection": "transport.connection",
+    "_waits": "transport.waits",
+    "base_cluster": "cluster.base",
+    "block_reader": "keys.block_reader",
+    "client": "client.blocking",
+    "cluster": "cluster.local",
+    "commits": "keys.commits",
+    "coordination": "client.coordination",
+    "entries": "keys.entries",
+    "faults": "cluster.faults",
+    "futures": "client.futures",
+    "holds": "coordination.holds",
+    "leases": "coordination.leases",
+    "locks": "coordination.locks",
+    "many_keys": "client.many_keys",
+    "operations": "client.operations",
+    "ports": "cluster.ports",
+    "status": "cluster.status",
+    "subscriptions": "coordination.subscriptions",
+    "topics": "coordination.topics",
+    "transactions": "client.transactions",
+    "watches": "coordination.watches",
+    "widget": "cluster.widget",
+}
+
+# By the full name of the old module, then by name; "" is for all other names.
+_PLACES: dict[str, dict[str, str]] = {}
+for _old, _new in MOVED.items():
+    _module, _, _names = _old.partition(":")
+    _PLACES.setdefault(f"paxledger.{_module}", {}).update(dict.fromkeys(_names.split(" "), _new))
+
+
+def _load(module: str) -> ModuleType:
+    return importlib.import_module(f"paxledger.{module}".rstrip("."))
+
+
+def forward(module: ModuleType) -> None:
+    """Give a module the names and the submodules that have moved away from it."""
+    places = _PLACES.get(module.__name__, {})
+    others: Callable[[str], Any] | None = vars(module).get("__getattr__")
+
+    def find(name: str) -> Any:
+        if name == "__all__" and places:  # for `import *`
+            names = {*places, *vars(_load(places[""]) if "" in places else module)}
+            return sorted(each for each in names if each[:1].isalpha())
+        if name in places:
+            place, _, renamed = places[name].partition(":")
+            return getattr(_load(place), renamed or name)
+        if "" in places and not name.startswith("__"):
+            return getattr(_load(places[""]), name)
+        if f"{module.__name__}.{name}" in _PLACES:
+            return importlib.import_module(f"{module.__name__}.{name}")
+        return others(name) if others else object.__getattribute__(module, name)
+
+    vars(module)["__getattr__"] = find
+
+
+class _GoneModules:
+    """Finds and loads the modules that have no file any more."""
+
+    def find_spec(self, name: str, path: object, target: object = None) -> ModuleSpec | None:
+        return ModuleSpec(name, self) if name in _PLACES else None  # type: ignore[arg-type]
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        return None
+
+    exec_module = staticmethod(forward)
+
+
+def install() -> None:
+    """Serve the old paths."""
+    sys.meta_path.append(_GoneModules())
+    for name in {"paxledger", *_PLACES} & sys.modules.keys():
+        forward(sys.modules[name])

@@ -1,0 +1,1 @@
+"""Watches, leases, locks and topics."""

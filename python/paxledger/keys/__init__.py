@@ -1,0 +1,1 @@
+"""What reads and writes return: entries, commits and blocks."""

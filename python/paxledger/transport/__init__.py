@@ -1,0 +1,1 @@
+"""The connection to a cluster, and the calls that run on it."""

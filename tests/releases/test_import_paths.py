@@ -1,0 +1,49 @@
+"""What a module of a release defined can still be imported from it."""
+
+import importlib
+import pickle
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import paxledger
+
+RECORDS = sorted(Path(__file__).parent.glob("*/modules.txt"))
+
+pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; :DeprecationWarning")
+
+
+@pytest.mark.parametrize("record", RECORDS, ids=lambda path: path.parent.name)
+def test_every_module_has_its_names(record):
+    gone = []
+    for path, *names in map(str.split, record.read_text().splitlines()):
+        module = importlib.import_module(path)
+        gone += [f"{path}.{name}" for name in names if not hasattr(module, name)]
+    assert not gone, "add to MOVED in compat/hooks/paths.py: " + " ".join(gone)
+
+
+def test_every_form_of_import_works_without_a_warning():
+    source = """
+import paxledger
+assert paxledger.operations.Entry is paxledger.Entry
+import paxledger.topics as topics
+from paxledger import leases
+from paxledger.locks import *
+from paxledger.client import *
+from paxledger.cluster import Cluster
+for each in (topics.Topic, leases.Lease, Lock, Client, PendingFutures, Cluster):
+    assert each is getattr(paxledger, each.__name__)
+"""
+    subprocess.run([sys.executable, "-W", "error", "-c", source], check=True)
+
+
+def test_a_pickle_finds_a_class_that_has_moved():
+    assert pickle.loads(b"cpaxledger.entries\nEntry\n.") is paxledger.Entry
+
+
+@pytest.mark.parametrize("source", ["import paxledger.lock", "from paxledger.locks import Lok"])
+def test_what_never_existed_is_an_import_error(source):
+    with pytest.raises(ImportError):
+        exec(source)
