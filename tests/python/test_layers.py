@@ -1,81 +1,87 @@
-"""The modules of the Python package only import modules of lower layers."""
+"""The modules of the Python package only import modules of their layer or of lower ones."""
 
 from __future__ import annotations
 
 import ast
 import re
+import sys
 from graphlib import TopologicalSorter
+from importlib.util import resolve_name
 
 from cluster import ROOT
 
-PACKAGE = ROOT / "python/paxledger"
-# From low to high. Commas join the parts of one layer.
-LAYERS = (
-    "_core _old_names _old_results errors _paths programs audit codecs display "
-    "chain transport keys,op,coordination client aio cluster lab sim notebooks compat __init__ "
-    "__main__"
-).split()
-# The only import statement that leads up to `compat`; all other hooks are in `_old_names`.
-READERS = {"lab/result.py": {"compat.lab_result"}}
+SOURCE = ROOT / "python"
+# The files and folders of the package, from low to high.
+LAYERS = [
+    "audit",
+    "_core",
+    "errors",
+    "_paths programs codecs display",
+    "chain",
+    "transport",
+    "keys op coordination",
+    "client",
+    "aio",
+    "cluster",
+    "lab",
+    "sim",
+    "notebooks",
+    "compat",
+    "paxledger",
+    "__main__",
+]
+LEVELS = {name: level for level, names in enumerate(LAYERS) for name in names.split()}
+FILES = {
+    ".".join(path.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__"): path
+    for path in sorted(SOURCE.glob("paxledger/**/*.py*"), reverse=True)  # audit/ hides audit.py
+    if path.suffix in (".py", ".pyi")
+}
 
 
-def imported(file: str) -> set[str]:
-    """Return the modules that a file imports when it runs, such as "lab.result"."""
+def top(module: str) -> str:
+    return module.removeprefix("paxledger.").partition(".")[0]
+
+
+def imported(module: str, *, for_types: bool = False) -> set[str]:
+    """Return the full names of the modules that a module imports, also within functions."""
+    package = ".".join(FILES[module].parent.relative_to(SOURCE).parts)
+    tree = ast.parse(FILES[module].read_text(encoding="utf-8"))
+    for node in ast.walk(tree):
+        if not for_types and isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
+            node.body = []
     found = set()
-    tree = ast.parse((PACKAGE / file).read_text(encoding="utf-8"))
     for node in ast.walk(tree):
-        if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
-            node.body = [ast.Pass()]
-    for node in ast.walk(tree):
-        if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("paxledger"):
-            base = (node.module or "").removeprefix("paxledger").lstrip(".")
-            for name in node.names:
-                path = f"{base}.{name.name}".lstrip(".").replace(".", "/")
-                exists = any((PACKAGE / f"{path}{end}").exists() for end in (".py", ".pyi", "/"))
-                found.add(path.replace("/", ".") if exists else base)
+        if isinstance(node, ast.Import):
+            found |= {each.name for each in node.names}
+        elif isinstance(node, ast.ImportFrom):
+            base = resolve_name("." * node.level + (node.module or ""), package)
+            paths = (f"{base}.{each.name}" for each in node.names)
+            found |= {path if path in FILES else base for path in paths}
     return found
 
 
-def test_modules_import_lower_layers_only() -> None:
-    graph = {}
-    for path in PACKAGE.rglob("*.py"):
-        file = str(path.relative_to(PACKAGE))
-        module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-        graph[module] = imported(file) - READERS.get(file, set())
-        package = module.partition(".")[0]
-        level = [package in layer.split(",") for layer in LAYERS].index(True)
-        lower = ",".join(LAYERS[: level + 1]).split(",")
-        for other in graph[module]:
-            assert other.partition(".")[0] in lower, f"{module} imports {other}"
+def test_modules_import_no_higher_layer_and_form_no_cycle() -> None:
+    graph = {each: {n for n in imported(each) if n.startswith("paxledger")} for each in FILES}
+    assert {top(module) for module in graph} == LEVELS.keys()
+    for module, others in graph.items():
+        for other in others:
+            assert other in FILES, f"{module} imports the old path {other}"
+            assert LEVELS[top(other)] <= LEVELS[top(module)], f"{module} imports {other}"
     TopologicalSorter(graph).prepare()  # raises CycleError
 
 
-def naming(word: str) -> set[str]:
-    """Return the files with an import that has this word, also a relative one or one for types."""
-    return {
-        str(path.relative_to(PACKAGE))
-        for path in PACKAGE.rglob("*.py")
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
-        if isinstance(node, ast.Import | ast.ImportFrom)
-        and word in re.findall(r"\w+", ast.unparse(node))
-    }
+def test_only_the_two_installers_name_the_code_for_old_releases() -> None:
+    old = re.compile(r"\bcompat\b|\bold_names\b|\b_old_|[dD]eprecat")
+    today = {name: path for name, path in FILES.items() if not old.search(name)}
+    naming = {name for name, path in today.items() if old.search(path.read_text(encoding="utf-8"))}
+    assert naming == {"paxledger", "paxledger.audit"}
 
 
-def test_only_two_hooks_use_the_readers_of_old_formats() -> None:
-    outside = {file for file in naming("compat") if not file.startswith("compat/")}
-    assert outside == {"__init__.py", "audit/old_names.py", "lab/result.py"}
-
-
-def test_only_the_listed_files_have_hooks_for_old_names() -> None:
-    hooked = naming("_old_names") | naming("old_names") | naming("_old_hooks")
-    assert {file.removesuffix(".py") for file in hooked if not file.startswith("compat/")} == set(
-        "_old_results cluster/base cluster/local cluster/faults cluster/status "
-        "audit/__init__ "
-        "lab/__init__ lab/_old lab/result lab/schedule lab/workload "
-        "sim/__init__ sim/_old sim/plan sim/runs sim/world".split()
-    )
+def test_the_auditor_needs_only_the_standard_library() -> None:
+    needed = {top(other) for each in FILES if top(each) == "audit" for other in imported(each)}
+    assert needed - sys.stdlib_module_names == {"audit"}
 
 
 def test_plots_do_not_import_the_result() -> None:
-    assert "lab/result.py" in naming("plots")
-    assert "lab/plots.py" not in naming("result")
+    assert "paxledger.lab.plots" in imported("paxledger.lab.result")
+    assert "paxledger.lab.result" not in imported("paxledger.lab.plots", for_types=True)

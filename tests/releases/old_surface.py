@@ -10,7 +10,7 @@ from typing import Any
 
 import surface
 from paxledger import audit
-from paxledger._old_names import adapter
+from paxledger.compat.hooks.wrappers import adapter
 
 _FACT = re.compile(r"([\w.]+)(?:\((\w+|\*+).*\)| (is a|requires) (.*))?")
 _GONE = object()

@@ -6,13 +6,11 @@ import contextlib
 import itertools
 import sys
 import threading
-import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 from paxledger import display
-from paxledger._old_names import adapter, old_calls
 from paxledger.chain import Chain
 from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.status import ClusterStatus, NodeStatus
@@ -64,9 +62,7 @@ class BaseCluster(ABC):
             >>> cluster.node(2).state
             'running'
         """
-        status = self.status()[self.ids.index(self._id(node))]
-        object.__setattr__(status, "_cluster", weakref.ref(self))
-        return status
+        return self.status()[self.ids.index(self._id(node))]
 
     def leader(self) -> int | None:
         """Return the leader that a majority of the nodes follows, or None."""
@@ -98,7 +94,6 @@ class BaseCluster(ABC):
                 raise NoQuorum(f"no leader within {timeout:g} s:\n{status}")
             self._sleep(_POLL_S)
 
-    @old_calls("cluster.in_sync", when=lambda _, timeout=0, **__: timeout is None)
     def in_sync(self, timeout: float = 0.0) -> bool:
         """Return whether all running nodes serve requests and have the same chain.
 
@@ -473,8 +468,6 @@ class BaseCluster(ABC):
     def _id(self, node: NodeName) -> int:
         if node == "leader":
             return self.wait_for_leader()
-        if not isinstance(node, int):
-            node = adapter("node.id_of")(node)
         if isinstance(node, bool) or not isinstance(node, int):
             raise TypeError(f'a node must be an id or "leader", not {node!r}')
         if node not in self.ids:

@@ -7,8 +7,6 @@ from dataclasses import dataclass
 from types import TracebackType
 from typing import Any
 
-from paxledger._old_names import old_members
-
 Link = tuple[int, int]  # (from, to)
 _DELAY_MS_MAX = 60_000.0
 
@@ -66,7 +64,6 @@ def _either(p: float, q: float) -> float:
     return 1 - (1 - p) * (1 - q) if p and q else p or q
 
 
-@old_members("cluster.FAULT")
 class Fault:
     """A fault that was injected. A `with` block undoes it at the end.
 

@@ -11,14 +11,12 @@ import threading
 import time
 import warnings
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from types import TracebackType
 from typing import Any, TypeVar
 
 from paxledger import _core, audit, display
-from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
-from paxledger._old_results import Directory
 from paxledger._paths import typed_path
 from paxledger.aio import AsyncClient
 from paxledger.chain import Chain
@@ -44,15 +42,8 @@ _STATUS_TIMEOUT_S = 1.0
 
 AnyClient = TypeVar("AnyClient", Client, AsyncClient)
 
-_OLD_OPTIONS = ("deadline", "outstanding_max", "session_ttl", "attempt_timeout", "connections")
 
-
-def _has_a_list(*args: object, **_: object) -> bool:
-    return len(args) > 1 and isinstance(args[1], Iterable) and not isinstance(args[1], str | bytes)
-
-
-@old_members("cluster.CLUSTER")
-class Cluster(BaseCluster, metaclass=OldClassMembers):
+class Cluster(BaseCluster):
     """The nodes of a cluster.yaml, as processes of this machine.
 
     On one of several machines it starts, stops and disturbs the node of this machine only. Create
@@ -149,7 +140,6 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
 
     # ---- starting and stopping
 
-    @old_calls("cluster.start", "rejoin", "patience", when=_has_a_list)
     def start(self, node: NodeName | None = None, *, timeout: float = 30.0) -> Cluster:
         """Start all nodes, or one, and wait until they serve requests.
 
@@ -204,7 +194,6 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
         """
         super().wipe(node)
 
-    @old_keywords(patience="timeout")
     def heal(self, timeout: float = 30.0) -> None:
         """Undo all faults from any source, and wait until the cluster serves requests.
 
@@ -290,7 +279,6 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
 
     # ---- clients
 
-    @old_calls("cluster.client", *_OLD_OPTIONS, when=lambda *args, **_: len(args) > 1)
     def client(self, **options: Any) -> Client:
         """Return a new `Client`, which is closed with the cluster.
 
@@ -339,7 +327,7 @@ class Cluster(BaseCluster, metaclass=OldClassMembers):
             settings = self._nodes[node]
             addresses = {"endpoint": settings["client"], "http": settings["http"]}
             reports[node] = {"id": node, "state": state, "pid": pids.get(node), **addresses}
-            reports[node]["directory"] = Directory(settings["directory"])
+            reports[node]["directory"] = settings["directory"]
         for node, state in self._usable.fronts():
             reports[node]["etcd_front"] = state
         # An older connection may not know yet that a node restarted.

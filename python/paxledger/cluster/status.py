@@ -6,10 +6,9 @@ import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from paxledger import _core, display
-from paxledger._old_names import old_members
 
 _COLUMNS = (
     "node",
@@ -26,7 +25,6 @@ _COLUMNS = (
 )
 
 
-@old_members("node.STATUS", "__getitem__")
 @dataclass(frozen=True)
 class NodeStatus:
     """A node at the time when it was asked.
@@ -74,14 +72,6 @@ class NodeStatus:
     directory: str = ""
     version: str = ""
 
-    if not TYPE_CHECKING:
-        # For its old members: a weak reference, and all that the node reported. Copies lose both.
-        __slots__ = ("__dict__", "__weakref__", "_cluster", "_report")
-        __iter__ = None  # else `__getitem__` would make it look iterable
-
-        def __getstate__(self):
-            return vars(self)
-
 
 class ClusterStatus(tuple[NodeStatus, ...]):
     """The status of all nodes: a tuple that is shown as a table, with a verdict below it.
@@ -116,8 +106,6 @@ class ClusterStatus(tuple[NodeStatus, ...]):
             )
             for report in rows
         )
-        for node, report in zip(status, rows, strict=True):
-            object.__setattr__(node, "_report", report)
         status._reports = reports
         return status
 

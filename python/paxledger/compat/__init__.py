@@ -1,6 +1,5 @@
-"""Adapters for the names and formats of old releases. Private.
+"""The names, import paths and formats of old releases. Private.
 
-Only the hooks in `_old_names.py` and the reader of results import it, and only when they need it;
-tests/python/test_layers.py checks that. The auditor has its own, because it runs without the rest
-of the package.
+`hooks` wraps today's code from outside. All other modules are adapters, which a hook imports when a
+program first needs one. The auditor has its own, because it runs without the rest of the package.
 """

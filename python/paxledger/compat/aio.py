@@ -9,12 +9,12 @@ from collections.abc import Iterable
 from types import TracebackType
 from typing import Any
 
-from paxledger._old_names import old_members
 from paxledger.aio import AsyncClient
 from paxledger.client.operations import Operations
 from paxledger.codecs import Codec
 from paxledger.compat import client, operations
 from paxledger.compat.hooks.client import takes_deadline, with_deadlines
+from paxledger.compat.hooks.wrappers import old_members
 from paxledger.compat.pipelined import check_batch
 from paxledger.compat.renamed import OldNames
 from paxledger.transport.calls import Call, T

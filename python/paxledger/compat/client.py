@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, TypeVar
 
-from paxledger._old_results import Scan
 from paxledger.client.blocking import Client
 from paxledger.codecs import Codec
 from paxledger.compat import renamed
+from paxledger.compat.hooks.scan import Scan
 from paxledger.compat.operations import old_operations
 from paxledger.compat.pipelined import Batch, Pipelined
 from paxledger.transport.calls import Caller

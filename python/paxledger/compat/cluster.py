@@ -13,11 +13,12 @@ from typing import Any
 
 from paxledger.client.blocking import Client
 from paxledger.cluster.faults import Fault, Link, LinkEffect
-from paxledger.cluster.local import _OLD_OPTIONS, Cluster
+from paxledger.cluster.local import Cluster
 from paxledger.codecs import Codec
 from paxledger.compat import aio, renamed
 from paxledger.compat.chain import Comparison
 from paxledger.compat.client import client_of, connection_to
+from paxledger.compat.hooks.cluster import OLD_OPTIONS
 from paxledger.compat.node import Node
 from paxledger.compat.renamed import OldNames
 from paxledger.errors import Error
@@ -56,7 +57,7 @@ def in_sync(current: Callable[..., bool], self: Cluster, timeout: None = None) -
 
 def client(_: object, self: Cluster, codec: str | Codec = "bytes", **options: Any) -> Client:
     """Return a new client, with old options or else a positional codec."""
-    if options.keys().isdisjoint(_OLD_OPTIONS):
+    if options.keys().isdisjoint(OLD_OPTIONS):
         renamed.warn("Cluster.client(codec)", "client(codec=)")
     return self._adopt(client_of(Client, connection_to(self._address, options), codec))
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partialmethod
 from pathlib import Path
 from typing import Any
 
-from paxledger._old_names import adapter
 from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import NodeStatus
 from paxledger.compat import renamed
+from paxledger.compat.hooks.cluster import origin
+from paxledger.compat.hooks.wrappers import adapter
 from paxledger.compat.renamed import OldNames
 from paxledger.errors import ClosedError
 
@@ -23,7 +25,7 @@ _REPORTED = (
 
 def status_of(node: NodeStatus) -> dict[str, Any]:
     """Return a status as the dictionary of the first release."""
-    report = getattr(node, "_report", vars(node))
+    report = origin(node).get("report", vars(node))
     status = {"node": node.id, "state": node.state, "pid": node.pid, "lag": node.lag}
     status |= {"error": report.get("error", ""), "leader": node.leader}
     status |= {name: report.get(name) for name in _REPORTED}
@@ -83,18 +85,18 @@ class Node(BaseNode):
         return status_of(self._cluster.node(self.id))
 
 
-def id_of(node: object) -> object:
-    """Return the id of a node that is given as an object; anything else as it is."""
-    if not isinstance(node, (BaseNode, NodeStatus)):
-        return node
-    renamed.warn("a node as an argument", "its id")
-    return node.id
+def id_of(current: Callable[..., int], cluster: object, node: object) -> int:
+    """Return the id of a node that may be given as an object."""
+    if isinstance(node, (BaseNode, NodeStatus)):
+        renamed.warn("a node as an argument", "its id")
+        node = node.id
+    return current(cluster, node)
 
 
 def _node_of(status: NodeStatus) -> Any:
-    if not hasattr(status, "_cluster"):
+    if "cluster" not in origin(status):
         raise AttributeError("only the result of cluster.node() has the methods of a node")
-    if (cluster := status._cluster()) is None:
+    if (cluster := origin(status)["cluster"]()) is None:
         raise ClosedError(f"the cluster of node {status.id} is gone")
     kind = Node if isinstance(cluster, Cluster) else adapter("sim_world.SimulatedNode")
     return kind(cluster, status.id)

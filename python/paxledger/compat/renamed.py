@@ -5,7 +5,7 @@
     @WORLD.add("start() or resume()")                 # an adapter, with its successor
     def fix_node(world, node): ...
 
-`paxledger._old_names` has the hooks that lead from a module, class or function to a table.
+`hooks.wrappers` has the hooks that lead from a module, class or function to a table.
 """
 
 from __future__ import annotations

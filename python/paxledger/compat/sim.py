@@ -7,11 +7,11 @@ from typing import Any
 
 import pandas as pd
 
+from paxledger.compat.hooks.sim import are_random_faults, is_old_schedule
 from paxledger.compat.lab_schedule import Schedule, number
 from paxledger.compat.renamed import OldNames, warn
 from paxledger.compat.sim_schedule import OldWorld
 from paxledger.compat.sim_world import SimulatedNode, Workload
-from paxledger.sim._old import are_random_faults, is_old_schedule
 from paxledger.sim.world import _TIME_MAX, World
 
 SIM = OldNames("paxledger.sim")

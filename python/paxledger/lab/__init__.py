@@ -11,8 +11,6 @@ See docs/guide/experiments.md.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 try:
     import matplotlib  # noqa: F401
     import pandas  # noqa: F401
@@ -24,7 +22,6 @@ except ImportError as _error:
         name=_error.name,
     ) from _error
 
-from paxledger import _old_names
 from paxledger.lab.experiment import Run, run, start
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, at, every
@@ -42,6 +39,3 @@ __all__ = [
     "run",
     "start",
 ]
-
-if not TYPE_CHECKING:
-    __getattr__ = _old_names.old_names(__name__, "lab.LAB")

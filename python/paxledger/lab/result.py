@@ -13,14 +13,10 @@ import pyarrow as pa
 from pyarrow import parquet
 
 from paxledger import display
-from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger._paths import typed_path
 from paxledger.lab import plots
-from paxledger.lab._old import has_many_kinds, has_old_tables, with_old_columns
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
@@ -68,8 +64,7 @@ _VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # also that of files withou
 _STOPPING = ("kill", "stop", "crash", "lose_disk", "pause")  # kinds of faults
 
 
-@old_members("lab_results.RESULT")
-class Result(metaclass=OldClassMembers):
+class Result:
     """What happened in an experiment, with a live or a simulated cluster.
 
     All times are seconds since the start.
@@ -89,7 +84,6 @@ class Result(metaclass=OldClassMembers):
         (True, ['kill'])
     """
 
-    @old_calls("lab_results.initialize", when=has_old_tables)
     def __init__(
         self,
         *,
@@ -137,7 +131,6 @@ class Result(metaclass=OldClassMembers):
         leaders: pd.DataFrame = leading.agg(start=("time", "min"), end=("end", "max"))
         return leaders.reset_index()
 
-    @old_calls("lab_results.gaps", "actions", when=has_many_kinds)
     def gaps(self, kind: str | None = None) -> pd.DataFrame:
         """Return how long each fault interrupted the writes.
 
@@ -165,7 +158,7 @@ class Result(metaclass=OldClassMembers):
             elected = np.nan if np.isnan(start) else np.fmin(start - time, gap)
             rows.append((time, text, gap, leader, elected))
         frame = pd.DataFrame(rows, columns=["time", "text", "gap", "leader", "elected"])
-        return with_old_columns(frame.astype({"gap": float, "elected": float}), self)
+        return frame.astype({"gap": float, "elected": float})
 
     def summary(self) -> pd.DataFrame:
         """Return throughput and latency of reads and writes.
@@ -182,7 +175,7 @@ class Result(metaclass=OldClassMembers):
             rows[kind] = [len(requests), count, round(count / self.duration), *quantiles]
         columns = ["requests", "answered", "per second", "p50 ms", "p99 ms", "max ms"]
         frame = pd.DataFrame.from_dict(rows, orient="index", columns=columns)
-        return with_old_columns(frame.round(2), self)
+        return frame.round(2)
 
     def _headline(self) -> str:
         faults, leaders = _count(self.faults, "fault"), _count(self.leaders, "leader")
@@ -220,7 +213,6 @@ class Result(metaclass=OldClassMembers):
 
     # --- files
 
-    @old_calls("lab_results.save", "path", "overwrite")
     def save(self, directory: str | os.PathLike[str]) -> None:
         """Save each data frame as a Parquet file. Replaces an earlier result.
 
@@ -238,7 +230,6 @@ class Result(metaclass=OldClassMembers):
             parquet.write_table(table.replace_schema_metadata(metadata), path / f"{name}.parquet")
 
     @classmethod
-    @old_keywords(path="directory")
     def load(cls, directory: str | os.PathLike[str]) -> Result:
         """Return a saved result, also one of an older release.
 
@@ -247,15 +238,14 @@ class Result(metaclass=OldClassMembers):
             ValueError: It was saved by another program, or by a newer release.
         """
         path = typed_path(directory, "directory")
-        stored = {} if path.is_file() else parquet.read_schema(path / "operations.parquet").metadata
-        stored = stored or {}
+        stored = parquet.read_schema(path / "operations.parquet").metadata or {}
         if (version := stored.get(_VERSION_KEY, _VERSION)) != _VERSION:
             raise ValueError(
                 f"{path} is a result of version {version.decode()}, and this package reads up to "
                 f"{_VERSION.decode()}; use the release that wrote it"
             )
         if _METADATA_KEY not in stored:
-            return cls._load_old(path)
+            raise ValueError(f"not a result of paxledger.lab: {path}")
         metadata = json.loads(stored[_METADATA_KEY])
         for action in metadata.get("schedule", ()):
             if isinstance(action, dict) and action.get("until", 0) is None:
@@ -265,22 +255,8 @@ class Result(metaclass=OldClassMembers):
         }
         return cls(metadata=metadata, **frames)
 
-    @classmethod
-    def _load_old(cls, path: Path) -> Result:
-        """Load version 1, and keep the columns that only it has."""
-        from paxledger.compat import lab_result
-
-        metadata, frames = lab_result.read(path)
-        result = cls(metadata=metadata, **frames)
-        for name, frame in frames.items():
-            for column in frame.columns.difference(SCHEMAS[name].names):
-                rows = frame.sort_values(SCHEMAS[name].names[0], kind="stable", ignore_index=True)
-                getattr(result, name)[column] = rows[column]
-        return result
-
     # --- plots
 
-    @old_calls("lab_results.plot", "bin", "figsize")
     def plot(self, *panels: str, title: str = "", by: str | None = None) -> Figure:
         """Draw what happened over time. Faults are named above, and times without writes shaded.
 
@@ -296,7 +272,6 @@ class Result(metaclass=OldClassMembers):
         """
         return plots.plot(self, *panels, title=title, by=by)
 
-    @old_calls("lab_results.plot_gaps", "actions")
     def plot_gaps(self, ax: Axes | None = None, kind: str | None = None) -> Axes:
         """Draw the distribution of `gaps`.
 
@@ -350,4 +325,5 @@ def _frame(name: str, rows: Any) -> pd.DataFrame:
         frame["latency"] = frame["end"] - frame["start"]
     frame = frame.sort_values(schema.names[0], kind="stable")
     table = pa.Table.from_pandas(frame, schema, preserve_index=False)
-    return with_old_columns(table.to_pandas())
+    typed: pd.DataFrame = table.to_pandas()
+    return typed

@@ -14,9 +14,6 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
-from paxledger._old_names import old_calls
-from paxledger.lab._old import lacks_action
-
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
 ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal".split()]
@@ -53,7 +50,6 @@ class Action(BaseModel):
         return f"{self._name(self.action)!r} at {self.time:g} s"
 
 
-@old_calls("lab_schedule.at", when=lacks_action)
 def at(time: float, action: str | Callable[[Any], Any], *, duration: float | None = None) -> Action:
     """Do something once.
 
@@ -71,7 +67,6 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
     return Action(time=time, action=action, duration=duration)
 
 
-@old_calls("lab_schedule.every", when=lacks_action)
 def every(
     interval: float,
     action: str | Callable[[Any], Any],

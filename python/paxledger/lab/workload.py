@@ -9,15 +9,9 @@ from itertools import accumulate
 from random import Random
 from typing import Any, Literal, NamedTuple
 
-from pydantic import ConfigDict, Field
-
-from paxledger._old_names import old_members
-from paxledger.lab._old import WorkloadModel as BaseModel
-from paxledger.lab._old import old_operations
+from pydantic import BaseModel, ConfigDict, Field
 
 
-@old_operations
-@old_members("lab_workloads.OPERATION")
 class Operation(NamedTuple):
     """One request of a client, or several that are timed together.
 

@@ -7,15 +7,12 @@
 See docs/guide/simulation.md.
 """
 
-from typing import TYPE_CHECKING
-
 try:
     import paxledger.lab  # noqa: F401
 except ImportError as _error:  # it names the packages that both need
     _message = str(_error).replace("paxledger.lab:", "paxledger.sim:", 1)
     raise ImportError(_message, name=_error.name) from _error.__cause__
 
-from paxledger import _old_names
 from paxledger.sim.plan import Clients, Network, Timing, draw_plan
 from paxledger.sim.planted import bugs
 from paxledger.sim.records import Event, Request
@@ -36,6 +33,3 @@ __all__ = [
     "run_world",
     "sweep",
 ]
-
-if not TYPE_CHECKING:
-    __getattr__ = _old_names.old_names(__name__, "sim.SIM")

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from paxledger import _core
-from paxledger._old_names import adapter, old_members
 
 _UNLIMITED = 1 << 62
 
@@ -60,7 +59,6 @@ class Clients:
         }
 
 
-@old_members("sim.SETTINGS")
 @dataclass(frozen=True)
 class Timing:
     """The timeouts of the nodes in seconds, as in cluster.yaml.
@@ -81,7 +79,6 @@ class Timing:
         return {f"{name}_us": _microseconds(value) for name, value in vars(self).items()}
 
 
-@old_members("sim.SETTINGS")
 @dataclass(frozen=True)
 class Network:
     """The simulated network while no fault disturbs it.
@@ -130,8 +127,6 @@ def make_plan(
     if faults == "all":
         faults = _core.random_fault_kinds()
     chosen = [faults] if isinstance(faults, str) else list(faults or ())
-    if "tampering" in chosen:
-        chosen = adapter("sim_world.random_faults")(chosen)
     return {
         "seed": seed,
         "random_faults": bool(chosen),

@@ -13,11 +13,9 @@ from typing import Any, Protocol, runtime_checkable
 
 import pandas as pd
 
-from paxledger._old_names import old_calls
 from paxledger.lab.result import Result, gaps_after
 from paxledger.lab.schedule import Action
 from paxledger.lab.workload import Workload
-from paxledger.sim._old import is_old_run, is_old_sweep
 from paxledger.sim.plan import Clients, Network, Timing
 from paxledger.sim.records import WRITES, faults_of
 from paxledger.sim.world import World
@@ -67,7 +65,6 @@ def run(
     return run_world(seed, nodes, duration, schedule, **settings).result()
 
 
-@old_calls("sim.run_world", "workload", when=is_old_run)
 def run_world(
     seed: int = 1,
     nodes: int = 3,
@@ -94,7 +91,6 @@ def run_world(
     return world
 
 
-@old_calls("sim.sweep", "progress", "workload", when=is_old_sweep)
 def sweep(
     seeds: Iterable[int],
     parameters: Mapping[str, Sequence[Any]] | None = None,
@@ -208,5 +204,4 @@ def measure_run(world: World) -> dict[str, Any]:
         "election_gap": max((gap for gap in between if gap > 0), default=math.nan),
         "recovery": outcome["recovery_ms"] / 1000,
         "trace_hash": outcome["trace_hash"],
-        **getattr(world, "_old_measures", dict)(),
     }

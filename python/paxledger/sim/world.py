@@ -13,7 +13,6 @@ from urllib.parse import quote
 import pandas as pd
 
 from paxledger import _core
-from paxledger._old_names import OldClassMembers, old_calls, old_keywords, old_members
 from paxledger.chain import Block, Chain
 from paxledger.cluster.base import BaseCluster, NodeName
 from paxledger.cluster.faults import Fault, Link, LinkEffect
@@ -23,7 +22,6 @@ from paxledger.errors import BadRequest, NoQuorum
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
-from paxledger.sim._old import Values, WorldStatus, is_old_play
 from paxledger.sim.plan import Clients, Network, Timing, make_plan
 from paxledger.sim.planted import planted_simulation
 from paxledger.sim.records import Event, Request
@@ -35,8 +33,7 @@ _TIME_MAX = 80_000.0
 _PIECE_S = 0.05  # C++ runs for about so long at once; Ctrl-C is noticed between two pieces
 
 
-@old_members("sim_world.WORLD")
-class World(BaseCluster, metaclass=OldClassMembers):
+class World(BaseCluster):
     """A cluster in one thread and in virtual time. Equal arguments and calls give equal runs.
 
     The nodes run the production code; network, disks, clocks and clients are simulated. Time
@@ -59,7 +56,6 @@ class World(BaseCluster, metaclass=OldClassMembers):
         True
     """
 
-    @old_calls("sim_world.initialize", "workload")
     def __init__(
         self,
         nodes: int = 3,
@@ -140,7 +136,6 @@ class World(BaseCluster, metaclass=OldClassMembers):
         """The simulated time in seconds."""
         return self._simulation.now()
 
-    @old_calls("sim_world.run", "for_")
     def run(self, duration: float | None = None, *, until: float | None = None) -> None:
         """Let time pass. Ctrl-C interrupts it; another call continues.
 
@@ -191,7 +186,6 @@ class World(BaseCluster, metaclass=OldClassMembers):
             self._perform_due()
         return self._all_events()[before:]
 
-    @old_calls("sim_world.play", "duration", when=is_old_play)
     def play(self, schedule: Action | Iterable[Action]) -> None:
         """Schedule faults and requests, as `paxledger.lab.run` does with a live cluster.
 
@@ -267,7 +261,6 @@ class World(BaseCluster, metaclass=OldClassMembers):
 
     # ---- requests
 
-    @old_keywords(patience="timeout")
     def put(
         self, node: NodeName, key: str | bytes, value: str | bytes, timeout: float = 5.0
     ) -> Request:
@@ -290,14 +283,12 @@ class World(BaseCluster, metaclass=OldClassMembers):
         """
         return self._request(node, "put", key, value, timeout)
 
-    @old_keywords(patience="timeout")
     def get(
         self, node: NodeName, key: str | bytes, *, local: bool = False, timeout: float = 5.0
     ) -> Request:
         """Send a read to a node; with `local` it returns what this node has, possibly old."""
         return self._request(node, "get_local" if local else "get", key, b"", timeout)
 
-    @old_keywords(patience="timeout")
     def delete(self, node: NodeName, key: str | bytes, timeout: float = 5.0) -> Request:
         """Ask a node to delete a key."""
         return self._request(node, "delete", key, b"", timeout)
@@ -373,7 +364,6 @@ class World(BaseCluster, metaclass=OldClassMembers):
 
     # ---- for BaseCluster
 
-    @old_calls("sim_world.start", "rejoin", when=lambda *args, **_: len(args) > 2)
     def start(self, node: NodeName | None = None) -> World:
         """Start a node, by default all that are stopped or paused."""
         states = self._states()
@@ -384,7 +374,6 @@ class World(BaseCluster, metaclass=OldClassMembers):
         self.faults()
         return self
 
-    @old_keywords(patience="timeout")
     def heal(self, timeout: float = 30.0) -> None:
         """Undo all faults. It does not wait; `timeout` has no effect."""
         self._apply("heal")
@@ -470,7 +459,7 @@ class World(BaseCluster, metaclass=OldClassMembers):
             >>> [node.state for node in world.status()]
             ['running', 'running', 'running']
         """
-        return WorldStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
+        return ClusterStatus.of({"id": id, **self._simulation.status(id)} for id in self.ids)
 
     def chain(self, node: NodeName | None = None) -> Chain:
         """Return the blocks that the nodes agreed on, or only those that one node has.
@@ -494,7 +483,7 @@ class World(BaseCluster, metaclass=OldClassMembers):
         found: Mapping[Any, bytes] = self._simulation.keys_of(self._id(node))
         values = {key.decode("utf-8", "surrogateescape"): value for key, value in found.items()}
         decode = find_codec(codec).decode
-        return Values((key, decode(each)) for key, each in values.items() if key.startswith(prefix))
+        return {key: decode(each) for key, each in values.items() if key.startswith(prefix)}
 
     @property
     def failure(self) -> str:

@@ -7,13 +7,22 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from paxledger._old_names import C, adapter, old_calls, old_keywords, old_members, old_names, wrap
-from paxledger._old_results import was_a_list
 from paxledger.aio import AsyncClient
 from paxledger.chain import Block, Chain
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
 from paxledger.cluster.local import Cluster
+from paxledger.compat.hooks.scan import Scan
+from paxledger.compat.hooks.wrappers import (
+    C,
+    adapter,
+    old_calls,
+    old_keywords,
+    old_members,
+    old_names,
+    old_result,
+    wrap,
+)
 
 takes_deadline: Callable[[Any], Any] = old_keywords(deadline="timeout")
 
@@ -30,15 +39,10 @@ def with_deadlines(cls: C) -> C:
     return cls
 
 
-def _slices_keep_node(current: Callable[..., Any]) -> Callable[..., Any]:
-    @functools.wraps(current)
-    def item(self: Chain, index: int | slice) -> Any:
-        part = current(self, index)
-        if isinstance(index, slice):
-            part._node = vars(self).get("_node")
-        return part
-
-    return item
+def _keep_node(part: Block | Chain, whole: Chain) -> Block | Chain:
+    if isinstance(part, Chain):
+        vars(part)["_node"] = vars(whole).get("_node")
+    return part
 
 
 def _notes_node(current: Callable[..., Any]) -> Callable[..., Any]:
@@ -59,21 +63,18 @@ def _block_of(cls: type[Block], block: Any) -> Any:
 
 def install() -> None:
     """Wrap them."""
-    for module, table in {
-        "paxledger": "package.NAMES",
-        "paxledger.aio": "aio.NAMES",
-        "paxledger.errors": "package.ERRORS",
-    }.items():
-        vars(sys.modules[module])["__getattr__"] = old_names(module, table)
+    old_names(sys.modules["paxledger"], "package.NAMES")
+    old_names(sys.modules["paxledger.aio"], "aio.NAMES")
+    old_names(sys.modules["paxledger.errors"], "package.ERRORS")
     for kind in (Client, AsyncClient, PendingFutures):
         with_deadlines(kind)
     old_members("client.CLIENT")(Client)
-    wrap(Client, "scan", was_a_list, takes_deadline)
+    wrap(Client, "scan", old_result(lambda entries, _: Scan(entries)), takes_deadline)
     wrap(Client, "chain", takes_deadline)
 
     Block.of = classmethod(_block_of)  # type: ignore[attr-defined]
     wrap(Block, "decode", old_keywords(octets="encoded"))
     old_members("chain.CHAIN")(Chain)
     wrap(Chain, "__init__", old_calls("chain.with_node", "node"))
-    wrap(Chain, "__getitem__", _slices_keep_node)
+    wrap(Chain, "__getitem__", old_result(_keep_node))
     wrap(Cluster, "chain", _notes_node)

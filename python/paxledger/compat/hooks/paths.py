@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import importlib
-import sys
 from collections.abc import Callable
-from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
@@ -15,6 +13,8 @@ from typing import Any
 #     "module:Name Other": "module"    these names
 #     "module:Name": "module:NewName"
 MOVED = {
+    "lab._old": "compat.hooks.lab",
+    "sim._old": "compat.hooks.sim",
     "_calls": "transport.calls",
     "_connection": "transport.connection",
     "_waits": "transport.waits",
@@ -42,10 +42,10 @@ MOVED = {
 }
 
 # By the full name of the old module, then by name; "" is for all other names.
-_PLACES: dict[str, dict[str, str]] = {}
+PLACES: dict[str, dict[str, str]] = {}
 for _old, _new in MOVED.items():
     _module, _, _names = _old.partition(":")
-    _PLACES.setdefault(f"paxledger.{_module}", {}).update(dict.fromkeys(_names.split(" "), _new))
+    PLACES.setdefault(f"paxledger.{_module}", {}).update(dict.fromkeys(_names.split(" "), _new))
 
 
 def _load(module: str) -> ModuleType:
@@ -54,7 +54,7 @@ def _load(module: str) -> ModuleType:
 
 def forward(module: ModuleType) -> None:
     """Give a module the names and the submodules that have moved away from it."""
-    places = _PLACES.get(module.__name__, {})
+    places = PLACES.get(module.__name__, {})
     others: Callable[[str], Any] | None = vars(module).get("__getattr__")
 
     def find(name: str) -> Any:
@@ -66,27 +66,8 @@ def forward(module: ModuleType) -> None:
             return getattr(_load(place), renamed or name)
         if "" in places and not name.startswith("__"):
             return getattr(_load(places[""]), name)
-        if f"{module.__name__}.{name}" in _PLACES:
+        if f"{module.__name__}.{name}" in PLACES:
             return importlib.import_module(f"{module.__name__}.{name}")
         return others(name) if others else object.__getattribute__(module, name)
 
     vars(module)["__getattr__"] = find
-
-
-class _GoneModules:
-    """Finds and loads the modules that have no file any more."""
-
-    def find_spec(self, name: str, path: object, target: object = None) -> ModuleSpec | None:
-        return ModuleSpec(name, self) if name in _PLACES else None  # type: ignore[arg-type]
-
-    def create_module(self, spec: ModuleSpec) -> None:
-        return None
-
-    exec_module = staticmethod(forward)
-
-
-def install() -> None:
-    """Serve the old paths."""
-    sys.meta_path.append(_GoneModules())
-    for name in {"paxledger", *_PLACES} & sys.modules.keys():
-        forward(sys.modules[name])

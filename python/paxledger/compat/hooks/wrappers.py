@@ -10,9 +10,9 @@ import functools
 import importlib
 import importlib.util
 import inspect
-import sys
 from abc import ABCMeta
 from collections.abc import Callable
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 C = TypeVar("C", bound=type)
@@ -25,20 +25,20 @@ def adapter(path: str) -> Any:
     return getattr(importlib.import_module(f"paxledger.compat.{module}"), name)
 
 
-def wrap(cls: type, name: str, *hooks: Callable[[Any], Any]) -> None:
-    """Decorate a method of a class, also an inherited one or a class method."""
-    found = inspect.getattr_static(cls, name)
+def wrap(owner: object, name: str, *hooks: Callable[[Any], Any]) -> None:
+    """Decorate a function of a module, or any method that a class has or inherits."""
+    found = inspect.getattr_static(owner, name)
     function = getattr(found, "__func__", found)
     for hook in hooks:
         function = hook(function)
-    setattr(cls, name, type(found)(function) if hasattr(found, "__func__") else function)
+    setattr(owner, name, type(found)(function) if hasattr(found, "__func__") else function)
 
 
-def old_names(module: str, table: str) -> Callable[[str], Any]:
-    """Return the `__getattr__` of a module. Assign it under `if not TYPE_CHECKING`."""
+def old_names(owner: ModuleType, table: str) -> None:
+    """Give a module the names of a table."""
+    module = owner.__name__
 
     def find(name: str) -> Any:
-        owner = sys.modules[module]
         # `from package import submodule` asks for the attribute first.
         if name.isidentifier() and not name.startswith("_"):
             is_module = hasattr(owner, "__path__") and importlib.util.find_spec(f"{module}.{name}")
@@ -46,25 +46,31 @@ def old_names(module: str, table: str) -> Callable[[str], Any]:
                 return adapter(table).of_module(owner, name)
         raise AttributeError(f"module {module!r} has no attribute {name!r}", name=name, obj=owner)
 
-    return find
+    vars(owner)["__getattr__"] = find
 
 
 def old_members(table: str, *special: str) -> Callable[[C], C]:
     """Give the instances of a class the members of a table, and special methods of these names."""
 
-    def find(self: Any, name: str) -> Any:
-        if not name.startswith("_") and name in adapter(table):
-            return adapter(table).of_instance(self, name)
-        return object.__getattribute__(self, name)  # raises the usual error, also of a property
-
     def forward(name: str) -> Callable[..., Any]:
         return lambda self, *args: adapter(table).of_instance(self, name)(*args)
 
     def decorate(cls: C) -> C:
+        inherited = (vars(base).get("__getattr__") for base in cls.__mro__)
+        usual = next(filter(None, inherited), object.__getattribute__)
+
+        def find(self: Any, name: str) -> Any:
+            try:
+                return usual(self, name)  # raises the usual error, also of a property
+            except AttributeError:
+                if name.startswith("_") or name not in adapter(table):
+                    raise
+            return adapter(table).of_instance(self, name)
+
         hooks = {"_old_members": table, "__getattr__": find, **{n: forward(n) for n in special}}
         for name, hook in hooks.items():
             setattr(cls, name, hook)
-        if type(cls) is ABCMeta:
+        if type(cls) is ABCMeta:  # Python cannot replace the metaclass `type`
             cls.__class__ = OldClassMembers  # type: ignore[assignment]
         return cls
 
@@ -117,6 +123,19 @@ def old_calls(
 
         vars(call)["_old_keywords"] = (*getattr(function, "_old_keywords", ()), *keywords)
         vars(call)["_old_calls"] = path  # both for the test of the surface
+        return cast(F, call)
+
+    return decorate
+
+
+def old_result(convert: Callable[[Any, Any], Any]) -> Callable[[F], F]:
+    """Let a function return `convert(result, first)`; `first` is its first argument, as `self`."""
+
+    def decorate(function: F) -> F:
+        @functools.wraps(function)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            return convert(function(*args, **kwargs), (*args, *kwargs.values())[0])
+
         return cast(F, call)
 
     return decorate

@@ -1,22 +1,11 @@
-"""Results that the first release gave as other types, with hooks for the ways of those types."""
+"""The result of `Client.scan`, which was a list in the first release."""
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterator
-from typing import Any, cast
+from typing import Any
 
-from paxledger._old_names import F, adapter, old_members
-
-
-@old_members("node.DIRECTORY", "__truediv__")
-class Directory(str):
-    """Text, which was a `Path`."""
-
-    __slots__ = ()
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return str, (str(self),)
+from paxledger.compat.hooks.wrappers import adapter
 
 
 class Scan:
@@ -79,13 +68,3 @@ class Scan:
 def _raising(failure: BaseException) -> Iterator[Any]:
     yield from ()
     raise failure
-
-
-def was_a_list(function: F) -> F:
-    """Make a generator function return a `Scan`."""
-
-    @functools.wraps(function)
-    def call(*args: Any, **kwargs: Any) -> Scan:
-        return Scan(function(*args, **kwargs))
-
-    return cast(F, call)
