@@ -156,7 +156,7 @@ class Head:
 
     height: int
     hash: bytes
-    timestamp: int = field(default=0, repr=False, compare=False)  # of its block, if it was read
+    _timestamp: int = field(default=0, repr=False, compare=False)  # of its block
 
     def then(self, block: Block) -> Head:
         """The head after `block`. Raises Damage if it does not link to this one."""

@@ -12,7 +12,7 @@ from types import FrameType
 from typing import Any
 
 from . import block_files, blocks, compat, formats, nodes, program
-from .blocks import genesis
+from .blocks import Head, genesis
 from .nodes import NodeAudit
 
 # The module that each name is in now.
@@ -55,12 +55,15 @@ def moved(name: str) -> Any:
     return getattr(sys.modules[f"{__package__}.{MOVED[name]}"], name)
 
 
-def member(owner: NodeAudit, name: str) -> Any:
-    """Return `octets`, as the `__getattr__` of `NodeAudit`."""
-    if name != "octets":
-        return object.__getattribute__(owner, name)
-    warn("NodeAudit.octets", "the sizes of the files")
-    return sum(file.stat().st_size for file in owner.path.glob("blocks/*.blocks"))
+def member(owner: object, name: str) -> Any:
+    """Return `Head.timestamp` or `NodeAudit.octets`, as the `__getattr__` of both."""
+    if name == "timestamp" and isinstance(owner, Head):
+        warn("Head.timestamp", "Block.timestamp")
+        return owner._timestamp
+    if name == "octets" and isinstance(owner, NodeAudit):
+        warn("NodeAudit.octets", "the sizes of the files")
+        return sum(file.stat().st_size for file in owner.path.glob("blocks/*.blocks"))
+    return object.__getattribute__(owner, name)
 
 
 def check_checkpoint(audits: Sequence[NodeAudit], text: str) -> str | None:
@@ -122,7 +125,7 @@ def install(package: dict[str, Any]) -> None:
         if name in package:
             package[name] = getattr(module, name)
     package["__getattr__"] = moved
-    NodeAudit.__getattr__ = member  # type: ignore[attr-defined]
+    Head.__getattr__ = NodeAudit.__getattr__ = member  # type: ignore[attr-defined]
     formats.CHAIN_FORMATS[1] = lambda: formats.ChainFormat(
         1, compat.OldDecoder(), compat.parse_old_command
     )
