@@ -11,7 +11,7 @@ from client_fixtures import finish_script, start_script
 
 import paxledger
 from paxledger import aio
-from paxledger.compat import renamed
+from paxledger.audit import deprecation
 from waiting import scaled
 
 pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; :DeprecationWarning")
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; :DeprecationWa
 
 @pytest.fixture(autouse=True)
 def nothing_has_warned(monkeypatch):
-    monkeypatch.setattr(renamed, "_warned", set())
+    monkeypatch.setattr(deprecation, "_warned", set())
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pandas as pd
 import pytest
 
 from paxledger import sim
-from paxledger.compat import renamed
+from paxledger.audit import deprecation
 from paxledger.lab import at, every
 
 pytestmark = pytest.mark.filterwarnings("ignore:.* is deprecated; :DeprecationWarning")
@@ -38,7 +38,7 @@ def world():
     ],
 )
 def test_an_old_name_warns_once_at_the_line_that_uses_it(use, successor, world, monkeypatch):
-    monkeypatch.setattr(renamed, "_warned", set())
+    monkeypatch.setattr(deprecation, "_warned", set())
     with pytest.warns(DeprecationWarning, match=successor) as caught:
         use(world)
         use(world)

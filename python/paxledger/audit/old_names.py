@@ -5,14 +5,13 @@ from __future__ import annotations
 import functools
 import re
 import sys
-import warnings
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from types import FrameType
 from typing import Any
 
 from . import block_files, blocks, compat, formats, nodes, program
 from .blocks import Head, genesis
+from .deprecation import old_keywords, warn
 from .nodes import NodeAudit
 
 # The module that each name is in now.
@@ -28,23 +27,6 @@ MOVED = {
     for name in names.split()
 }
 _CHECKPOINT = re.compile(r"paxledger/checkpoint/1 ([0-9a-f]{16}) (0|[1-9]\d{0,19}) ([0-9a-f]{64})")
-
-_warned: set[str] = set()
-
-
-def warn(old: str, successor: str) -> None:
-    """Warn once that a name is deprecated, at the line of the program that used it."""
-    if old in _warned:
-        return
-    level, imports = 1, ("importlib.", "_frozen_importlib")
-    frame: FrameType | None = sys._getframe()
-    while frame and (name := f"{frame.f_globals.get('__name__')}.").startswith(
-        (f"{__package__}.", *imports)
-    ):
-        level += not name.startswith(imports)  # `warnings` skips the frames of imports itself
-        frame = frame.f_back
-    warnings.warn(f"{old} is deprecated; use {successor}", DeprecationWarning, stacklevel=level)
-    _warned.add(old)
 
 
 def moved(name: str) -> Any:
@@ -83,19 +65,6 @@ def check_checkpoint(audits: Sequence[NodeAudit], text: str) -> str | None:
     return None if having else f"no node has an intact block {height}"
 
 
-def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[..., Any]:
-    @functools.wraps(function)
-    def call(*args: Any, **kwargs: Any) -> Any:
-        if old not in kwargs:
-            return function(*args, **kwargs)
-        warn(f"the argument {old}=", f"{new}=")
-        value = kwargs.pop(old)
-        return function(*args, **kwargs, **{new: value})
-
-    vars(call)["_old_keywords"] = (old,)
-    return call
-
-
 def install(package: dict[str, Any]) -> None:
     """Wrap the modules of the auditor, and the names that its package has taken from them."""
     check_signed, check_of_file = nodes.check_checkpoint, program._checkpoint_check
@@ -121,7 +90,7 @@ def install(package: dict[str, Any]) -> None:
         (block_files, "is_interrupted_write", "octets", "data"),
         (nodes, "check_checkpoint", "text", "kept"),
     ):
-        setattr(module, name, _with_keyword(getattr(module, name), old, new))
+        setattr(module, name, old_keywords(**{old: new})(getattr(module, name)))
         if name in package:
             package[name] = getattr(module, name)
     package["__getattr__"] = moved

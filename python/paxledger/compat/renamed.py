@@ -10,50 +10,15 @@
 
 from __future__ import annotations
 
-import sys
-import warnings
-from collections.abc import Callable, Mapping
-from types import FrameType, ModuleType
+from collections.abc import Callable
+from types import ModuleType
 from typing import Any, TypeVar
 
+from paxledger.audit.deprecation import keywords, warn
+
+__all__ = ["OldNames", "keywords", "warn"]
+
 T = TypeVar("T")
-
-_warned: set[str] = set()
-
-
-def warn(old: str, successor: str | None) -> None:
-    """Warn once that a name is deprecated, at the line of the program that used it."""
-    if old in _warned:
-        return
-    level = 1
-    frame: FrameType | None = sys._getframe()
-    while frame and _package(frame) in ("paxledger", "importlib", "_frozen_importlib"):
-        level += _package(frame) == "paxledger"  # `warnings` skips the frames of imports itself
-        frame = frame.f_back
-    advice = "it has no effect" if successor is None else f"use {successor}"
-    warnings.warn(f"{old} is deprecated; {advice}", DeprecationWarning, stacklevel=level)
-    _warned.add(old)  # not reached under `-W error`, where every use raises
-
-
-def _package(frame: FrameType) -> str:
-    return str(frame.f_globals.get("__name__")).partition(".")[0]
-
-
-def keywords(
-    function: str, given: Mapping[str, Any], successors: Mapping[str, str | None]
-) -> dict[str, Any]:
-    """Return keyword arguments under their current names. Raises TypeError."""
-    function = function.removesuffix(".__init__")
-    current = {name: value for name, value in given.items() if name not in successors}
-    for old, new in successors.items():
-        if old not in given:
-            continue
-        if new in current:
-            raise TypeError(f"{function}() got both {new}= and its old name {old}=")
-        warn(f"the argument {old}=", new and f"{new}=")
-        if new is not None:
-            current[new] = given[old]
-    return current
 
 
 class OldNames:

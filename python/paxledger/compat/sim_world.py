@@ -95,11 +95,6 @@ def start(current: Callable[..., World], world: World, /, node: int, rejoin: boo
     return current(world, node)
 
 
-def key_as_text(key: bytes) -> str:
-    warn("a key of bytes in World.kv()", "text")
-    return key.decode("utf-8", "surrogateescape")
-
-
 def _reports(status: ClusterStatus) -> list[dict[str, Any]]:
     return [
         {

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from paxledger.aio import AsyncClient
+from paxledger.audit.deprecation import old_keywords
 from paxledger.chain import Block, Chain
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
@@ -17,7 +18,6 @@ from paxledger.compat.hooks.wrappers import (
     C,
     adapter,
     old_calls,
-    old_keywords,
     old_members,
     old_names,
     old_result,

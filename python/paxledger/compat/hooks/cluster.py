@@ -6,17 +6,12 @@ import weakref
 from collections.abc import Iterable
 from typing import Any
 
+from paxledger.audit.deprecation import old_keywords
 from paxledger.cluster.base import BaseCluster
 from paxledger.cluster.faults import Fault
 from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import ClusterStatus, NodeStatus
-from paxledger.compat.hooks.wrappers import (
-    old_calls,
-    old_keywords,
-    old_members,
-    old_result,
-    wrap,
-)
+from paxledger.compat.hooks.wrappers import old_calls, old_members, old_result, wrap
 
 _origins: dict[int, dict[str, Any]] = {}  # by the address of a `NodeStatus`
 

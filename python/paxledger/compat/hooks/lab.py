@@ -9,11 +9,11 @@ from pyarrow import parquet
 from pydantic import BaseModel
 
 from paxledger._paths import typed_path
+from paxledger.audit.deprecation import old_keywords
 from paxledger.compat.hooks.wrappers import (
     OldClassMembers,
     adapter,
     old_calls,
-    old_keywords,
     old_members,
     old_names,
     old_result,

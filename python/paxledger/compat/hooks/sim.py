@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from paxledger.audit.deprecation import old_keywords, warn
 from paxledger.cluster.status import ClusterStatus
 from paxledger.compat.hooks.wrappers import (
     adapter,
     old_calls,
-    old_keywords,
     old_members,
     old_names,
     old_result,
@@ -51,7 +51,10 @@ def is_old_sweep(
 
 
 def _text(key: Any) -> Any:
-    return adapter("sim_world.key_as_text")(key) if isinstance(key, bytes) else key
+    if not isinstance(key, bytes):
+        return key
+    warn("a key of bytes in World.kv()", "text")
+    return key.decode("utf-8", "surrogateescape")
 
 
 class Values(dict[str, Any]):
@@ -94,7 +97,7 @@ def _as_world_status(status: ClusterStatus, _: object) -> ClusterStatus:
 
 def _rename_faults(plan: dict[str, Any], _: object) -> dict[str, Any]:
     if plan["faults"].pop("tampering", False):
-        adapter("renamed.warn")('the fault "tampering"', '"forgery"')
+        warn('the fault "tampering"', '"forgery"')
         plan["faults"]["forgery"] = True
     return plan
 

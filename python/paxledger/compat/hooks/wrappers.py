@@ -15,8 +15,9 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from paxledger.audit.deprecation import F
+
 C = TypeVar("C", bound=type)
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 def adapter(path: str) -> Any:
@@ -86,24 +87,6 @@ class OldClassMembers(ABCMeta):
             if not name.startswith("_") and name in (table := adapter(cls._old_members)):
                 return table.of_class(cls, name)
             return type.__getattribute__(cls, name)
-
-
-def old_keywords(**successors: str | None) -> Callable[[F], F]:
-    """Let a function take old keywords, as `old="new"`; `old=None` is accepted and ignored."""
-
-    def decorate(function: F) -> F:
-        @functools.wraps(function)
-        def call(*args: Any, **kwargs: Any) -> Any:
-            if not kwargs:
-                return function(*args)
-            if not successors.keys().isdisjoint(kwargs):
-                kwargs = adapter("renamed.keywords")(function.__qualname__, kwargs, successors)
-            return function(*args, **kwargs)
-
-        vars(call)["_old_keywords"] = (*getattr(function, "_old_keywords", ()), *successors)
-        return cast(F, call)
-
-    return decorate
 
 
 def old_calls(
