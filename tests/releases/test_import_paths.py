@@ -39,6 +39,13 @@ for each in (topics.Topic, leases.Lease, Lock, Client, PendingFutures, Cluster):
     subprocess.run([sys.executable, "-W", "error", "-c", source], check=True)
 
 
+def test_an_old_module_does_not_replace_the_function_of_its_name():
+    from paxledger.sim.run import run
+    from paxledger.sim.sweep import sweep
+
+    assert (paxledger.sim.run, paxledger.sim.sweep) == (run, sweep)
+
+
 def test_a_pickle_finds_a_class_that_has_moved():
     assert pickle.loads(b"cpaxledger.entries\nEntry\n.") is paxledger.Entry
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import sys
 from collections.abc import Callable
 from types import ModuleType
 from typing import Any
@@ -13,6 +14,24 @@ from typing import Any
 #     "module:Name Other": "module"    these names
 #     "module:Name": "module:NewName"
 MOVED = {
+    # Of the first release.
+    "chain:Comparison": "",
+    "client:connect": "",
+    "entry:Entry": "",
+    "future:Future Waited wait": "",
+    "node:Node NodeStatus": "",
+    "pipeline:Batch Pipelined": "",
+    "lab.experiment:Experiment ExperimentError ExperimentWarning": "lab",
+    "lab.moments:Moment at every": "lab",
+    "lab.schedule:Schedule Step": "lab",
+    "lab.summary:Summary": "lab",
+    "lab.workload:Keys Mixed Phonebook Puts": "lab",
+    "sim.node:Request SimulatedNode": "sim",
+    "sim.observation:Event": "sim",
+    "sim.plan:Workload": "sim",
+    "sim.run:run run_world": "sim",
+    "sim.sweep:measure_run sweep": "sim",
+    # Of later ones.
     "lab._old": "compat.hooks.lab",
     "sim._old": "compat.hooks.sim",
     "_calls": "transport.calls",
@@ -60,6 +79,8 @@ def forward(module: ModuleType) -> None:
     def find(name: str) -> Any:
         if name == "__all__" and places:  # for `import *`
             names = {*places, *vars(_load(places[""]) if "" in places else module)}
+            if "__file__" in vars(module):  # without those of the first release, which warn
+                names = {each for each in names if places.get(each) not in ("", "lab", "sim")}
             return sorted(each for each in names if each[:1].isalpha())
         if name in places:
             place, _, renamed = places[name].partition(":")
@@ -71,3 +92,7 @@ def forward(module: ModuleType) -> None:
         return others(name) if others else object.__getattribute__(module, name)
 
     vars(module)["__getattr__"] = find
+    # Importing the module `sim.run` must not replace the function `sim.run`.
+    for name, value in vars(module).items():
+        if (path := f"{module.__name__}.{name}") in PLACES and callable(value):
+            forward(sys.modules.setdefault(path, ModuleType(path)))
