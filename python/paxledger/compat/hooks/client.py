@@ -32,23 +32,10 @@ _WITH_DEADLINE = (
 ).split()
 
 
-def _put_with_deadline(current: Callable[..., Any]) -> Callable[..., Any]:
-    """Like `takes_deadline`, but without the cost of packing the arguments of every write."""
-    general = takes_deadline(current)
-
-    @functools.wraps(general)
-    def put(self: object, /, key: Any, value: Any, **options: Any) -> Any:
-        if not options:
-            return current(self, key, value)
-        return (general if "deadline" in options else current)(self, key, value, **options)
-
-    return put
-
-
 def with_deadlines(cls: C) -> C:
     """Let the operations of a kind of client take `deadline=`."""
     for name in _WITH_DEADLINE:
-        wrap(cls, name, _put_with_deadline if name == "put" else takes_deadline)
+        wrap(cls, name, takes_deadline)
     return cls
 
 
