@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from cluster_fixtures import CLUSTERS
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 
 
 @pytest.fixture(scope="session")

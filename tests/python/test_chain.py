@@ -11,7 +11,7 @@ from lab_cluster import _three, lab_cluster
 from cluster_fixtures import MakeCluster
 from paxledger import Client, audit, errors, sim
 from paxledger.chain import Block, Chain, Operation
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 from waiting import scaled, wait_until
 
 __all__ = ["_three", "lab_cluster"]

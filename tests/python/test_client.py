@@ -17,7 +17,7 @@ import paxledger
 from cluster import Cluster
 from cluster_fixtures import MakeCluster
 from paxledger import audit
-from paxledger.operations import BlockReader, ChainPage
+from paxledger.keys.block_reader import BlockReader, ChainPage
 from waiting import scaled, wait_until
 
 # ---- reads and writes

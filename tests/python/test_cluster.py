@@ -20,7 +20,7 @@ from lab_cluster import _three, lab_cluster
 
 from cluster_fixtures import MakeCluster
 from paxledger import Client, errors
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 from paxledger.programs import find_program
 from waiting import scaled, wait_until
 

@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 
 from paxledger import sim
 from paxledger.chain import Chain
-from paxledger.status import ClusterStatus
+from paxledger.cluster.status import ClusterStatus
 
 
 def test_nothing_from_the_database_becomes_markup() -> None:

@@ -13,7 +13,7 @@ from lab_cluster import _three, lab_cluster
 import paxledger
 from cluster import ROOT
 from paxledger import sim
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 from paxledger.lab import at, every
 
 __all__ = ["_three", "lab_cluster"]

@@ -10,7 +10,7 @@ from lab_cluster import _three, lab_cluster
 
 from cluster_fixtures import MakeCluster
 from paxledger import errors
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 from waiting import wait_until
 
 __all__ = ["_three", "lab_cluster"]

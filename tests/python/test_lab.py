@@ -19,7 +19,7 @@ import pytest
 from lab_cluster import _three, lab_cluster
 
 from paxledger import NoQuorum, lab, sim
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 from paxledger.lab import experiment, load, plots, result, schedule, workload
 from waiting import scaled, wait_until
 

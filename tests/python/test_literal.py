@@ -10,7 +10,7 @@ import matplotlib
 import pytest
 
 from paxledger import lab, sim
-from paxledger.status import ClusterStatus
+from paxledger.cluster.status import ClusterStatus
 
 matplotlib.use("Agg")
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from paxledger import Client, errors
-from paxledger.cluster import Cluster
+from paxledger.cluster.local import Cluster
 from paxledger.programs import find_program
 
 ONE_NODE = (

@@ -21,8 +21,8 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from paxledger.client import Client
-from paxledger.cluster import Cluster
+from paxledger.client.blocking import Client
+from paxledger.cluster.local import Cluster
 from paxledger.errors import CompareFailed, NoQuorum, Overloaded, Timeout
 from waiting import scaled
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from cluster_fixtures import MakeCluster
 from paxledger import sim
-from paxledger.cluster import Cluster
-from paxledger.status import ClusterStatus
+from paxledger.cluster.local import Cluster
+from paxledger.cluster.status import ClusterStatus
 from waiting import wait_until
 
 

@@ -14,8 +14,8 @@ import pytest
 
 import paxledger
 from cluster import ROOT
+from paxledger.cluster.widget import ConsoleWidget, WorldWidget
 from paxledger.sim import World
-from paxledger.widget import ConsoleWidget, WorldWidget
 from waiting import scaled
 
 
