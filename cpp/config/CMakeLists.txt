@@ -1,2 +1,2 @@
-paxledger_module(config FOLDERS compat DEPS base ledger kv net LIBS paxledger::yaml PRIVATE_LIBS paxledger::log)
+paxledger_module(config FOLDERS compat DEPS base ledger kv net LIBS paxledger::yaml)
 paxledger_build_quickly(config)

@@ -1,7 +1,5 @@
 #include "config/restore_files.hpp"
 
-#include <fmt/format.h>
-
 namespace paxledger::config {
 
 std::string incomplete_file(const Configuration& configuration) {
@@ -14,13 +12,12 @@ std::filesystem::path old_data_folder(const Configuration& old) {
 
 std::string how_to_start_over(const Configuration& old) {
   // After an interruption, a folder node-N may still be the old one.
-  return fmt::format(
-      "To start over, delete {}, and those folders {}/node-N whose file `identity` names another "
-      "cluster than {}{}",
-      incomplete_file(old), old.data_dir.string(), old.cluster,
-      std::filesystem::exists(old_data_folder(old))
-          ? fmt::format(", and move the content of {} back", old_data_folder(old).string())
-          : "");
+  const auto kept = old_data_folder(old);
+  return "To start over, delete " + incomplete_file(old) + ", and those folders " +
+         old.data_dir.string() + "/node-N whose file `identity` names another cluster than " +
+         old.cluster +
+         (std::filesystem::exists(kept) ? ", and move the content of " + kept.string() + " back"
+                                        : "");
 }
 
 Result<void> check_complete(const Configuration& configuration) {
