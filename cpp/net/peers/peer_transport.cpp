@@ -12,8 +12,6 @@ namespace {
 // Per connection. Each may have a megabyte or more; the rest waits at the sender.
 constexpr int kUnreadPacketsMax = 16;
 constexpr Duration kLinkCheckInterval = std::chrono::milliseconds(10);
-// Less leaves within a resend interval, also at 5 Mbit/s for eight peers.
-constexpr std::uint64_t kFewSegmentsBytes = 8192;
 
 // The results of forwarded writes then share its packet, which wakes the peer once and not twice.
 bool has_little_data(std::span<const paxos::Message> messages) {
@@ -103,9 +101,8 @@ std::vector<BusyLink> PeerTransport::find_busy_links(Instant now) {
   std::vector<BusyLink> busy;
   if (now - links_checked_at_ < kLinkCheckInterval) return busy;
   links_checked_at_ = now;
-  for (const auto& [node, peer] : peers_) {
-    const auto tcp = peer.data.tcp();
-    const BusyLink link{node, tcp && tcp->unacknowledged_bytes > kFewSegmentsBytes,
+  for (auto& [node, peer] : peers_) {
+    const BusyLink link{node, peer.outflow.is_sending(peer.data.tcp(), now),
                         peer.inflow && peer.inflow->is_receiving(now)};
     if (link.sending || link.receiving) busy.push_back(link);
   }

@@ -22,6 +22,7 @@
 #include "base/time.hpp"
 #include "net/peers/inflow.hpp"
 #include "net/peers/link_filter.hpp"
+#include "net/peers/outflow.hpp"
 #include "net/polling/alarm.hpp"
 #include "net/polling/polled_socket.hpp"
 #include "net/sockets/context.hpp"
@@ -143,6 +144,7 @@ class PeerTransport {
     Dialer data;
     std::shared_ptr<QueuedBytes> queued = std::make_shared<QueuedBytes>();  // of `data`
     std::optional<Inflow> inflow;  // the peer's own connection for data
+    Outflow outflow;
   };
 
   PeerTransport(Context& context, PeerTransportSettings settings, Listener listener,
