@@ -142,10 +142,9 @@ class Load {
     const Outcome began = client::as_future<Outcome>([&](auto done) { watch->start(done); }).get();
     require(began.ok(), began.message);
     repeat([watch, take = std::move(take)](const Again& again) {
-      for (auto page = watch->pop(); !page || *page; page = watch->pop()) {
-        require(page.ok(), "the watch has ended");
-        const auto changes = kv::decode_changes((*page)->changes.view());
-        for (const kv::WatchedChange& change : *changes) take(change.entry.value);
+      for (auto next = watch->take(true); !next || !next->empty(); next = watch->take(true)) {
+        require(next.ok(), "the watch has ended");
+        for (const client::Change& change : *next) take(change.entry.value);
       }
       watch->when_ready(again);
     });

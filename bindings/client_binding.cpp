@@ -1,8 +1,6 @@
 #include "client_binding.hpp"
 
 #include <pybind11/native_enum.h>
-#include <pybind11/stl.h>
-#include <pybind11/stl/filesystem.h>
 
 #include <algorithm>
 #include <chrono>
@@ -14,7 +12,6 @@
 #include <utility>
 
 #include "client/keys/block_reader.hpp"
-#include "client/proofs/receipt.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "config/configuration.hpp"
 #include "errors.hpp"
@@ -25,8 +22,6 @@
 namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
-
-using client::CallOptions;
 
 using Clock = std::chrono::steady_clock;
 
@@ -117,84 +112,6 @@ void ClientBinding::check_usable() const {
   if (client_ == nullptr) raise_named("ClosedError", "the client is closed");
 }
 
-ClientBinding::Started ClientBinding::execute(const kv::Operation& command, const Call& call) {
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client_->execute(command, options, client::Client::Callback(std::move(done)));
-  });
-}
-
-ClientBinding::Started ClientBinding::put(const kv::Put& command, const Call& call) {
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client_->execute(command, options, [done = std::move(done)](client::Outcome outcome) {
-      outcome.ok() ? done(outcome.revision) : done(std::move(outcome));
-    });
-  });
-}
-
-ClientBinding::Started ClientBinding::get(std::string_view key, kv::Consistency mode,
-                                          const Call& call) {
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client_->get(key, mode, options, client::Client::Callback(std::move(done)));
-  });
-}
-
-ClientBinding::Started ClientBinding::put_with_receipt(const kv::Operation& command,
-                                                       const std::filesystem::path& file,
-                                                       const Call& call) {
-  return begin(call, [&](const CallOptions& options, const auto& done) {
-    client::put_with_receipt(verifier_, command, file, options, [done](client::ReceiptOutcome end) {
-      if (end.put.ok()) end.put.message = end.receipt ? "" : end.receipt.error().message;
-      done(std::move(end.put));
-    });
-  });
-}
-
-ClientBinding::Started ClientBinding::get_verified(std::string_view key, const Call& call) {
-  return begin(call, [&](const CallOptions& options, const auto& done) {
-    verifier_->get(key, options, [done](const auto& proven) { done(client::outcome_of(proven)); });
-  });
-}
-
-ClientBinding::Started ClientBinding::scan(client::Query query, bool verify, const Call& call) {
-  if (verify) query.verifier = verifier_;
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client::scan(*client_, std::move(query), options, std::move(done));
-  });
-}
-
-ClientBinding::Started ClientBinding::member_keys(const Call& call) {
-  return begin(call, [&](const CallOptions& options, const auto& done) {
-    client::fetch_keys(*client_, options, [done](const Result<ledger::ClusterKeys>& keys) {
-      if (keys) return done(client::Outcome{.value = SharedBytes(ledger::to_text(*keys))});
-      done(client::Outcome{.code = keys.error().code, .message = keys.error().message});
-    });
-  });
-}
-
-std::pair<py::str, py::str> ClientBinding::trust() const {
-  if (is_forked()) check_usable();
-  const client::Trust trust = verifier_->trust();
-  return {py::str(trust.keys ? ledger::to_text(*trust.keys) : ""), text_for_people(trust.note)};
-}
-
-ClientBinding::Started ClientBinding::chain(std::uint64_t first, bool fresh, const Call& call) {
-  return begin(call, [&](const CallOptions& options, const auto& done) {
-    const auto ask = [client = client_.get(), first, done](const client::ChainSource& source) {
-      client->chain(Height(first), source.call, [source, done](Result<wire::ChainReply> page) {
-        done(ChainPage{std::move(page), source.is_fresh ? "" : source.is_fresh.error().message});
-      });
-    };
-    fresh ? client::find_chain_source(*client_, options, ask) : ask({options, {}});
-  });
-}
-
-ClientBinding::Started ClientBinding::admin(std::string_view action, std::string_view argument,
-                                            const Call& call) {
-  return begin(call, [&](const CallOptions& options, auto done) {
-    client_->admin(action, argument, options, client::Client::Callback(std::move(done)));
-  });
-}
-
 void ClientBinding::begin_close(bool abandon_session) {
   if (is_forked()) return;
   if (client_ != nullptr) {
@@ -258,8 +175,7 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
                                          trust_file.value_or(""));
 }
 
-py::typing::Dict<py::str, int> counters_of(const ClientBinding& self) {
-  self.check_usable();
+py::typing::Dict<py::str, int> counters_of(ClientBinding& self) {
   const client::Counters& counted = self.client().counters();
   py::dict all;
   all["packets_sent"] = counted.packets_sent.load();
@@ -270,36 +186,36 @@ py::typing::Dict<py::str, int> counters_of(const ClientBinding& self) {
   return all;
 }
 
-std::string_view view_of(const py::bytes& bytes) {
-  return std::string_view(bytes);
+// The text of the keys and the newest signed checkpoint; empty where there are none yet.
+std::pair<py::str, py::str> trust_of(ClientBinding& self) {
+  const client::Trust trust = self.verifier().trust();
+  return {py::str(trust.keys ? ledger::to_text(*trust.keys) : ""), text_for_people(trust.note)};
 }
 
-kv::Put put_of(const py::bytes& key, const py::bytes& value,
-               std::optional<std::uint64_t> revision) {
-  kv::Put put{view_of(key), view_of(value)};
-  if (revision) put.if_revision = Revision(*revision);
-  return put;
+void member_keys(ClientBinding& self, const Call& call) {
+  client::fetch_keys(self.client(), call, [done = call.done](const auto& keys) {
+    if (!keys) return done(client::Outcome::of(keys.error()));
+    done(client::Outcome{.value = SharedBytes(ledger::to_text(*keys))});
+  });
+}
+
+// With `fresh`, from a node that has all acknowledged writes; else the message says why not.
+void chain_page(ClientBinding& self, const Call& call, Height first, bool fresh) {
+  const auto ask = [&client = self.client(), first,
+                    done = call.done](const client::ChainSource& source) {
+    client.chain(first, source.call, [source, done](Result<wire::ChainReply> page) {
+      done(ChainPage{std::move(page), source.is_fresh ? "" : source.is_fresh.error().message});
+    });
+  };
+  fresh ? client::find_chain_source(self.client(), call, ask)
+        : ask({{call.deadline, call.endpoint}, {}});
+}
+
+void admin(ClientBinding& self, const Call& call, std::string_view action, Value argument) {
+  self.client().admin(action, argument, call, call.done);
 }
 
 }  // namespace
-
-CallOptions ClientBinding::Call::options() const {
-  CallOptions options;
-  if (timeout_s != -1) options.deadline = duration_of(timeout_s, "timeout");
-  if (endpoint >= 0) options.endpoint = static_cast<std::size_t>(endpoint);
-  return options;
-}
-
-ClientBinding::Call call_of(double timeout_s, int endpoint, const Queue& queue) {
-  return {timeout_s, endpoint, queue.value_or(nullptr)};
-}
-
-kv::Consistency mode_of(int number) {
-  if (number < 0 || number > static_cast<int>(kv::Consistency::ledger)) {
-    throw py::value_error("there is no ReadMode " + std::to_string(number));
-  }
-  return static_cast<kv::Consistency>(number);
-}
 
 void define_client(py::module_& module) {
   py::native_enum<kv::Consistency>(module, "ReadMode", "enum.IntEnum", "How fresh a read must be.")
@@ -311,69 +227,19 @@ void define_client(py::module_& module) {
   define_completions(module);
   define_transactions(module);
 
-  const auto timeout = py::arg("timeout") = -1.0;
-  const auto endpoint = py::arg("endpoint") = -1;
-  const auto queue = py::arg("queue") = py::none();
-
   ClientClass client(module, "Client", "The client of the C++ library.");
-  define_many_keys(client);
   define_coordination(module, client);
+  define_keys(module, client);
+  define_call(client, "member_keys", member_keys);
+  define_call(client, "chain", chain_page, "first", "fresh");
+  define_call(client, "admin", admin, "action", "argument");
   client
       .def(py::init(&make_client), py::kw_only(), py::arg("endpoints"), py::arg("cluster"),
            py::arg("timeout"), py::arg("file") = py::none(), py::arg("keys") = py::none(),
            py::arg("trust_file") = py::none(), py::arg("session_ttl") = py::none(),
            py::arg("attempt_timeout") = py::none())
-      .def(
-          "put",
-          [](ClientBinding& self, const py::bytes& key, const py::bytes& value,
-             std::optional<std::uint64_t> revision, double t, int e,
-             const Queue& q) { return self.put(put_of(key, value, revision), call_of(t, e, q)); },
-          py::arg("key"), py::arg("value"), py::arg("revision"), timeout, endpoint, queue)
-      .def(
-          "remove",
-          [](ClientBinding& self, const py::bytes& key, std::uint64_t revision, double t, int e,
-             const Queue& q) {
-            return self.execute(kv::Remove{view_of(key), Revision(revision)}, call_of(t, e, q));
-          },
-          py::arg("key"), py::arg("revision"), timeout, endpoint, queue)
-      .def(
-          "get",
-          [](ClientBinding& self, const py::bytes& key, int mode, double t, int e, const Queue& q) {
-            return self.get(view_of(key), mode_of(mode), call_of(t, e, q));
-          },
-          py::arg("key"), py::arg("mode"), timeout, endpoint, queue)
-      .def(
-          "put_with_receipt",
-          [](ClientBinding& self, const py::bytes& key, const py::bytes& value,
-             std::optional<std::uint64_t> revision, const std::filesystem::path& file, double t,
-             const Queue& q) {
-            return self.put_with_receipt(put_of(key, value, revision), file, call_of(t, -1, q));
-          },
-          py::arg("key"), py::arg("value"), py::arg("revision"), py::arg("file"), timeout, queue)
-      .def(
-          "get_verified",
-          [](ClientBinding& self, const py::bytes& key, double t, int e, const Queue& q) {
-            return self.get_verified(view_of(key), call_of(t, e, q));
-          },
-          py::arg("key"), timeout, endpoint, queue)
-
-      .def(
-          "member_keys",
-          [](ClientBinding& self, double t, const Queue& q) {
-            return self.member_keys(call_of(t, -1, q));
-          },
-          timeout, queue)
-      .def("trust", &ClientBinding::trust, "The trusted keys and the newest checkpoint, as texts.")
-      .def(
-          "chain",
-          [](ClientBinding& self, std::uint64_t first, bool fresh, double t, int e,
-             const Queue& q) { return self.chain(first, fresh, call_of(t, e, q)); },
-          py::arg("first"), py::arg("fresh"), timeout, endpoint, queue)
-      .def(
-          "admin",
-          [](ClientBinding& self, const std::string& action, const std::string& argument, double t,
-             int e, const Queue& q) { return self.admin(action, argument, call_of(t, e, q)); },
-          py::arg("action"), py::arg("argument"), timeout, endpoint, queue)
+      .def("trust", &trust_of)
+      .def("evidence", [](ClientBinding& self) { return self.verifier().evidence(); })
       .def("counters", &counters_of)
       .def("check", &ClientBinding::check_usable, "Raises ClosedError or ForkedError.")
       .def("close", &ClientBinding::close, "Ends calls under way; idempotent.")

@@ -1,12 +1,12 @@
 #include "completion.hpp"
 
-#include <pybind11/stl.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <system_error>
 
+#include "calls.hpp"
 #include "errors.hpp"
 #include "waiting.hpp"
 
@@ -20,78 +20,68 @@ constexpr double kDayS = 86400;
 // Every call ends by its deadline; this is far beyond it.
 constexpr Clock::time_point kNever = Clock::time_point::max();
 
-py::bytes bytes_of(const SharedBytes& bytes) {
-  return {bytes.view().data(), bytes.size()};
+PythonOutcome make_outcome(const client::Outcome& outcome, const py::object& value,
+                           bool is_written = false) {
+  return py::make_tuple(
+      static_cast<int>(outcome.code), value, outcome.revision, outcome.height,
+      text_for_people(outcome.message), outcome.leader, outcome.outcome_unknown,
+      py::make_tuple(outcome.created, outcome.version, outcome.count, outcome.lease),
+      static_cast<int>(outcome.reason), is_written);
 }
 
-int code_of(ErrorCode code) {
-  return static_cast<int>(code);
-}
-
-PythonOutcome make_outcome(const client::Outcome& outcome, py::object value) {
-  return PythonOutcome(py::make_tuple(
-      code_of(outcome.code), std::move(value), outcome.revision.value(), outcome.height.value(),
-      text_for_people(outcome.message), outcome.leader.value(), outcome.outcome_unknown,
-      py::make_tuple(outcome.created.value(), outcome.version, outcome.count,
-                     outcome.lease.value())));
-}
-
-py::tuple item_of(const kv::ScanItem& item) {
-  return py::make_tuple(bytes_of(item.key), bytes_of(item.value), item.revision.value(),
-                        item.created.value(), item.version, item.lease.value());
-}
-
-py::list list_of(const std::vector<SharedBytes>& items) {
-  py::list list(items.size());
-  for (std::size_t at = 0; at < items.size(); ++at) list[at] = bytes_of(items[at]);
-  return list;
+py::object item_of(const kv::ScanItem& item) {
+  return py::make_tuple(item.key, item.value, item.revision, item.created, item.version,
+                        item.lease);
 }
 
 PythonOutcome convert(Revision revision) {
-  return PythonOutcome(py::int_(revision.value()));
+  return py::cast(revision);
 }
 
 PythonOutcome convert(const client::Outcome& outcome) {
-  return make_outcome(outcome, bytes_of(outcome.value));
+  return make_outcome(outcome, py::cast(outcome.value));
 }
 
 PythonOutcome convert(const Error& error) {
-  return make_outcome({.code = error.code, .message = error.message}, py::none());
+  return convert(client::Outcome::of(error));
+}
+
+PythonOutcome convert(const client::ReceiptOutcome& write) {
+  if (write.receipt) return convert(write.put);
+  client::Outcome failure = client::Outcome::of(write.receipt.error());
+  failure.revision = write.put.revision;
+  return make_outcome(failure, py::none(), true);
 }
 
 PythonOutcome convert(const client::Scanned& scan) {
-  return make_outcome({.revision = scan.revision, .height = scan.height}, py::cast(scan.pages));
+  return make_outcome({.revision = scan.revision, .height = scan.height},
+                      py::cast(Handle<client::Spool>(scan.pages)));
 }
 
 PythonOutcome convert(const ChainPage& chain) {
   if (!chain.page) return convert(chain.page.error());
   const auto& [id, first, head, blocks, outcomes] = *chain.page;
-  return make_outcome({.revision = Revision(first.value()), .height = head, .message = chain.doubt},
-                      py::make_tuple(list_of(blocks), outcomes ? list_of(*outcomes) : py::list()));
+  return make_outcome(
+      {.message = chain.doubt},
+      py::make_tuple(head, blocks, first, outcomes.value_or(std::vector<SharedBytes>())));
 }
 
 PythonOutcome convert(const client::Entries& entries) {
   py::list items;
   for (const auto& item : entries.items)
-    items.append(item ? py::object(item_of(*item)) : py::none());
+    items.append(item ? item_of(*item) : py::object(py::none()));
   return make_outcome({.revision = entries.revision, .height = entries.height}, items);
 }
 
-PythonOutcome convert(const HistoryPage& page) {
-  if (!page.reply) return convert(page.reply.error());
-  const wire::HistoryReply& reply = *page.reply;
+PythonOutcome convert(const client::History::Page& page) {
   py::list changes;
-  for (const kv::PastChange& change : reply.page.changes) {
-    changes.append(py::make_tuple(
-        bytes_of(change.key), change.value ? py::object(bytes_of(*change.value)) : py::none(),
-        change.revision.value(), change.time.microseconds(), text_for_people(change.user),
-        change.created.value(), change.version, change.height.value(), change.lease.value(),
-        change.expired));
+  for (const kv::PastChange& change : page) {
+    changes.append(py::make_tuple(change.key, change.value, change.revision,
+                                  change.time.microseconds(), text_for_people(change.user),
+                                  change.created, change.version, change.height, change.lease,
+                                  change.expired));
   }
-  py::object next = py::none();
-  if (const auto& place = reply.page.next)
-    next = py::make_tuple(place->revision.value(), py::bytes(place->key), page.tie);
-  return make_outcome({.height = reply.height}, py::make_tuple(changes, next));
+  return make_outcome({}, changes);
 }
 
 PythonOutcome convert(const kv::LeasePage& page) {
@@ -99,10 +89,10 @@ PythonOutcome convert(const kv::LeasePage& page) {
   for (const kv::LeaseInfo& lease : page.leases) {
     py::list keys;
     for (const std::string& key : lease.keys) keys.append(py::bytes(key));
-    leases.append(py::make_tuple(lease.id.value(), lease.ttl_ms, lease.left_ms,
+    leases.append(py::make_tuple(lease.id, lease.ttl_ms, lease.left_ms,
                                  text_for_people(lease.owner), lease.key_count, keys));
   }
-  return make_outcome({.lease = page.next}, leases);
+  return make_outcome({}, leases);
 }
 
 template <class Value>
@@ -112,7 +102,8 @@ PythonOutcome convert(const Result<Value>& result) {
 
 using PythonPage = py::typing::List<py::typing::Tuple<py::bytes, py::bytes, int, int, int, int>>;
 
-std::optional<PythonPage> next_page(client::Spool& pages) {
+std::optional<PythonPage> next_page(const Handle<client::Spool>& handle) {
+  client::Spool& pages = *handle;
   if (!pages.is_ready()) throw py::value_error("the next page is still on its way");
   if (pages.empty()) return std::nullopt;
   const client::Page page = value_or_raise(pages.pop());
@@ -122,6 +113,15 @@ std::optional<PythonPage> next_page(client::Spool& pages) {
 }
 
 }  // namespace
+
+void refuse_in_fork() {
+  raise_named("ForkedError", "this belongs to the process before the fork");
+}
+
+py::tuple fields_of(const kv::Entry& entry) {
+  return py::make_tuple(py::bytes(entry.key), py::bytes(entry.value), entry.revision, entry.created,
+                        entry.version, entry.lease);
+}
 
 PythonOutcome to_python(const Completion& completion) {
   return std::visit([](const auto& each) { return convert(each); }, completion);
@@ -133,9 +133,7 @@ Operation::~Operation() {
 
 void Operation::check_process() const {
   enter();
-  if (!is_forked()) return;
-  raise_named("ForkedError",
-              "this call was made before the fork, and can be waited for in the parent only");
+  if (is_forked()) refuse_in_fork();
 }
 
 void Operation::complete(Completion completion) {
@@ -183,9 +181,7 @@ void CompletionQueue::push(std::uint64_t token, Completion completion) {
 
 CompletionQueue::Drained CompletionQueue::drain() {
   enter();
-  if (generation_ != fork_generation) {
-    raise_named("ForkedError", "this queue belongs to the process that made it, not to its fork");
-  }
+  if (generation_ != client::fork_generation()) refuse_in_fork();
   std::deque<std::pair<std::uint64_t, Completion>> taken;
   {
     // With the GIL, for the I/O thread holds the lock but for a moment.
@@ -234,11 +230,15 @@ void define_completions(py::module_& module) {
       .def("fileno", &CompletionQueue::fileno, "Readable when drain() would return something.")
       .def("drain", &CompletionQueue::drain, "All (token, outcome) that have come in.");
 
-  py::class_<client::Spool, std::shared_ptr<client::Spool>>(module, "Spool", "The pages of a scan.")
-      .def("is_ready", &client::Spool::is_ready, py::arg("until_finished"),
-           "Whether pop() may be called; or whether all pages have arrived.")
-      .def("pop", &next_page,
-           "[(key, value, revision, created, version, lease)]; None after the last page.");
+  using Spool = Handle<client::Spool>;
+  py::class_<Spool> spool(module, "Spool", "The pages of a scan.");
+  spool.def("pop", &next_page, "None after the last page.")
+      .def("is_ready", [](const Spool& self) { return self->is_ready(); })
+      .def_property_readonly("forked", &Spool::is_forked);
+  const auto when_ready = [](Spool& self, const Call& call, bool until_finished) {
+    self->when_ready(until_finished, call.done);
+  };
+  define_call(spool, "when_ready", +when_ready, "until_finished");
 }
 
 }  // namespace paxledger::bindings

@@ -18,30 +18,37 @@
 #include <variant>
 
 #include "base/result.hpp"
+#include "casters.hpp"
+#include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
+#include "client/proofs/receipt.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/own_process.hpp"
 #include "waiting.hpp"
 
 namespace paxledger::bindings {
+
+// An object of the client that Python refers to. In a fork it raises ForkedError.
+void refuse_in_fork();
+template <class Object>
+using Handle = client::OwnProcess<Object, refuse_in_fork>;
 
 struct ChainPage {
   Result<wire::ChainReply> page;
   std::string doubt;  // why it may lack acknowledged writes
 };
-struct HistoryPage {
-  Result<wire::HistoryReply> reply;
-  std::shared_ptr<client::ClusterTie> tie;  // for the next page
-};
 // A revision alone is a put that succeeded.
 using Completion = std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
-                                Result<client::Entries>, HistoryPage, Result<kv::LeasePage>>;
+                                Result<client::Entries>, Result<client::History::Page>,
+                                client::ReceiptOutcome, Result<kv::LeasePage>>;
 
-// A revision, or the fields of `Outcome` in python/paxledger/_calls.py. Needs the GIL.
-using PythonOutcome = pybind11::typing::Union<
-    int, pybind11::typing::Tuple<int, pybind11::object, int, int, pybind11::str, int, bool,
-                                 pybind11::typing::Tuple<int, int, int, int>>>;
+// A revision, or the fields of `Outcome` in python/paxledger/transport/calls.py. Needs the GIL.
+using PythonOutcome = pybind11::object;
 [[nodiscard]] PythonOutcome to_python(const Completion& completion);
+
+// (key, value, revision, created, version, lease)
+[[nodiscard]] pybind11::tuple fields_of(const kv::Entry& entry);
 
 // One call that Python waits for. Shared by the Python object and the I/O thread's callback.
 //
@@ -65,9 +72,9 @@ class Operation {
 
  private:
   void check_process() const;
-  [[nodiscard]] bool is_forked() const { return generation_ != fork_generation; }
+  [[nodiscard]] bool is_forked() const { return generation_ != client::fork_generation(); }
 
-  const unsigned generation_ = fork_generation;
+  const unsigned generation_ = client::fork_generation();
   mutable std::mutex mutex_;
   std::optional<Completion> completion_;  // under mutex_; written once
   // Made by the first that waits. On the heap, so that it can be given up in a fork, where the end
@@ -96,7 +103,7 @@ class CompletionQueue {
   [[nodiscard]] Drained drain();
 
  private:
-  const unsigned generation_ = fork_generation;
+  const unsigned generation_ = client::fork_generation();
   const int descriptor_;  // an eventfd
   std::uint64_t last_token_ = 0;
   std::mutex mutex_;

@@ -32,7 +32,8 @@ inline pybind11::str text_for_people(const std::string& text) {
 [[noreturn]] inline void raise_error(const Error& error) {
   const Waiter counted;
   raise_object(errors_module().attr("error_of")(static_cast<int>(error.code),
-                                                text_for_people(error.message)));
+                                                text_for_people(error.message),
+                                                static_cast<int>(error.reason)));
 }
 
 // An exception that has no code in C++.

@@ -16,6 +16,7 @@
 
 namespace py = pybind11;
 using paxledger::ErrorCode;
+using paxledger::Reason;
 
 PYBIND11_MODULE(_core, module) {
   module.doc() = "What Python sees of the C++ libraries; paxledger is the face.";
@@ -40,6 +41,13 @@ PYBIND11_MODULE(_core, module) {
       .value("configuration", ErrorCode::configuration)
       .value("disk_full", ErrorCode::disk_full)
       .value("unverified", ErrorCode::unverified)
+      .finalize();
+
+  py::native_enum<Reason>(module, "Reason", "enum.IntEnum", "Those that Python tells apart.")
+      .value("lock_lost", Reason::lock_lost)
+      .value("conflict", Reason::conflict)
+      .value("history_changed", Reason::history_changed)
+      .value("closed", Reason::closed)
       .finalize();
 
   if (pthread_atfork(nullptr, nullptr, &paxledger::bindings::note_fork) != 0) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "completion.hpp"
 #include "errors.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/commands/outcome.hpp"
@@ -65,14 +66,11 @@ py::tuple result_of(const kv::StepResult& result) {
     for (const kv::StepResult& each : result.results) parts.append(result_of(each));
     return py::make_tuple(result.succeeded, parts);
   }
-  for (const auto& [key, value, created, revision, version, lease] : result.decode_entries()) {
-    parts.append(py::make_tuple(py::bytes(key), py::bytes(value), revision.value(), created.value(),
-                                version, lease.value()));
-  }
+  for (const kv::Entry& entry : result.decode_entries()) parts.append(fields_of(entry));
   return py::make_tuple(result.count, result.more, parts);
 }
 
-py::tuple decode_results(Bytes transaction, Bytes results) {
+py::tuple decode_results(const py::bytes& transaction, const py::bytes& results) {
   if (const auto checked = kv::check_transaction(transaction); !checked)
     raise_error(checked.error());
   return result_of(value_or_raise(kv::decode_results(transaction, results)));
@@ -81,7 +79,7 @@ py::tuple decode_results(Bytes transaction, Bytes results) {
 using PythonOutcomes =
     py::typing::List<py::typing::Tuple<py::str, int, int, bool, py::str, bool, py::str>>;
 
-PythonOutcomes decode_outcomes(Bytes bytes) {
+PythonOutcomes decode_outcomes(const py::bytes& bytes) {
   PythonOutcomes list;
   for (const kv::Outcome& outcome : value_or_raise(kv::decode_outcomes(bytes))) {
     list.append(py::make_tuple(to_string(outcome.code), outcome.revision.value(), outcome.changes,
@@ -91,7 +89,7 @@ PythonOutcomes decode_outcomes(Bytes bytes) {
   return list;
 }
 
-py::str transaction_text(Bytes transaction) {
+py::str transaction_text(const py::bytes& transaction) {
   constexpr std::size_t kItemsShown = 4;
   if (const auto checked = kv::check_transaction(transaction); !checked)
     raise_error(checked.error());
@@ -131,20 +129,11 @@ std::size_t PutSource::fill() {
 void define_transactions(py::module_& module) {
   module.def("encode_transaction", &encode_transaction, py::arg("when"), py::arg("then"),
              py::arg("otherwise"));
-  module.def(
-      "decode_results",
-      [](const py::bytes& transaction, const py::bytes& results) {
-        return decode_results(transaction, results);
-      },
-      py::arg("transaction"), py::arg("results"),
-      "(succeeded, [results]); the result of another step is (count, more, [entries]).");
-  module.def(
-      "transaction_text",
-      [](const py::bytes& transaction) { return transaction_text(transaction); },
-      py::arg("transaction"));
-  module.def(
-      "decode_outcomes", [](const py::bytes& outcomes) { return decode_outcomes(outcomes); },
-      py::arg("outcomes"), "[(result, revision, changes, repeated, user, succeeded, text)].");
+  module.def("decode_results", &decode_results, py::arg("transaction"), py::arg("results"),
+             "(succeeded, [results]); the result of another step is (count, more, [entries]).");
+  module.def("transaction_text", &transaction_text, py::arg("transaction"));
+  module.def("decode_outcomes", &decode_outcomes, py::arg("outcomes"),
+             "[(result, revision, changes, repeated, user, succeeded, text)].");
   py::class_<PutSource>(module, "PutSource", "Batches of puts from an iterator.")
       .def(py::init<py::typing::Iterator<py::object>, py::typing::Callable<py::object(py::object)>,
                     bool>(),

@@ -32,13 +32,8 @@ inline std::atomic<int> waiters = 0;
 // The thread that ends the interpreter, once it does. Under the GIL.
 inline std::optional<std::thread::id> ending_thread;
 
-// Forks that this process descends from since the module was loaded. What remembers another number
-// was made in a process that this one is a fork of, and no thread of that one exists here.
-inline std::atomic<unsigned> fork_generation = 0;
-
 // Called in the child of a fork, by its only thread.
 inline void note_fork() {
-  ++fork_generation;
   waiters = 0;
   ending_thread.reset();
 }

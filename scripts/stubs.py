@@ -23,10 +23,12 @@ from paxledger import _core
 
 STUB = Path(__file__).resolve().parents[1] / "python/paxledger/_core.pyi"
 HEAD = "# Made by scripts/stubs.py from the module; do not edit.\n"
+TAIL = "_How: typing.TypeAlias = tuple[CompletionQueue | None, float, int]\n"
 
 _SIMPLER = (
     (r"typing\.SupportsInt \| typing\.SupportsIndex", "int"),
     (r"typing\.SupportsFloat \| typing\.SupportsIndex", "float"),
+    (r"tuple\[(?:[\w.]+\.)?CompletionQueue \| None, float, int\]", "_How"),
     (r"os\.PathLike(?! *\[)", "os.PathLike[str]"),
     (r"\bdict(?=[:\n,)])", "dict[str, typing.Any]"),
     (r"\blist(?=[:\n,)])", "list[typing.Any]"),
@@ -47,7 +49,7 @@ def generate() -> str:
     for each in vars(_core).values():
         if isinstance(each, type) and issubclass(each, enum.IntEnum):
             text = _with_values(text, each)
-    return _formatted(HEAD + text)
+    return _formatted(HEAD + text + TAIL)
 
 
 def _formatted(text: str) -> str:

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <initializer_list>
 #include <iterator>
 #include <memory>
@@ -49,6 +50,9 @@ struct ClientOptions {
 
 struct CallOptions {
   std::optional<std::chrono::duration<double>> timeout{};
+  // Only of commit, remove_prefix and remove_all; as in WriteOptions.
+  std::vector<const Lock*> guard{};
+  std::string receipt{};
 };
 
 struct WriteOptions {
@@ -58,6 +62,10 @@ struct WriteOptions {
   // Of a put: delete the key when this lease ends; or after this time, unless it is written again.
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
+  // Only while these locks are held; else LockLost.
+  std::vector<const Lock*> guard{};
+  // Save a proof of the write in this file.
+  std::string receipt{};
 };
 
 struct ReadOptions {
@@ -68,6 +76,8 @@ struct ReadOptions {
   // What the key had at this revision, or at this time, as far back as the ledger is kept.
   std::optional<std::uint64_t> revision{};
   std::optional<std::chrono::system_clock::time_point> at{};
+  // Ask only this node: its id, or for a list of addresses the index.
+  std::optional<std::uint32_t> node{};
 };
 
 struct ScanOptions {
@@ -85,6 +95,7 @@ struct ScanOptions {
   bool keys_only = false;
   // The state at this revision, which must be recent. Not with `verify`.
   std::optional<std::uint64_t> revision{};
+  std::optional<std::uint32_t> node{};  // as in ReadOptions
 };
 
 struct HistoryOptions {
@@ -94,6 +105,7 @@ struct HistoryOptions {
   std::optional<std::size_t> limit{};
   // For each page of changes.
   std::optional<std::chrono::duration<double>> timeout{};
+  std::optional<std::uint32_t> node{};  // as in ReadOptions
 };
 
 struct TransactOptions {
@@ -101,6 +113,7 @@ struct TransactOptions {
   std::chrono::duration<double> retry_for = std::chrono::seconds(30);
   // For each request.
   std::optional<std::chrono::duration<double>> timeout{};
+  std::vector<const Lock*> guard{};
 };
 
 // What Client::transact passes to its function. Reads see one state, and its own writes.
@@ -110,10 +123,16 @@ class Transaction {
   Transaction& operator=(const Transaction&) = delete;
 
   std::optional<std::string> get(std::string_view key);
-  // E.g. scan(op::prefix("jobs/")).
-  std::vector<Entry> scan(const op::Keys& keys);
-  void put(std::string_view key, std::string_view value);
+  std::vector<std::optional<std::string>> get_many(const std::vector<std::string>& keys);
+  // E.g. scan(op::prefix("jobs/"), {.reverse = true, .limit = 1}).
+  std::vector<Entry> scan(const op::Keys& keys, const op::Options& options = {});
+  // Of the options it takes `lease` and `ttl`.
+  void put(std::string_view key, std::string_view value, const op::Options& options = {});
   void remove(std::string_view key);
+  void remove_prefix(std::string_view prefix);
+  void remove_all();
+  // Acknowledges a message of a group with the writes, so that they happen exactly once.
+  void ack(const Message& message);
 
  private:
   friend class Client;
@@ -165,6 +184,44 @@ class Scan {
   std::shared_ptr<Pages> pages_;
 };
 
+struct Block {
+  struct Command {
+    std::string bytes;    // docs/reference/chain-format.md
+    std::string text;     // such as `put alice "555-0100"`
+    std::string outcome;  // such as "revision 7"; empty if the node does not know it
+  };
+  std::uint64_t height = 0;
+  std::string hash;  // in hexadecimal digits
+  std::chrono::system_clock::time_point time;
+  std::vector<Command> commands;
+};
+
+struct ChainOptions {
+  // By default from the oldest block that is kept to the newest.
+  std::optional<std::uint64_t> first{};
+  std::optional<std::uint64_t> last{};
+  std::optional<std::chrono::duration<double>> timeout{};
+  std::optional<std::uint32_t> node{};  // as in ReadOptions
+};
+
+// Calls of Client that return at once. They may overtake each other. Beyond 4,096 pending ones,
+// they end with Overloaded.
+class Futures {
+ public:
+  std::future<std::uint64_t> put(std::string_view key, std::string_view value,
+                                 const WriteOptions& options = {});
+  std::future<bool> remove(std::string_view key, const WriteOptions& options = {});
+  std::future<std::optional<std::string>> get(std::string_view key,
+                                              const ReadOptions& options = {});
+  std::future<Entry> entry(std::string_view key, const ReadOptions& options = {});
+  std::future<Commit> commit(const op::Branches& transaction, const CallOptions& options = {});
+
+ private:
+  friend class Client;
+  explicit Futures(std::shared_ptr<ClientState> state) : state_(std::move(state)) {}
+  std::shared_ptr<ClientState> state_;
+};
+
 // Any number of threads may use a client at once. It belongs to the process that opened it.
 class Client {
  public:
@@ -195,11 +252,12 @@ class Client {
   // Runs a transaction in one request: atomically, once, and at one revision.
   Commit commit(const op::Branches& transaction, const CallOptions& options = {});
   // Runs a function as a serializable transaction. It runs again if somebody changed what it read.
-  // Throws CompareFailed if no attempt succeeds in time.
+  // Throws Conflict if no attempt succeeds in time.
   void transact(const std::function<void(Transaction&)>& function,
                 const TransactOptions& options = {});
   // Deletes all keys that begin with `prefix`, atomically, and returns their number.
   std::uint64_t remove_prefix(std::string_view prefix, const CallOptions& options = {});
+  std::uint64_t remove_all(const CallOptions& options = {});
   // Stores the values in their order. Not atomic: an exception says how many were written.
   void put_many(const std::vector<std::pair<std::string, std::string>>& items,
                 const CallOptions& options = {});
@@ -227,6 +285,26 @@ class Client {
   // Those of this user; for an administrator, all.
   std::vector<LeaseStatus> leases(const CallOptions& options = {});
 
+  // Waits for the lock. Clients get it in the order in which they ask. Throws Timeout.
+  [[nodiscard]] Lock lock(std::string_view name, const LockOptions& options = {});
+  // The same, but nothing after the timeout, which is 0 by default.
+  [[nodiscard]] std::optional<Lock> try_lock(std::string_view name, LockOptions options = {});
+  Election election(std::string_view name);
+  Topic topic(std::string_view name);
+
+  Futures futures() { return Futures(state()); }
+
+  // Visits the blocks, each verified by itself and against the one before. Throws CorruptionError.
+  void chain(const std::function<void(const Block&)>& visit, const ChainOptions& options = {});
+  // Queries or controls one node, e.g. admin(1, "status"). Argument and answer are JSON.
+  std::string admin(std::uint32_t node, std::string_view action, std::string_view argument = {},
+                    const CallOptions& options = {});
+  // The text of a cluster.pub: as the nodes name it, and as this client trusts it, if it has any.
+  std::string member_keys(const CallOptions& options = {});
+  [[nodiscard]] std::string trusted_keys() const;
+  // The newest checkpoint that it has verified, as a signed note; empty before the first.
+  [[nodiscard]] std::string checkpoint() const;
+
   // Ends the calls of other threads, and waits at most 250 ms for the cluster to revoke the
   // leases of lease() and close the session.
   // Scans that still exist fetch their remaining pages first. Closing twice does nothing.
@@ -234,9 +312,8 @@ class Client {
   void close();
 
  private:
-  struct State;
-  [[nodiscard]] State& usable() const;
-  std::unique_ptr<State> state_;
+  [[nodiscard]] const std::shared_ptr<ClientState>& state() const;
+  std::shared_ptr<ClientState> state_;
 };
 
 }  // namespace paxledger

@@ -1,50 +1,103 @@
 // What the files of the library share. It is not installed.
 #pragma once
 
-#include <unistd.h>
-
-#include <memory>
 #include <mutex>
-#include <string>
-#include <utility>
-#include <vector>
 
-#include "client/proofs/verifier.hpp"
-#include "client/transport/client.hpp"
-#include "client/transport/spool.hpp"
+#include "client/coordination/topics.hpp"
+#include "client/transport/own_process.hpp"
 #include "paxledger/client.hpp"
 
 namespace paxledger {
 
-struct Client::State {
-  const pid_t owner = ::getpid();
+using Seconds = std::chrono::duration<double>;
+
+[[noreturn]] void refuse_in_fork();
+template <class Object>
+using Own = client::OwnProcess<Object, refuse_in_fork>;
+
+// The connection of one process.
+struct OpenClient {
   std::unique_ptr<client::Client> client;
   std::shared_ptr<client::Verifier> verifier;
-  std::once_flag closed;
-  std::mutex mutex;
-  std::vector<std::weak_ptr<client::Spool>> scans;  // under mutex; those that may still fetch
+  const unsigned generation = client::fork_generation();
+  std::once_flag closed{};
+  std::mutex mutex{};
+  std::vector<std::weak_ptr<client::Spool>> scans{};  // under mutex; those that may still fetch
 
-  [[nodiscard]] bool is_forked() const { return owner != ::getpid(); }
-  [[nodiscard]] client::Outcome read(std::string_view key, const ReadOptions& options,
-                                     bool is_entry) const;
+  [[nodiscard]] bool is_forked() const { return generation != client::fork_generation(); }
 };
 
-[[noreturn]] void throw_error(ErrorCode code, const std::string& message, bool unknown = false);
+struct ClientState : std::enable_shared_from_this<ClientState> {
+  std::atomic<OpenClient*> open = nullptr;  // owned, but only by the process that made it
+  std::vector<std::uint32_t> nodes;         // the name of each endpoint
 
-template <class T>
-T value_or_throw(Result<T> result, const std::string& context = {}) {
-  if (!result) throw_error(result.error().code, context + result.error().message);
-  return std::move(*result);
-}
+  ~ClientState();
+  // Throws ClosedError, ForkedError.
+  [[nodiscard]] OpenClient& usable();
+  [[nodiscard]] client::Client& core() { return *usable().client; }
+
+  // The call with the `timeout` and the `node` of some options.
+  [[nodiscard]] client::CallOptions call_to(std::optional<Seconds> timeout,
+                                            std::optional<std::uint32_t> node) const;
+  [[nodiscard]] client::WriteTerms terms(const std::vector<const Lock*>& guard,
+                                         const std::string& receipt);
+
+  // These may look into the types of coordination.hpp.
+  [[nodiscard]] Watch watch(client::WatchQuery query, const client::CallOptions& call,
+                            bool whole = false);
+  // What `start` gets into a hold; nothing if its time is up first.
+  using StartHold = std::function<void(client::Hold&, const client::Client::Callback&)>;
+  [[nodiscard]] std::optional<Lock> hold(const std::string& context, const StartHold& start);
+  [[nodiscard]] static Lease lease_of(Lock lock) { return Lease(std::move(lock.state_)); }
+  [[nodiscard]] static client::Hold& hold_of(const Lease& lease);
+  [[nodiscard]] static ClientState& owner_of(const Lease& lease);
+};
+
+// --- errors -------------------------------------------------------------------------------------
 
 // What a message begins with, such as "put 'alice': ".
 [[nodiscard]] std::string context_of(std::string_view call, std::string_view key);
-[[nodiscard]] client::CallOptions call_of(
-    const std::optional<std::chrono::duration<double>>& timeout);
+// Both throw unless it is ok. The verifier has the evidence of a changed history.
+void check(const client::Outcome& outcome, const std::string& context,
+           const client::Verifier* verifier = nullptr);
+void check(const client::ReceiptOutcome& write, const std::string& context,
+           const client::Verifier* verifier = nullptr);
+
+template <class T>
+T value_or_throw(Result<T> result, const std::string& context = {}) {
+  if (!result) check(client::Outcome::of(result.error()), context);
+  return std::move(*result);
+}
+
+// Waits for the call that `start` begins, and throws if it fails.
+template <class End = client::Outcome, class Start>
+End run(const std::string& context, Start start) {
+  End end = client::await<End>(std::move(start));
+  check(end, context);
+  return end;
+}
+template <class Value, class Start>
+Value fetch(const std::string& context, Start start) {
+  return value_or_throw(client::await<Result<Value>>(std::move(start)), context);
+}
+
+// --- conversions. They throw BadRequest ---------------------------------------------------------
+
+[[nodiscard]] std::optional<Duration> duration_of(std::optional<Seconds> timeout);
+// Of a call that takes neither guard nor receipt.
+[[nodiscard]] client::CallOptions call_of(const CallOptions& options);
 [[nodiscard]] kv::Consistency mode_of(Consistency consistency, bool verify);
-[[nodiscard]] std::optional<Revision> revision_of(std::optional<std::uint64_t> revision);
-// Of a time to live. Throws BadRequest.
-[[nodiscard]] std::uint64_t milliseconds_of(std::chrono::duration<double> ttl);
+[[nodiscard]] std::uint64_t milliseconds_of(Seconds ttl);
+void check_name(std::string_view what, std::string_view name);
+[[nodiscard]] kv::KeyRange range_of(const op::Keys& keys);
+[[nodiscard]] kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value,
+                               const op::Options& options);
+[[nodiscard]] std::string encode(const op::Branches& branches);
+
+[[nodiscard]] Entry entry_of(const kv::Entry& entry, Height height);
 [[nodiscard]] Entry entry_of(const kv::ScanItem& item, Height height);
+[[nodiscard]] std::vector<std::optional<std::string>> values_of(const client::Entries& found);
+[[nodiscard]] op::Result result_of(const kv::StepResult& step, Height height);
+[[nodiscard]] std::chrono::system_clock::time_point time_of(Timestamp time);
 
 }  // namespace paxledger

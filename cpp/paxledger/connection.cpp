@@ -20,9 +20,11 @@ bool names_a_file(const std::string& address) {
          (address.find(':') == std::string::npos && std::filesystem::exists(address, ignored));
 }
 
-Result<client::Options> connection_of_file(const std::string& file) {
+Result<client::Options> connection_of_file(const std::string& file,
+                                           std::vector<std::uint32_t>& nodes) {
   const auto configuration = config::read_configuration(file);
   if (!configuration) return configuration.error();
+  for (const auto& node : configuration->nodes) nodes.push_back(node.id.value());
   return members::client_options(*configuration);
 }
 
@@ -46,7 +48,8 @@ client::Options connection_of_nodes(const std::vector<std::string>& addresses) {
 }  // namespace
 
 Result<client::Options> connection_to(const std::vector<std::string>& addresses,
-                                      const std::string& cluster) {
+                                      const std::string& cluster,
+                                      std::vector<std::uint32_t>& nodes) {
   if (!cluster.empty() && !config::is_plain_name(cluster)) {
     return Error{ErrorCode::bad_request, "invalid cluster name: '" + printable(cluster) +
                                              "'; use up to 64 letters, digits, '-._'"};
@@ -58,8 +61,9 @@ Result<client::Options> connection_to(const std::vector<std::string>& addresses,
                  "'" + printable(addresses.front()) +
                      "' is neither a file nor an address like 127.0.0.1:7101"};
   }
-  auto options = is_file ? connection_of_file(addresses.front())
+  auto options = is_file ? connection_of_file(addresses.front(), nodes)
                          : Result<client::Options>(connection_of_nodes(addresses));
+  for (std::uint32_t i = 0; !is_file && i < options->endpoints.size(); ++i) nodes.push_back(i);
   if (options && !cluster.empty()) {
     options->cluster = ledger::cluster_id(cluster);
     options->cluster_name = cluster;

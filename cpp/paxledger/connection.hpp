@@ -10,8 +10,10 @@
 namespace paxledger {
 
 // `addresses` is one cluster.yaml or credentials file, or nodes, also separated by commas.
-// `cluster` is the name of the cluster, or empty. Errors: bad_request, configuration.
+// `cluster` is the name of the cluster, or empty. `nodes` gets the id or the index of each
+// endpoint. Errors: bad_request, configuration.
 [[nodiscard]] Result<client::Options> connection_to(const std::vector<std::string>& addresses,
-                                                    const std::string& cluster);
+                                                    const std::string& cluster,
+                                                    std::vector<std::uint32_t>& nodes);
 
 }  // namespace paxledger

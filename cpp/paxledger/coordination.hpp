@@ -1,4 +1,5 @@
-// Changes, watches and leases: what Client::history, Client::watch and Client::lease return.
+// Changes, watches, leases, locks and topics. They may outlive their client, and then throw
+// ClosedError.
 #pragma once
 
 #include <chrono>
@@ -6,12 +7,15 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "paxledger/transaction.hpp"
 
 #pragma GCC visibility push(default)
 namespace paxledger {
+
+struct ClientState;
 
 // A put or a remove that took effect.
 struct Change {
@@ -38,15 +42,16 @@ struct WatchOptions {
   bool previous = false;
   // For the start.
   std::optional<std::chrono::duration<double>> timeout{};
+  std::optional<std::uint32_t> node{};  // as in ReadOptions
 };
 
 // Every change of a range, once and in order, whichever nodes fail meanwhile. One thread reads it;
 // any may close it.
 class Watch {
  public:
-  Watch(Watch&& other) noexcept;
-  Watch& operator=(Watch&& other) noexcept;
-  ~Watch();
+  Watch(Watch&& other) noexcept = default;
+  Watch& operator=(Watch&& other) noexcept = default;
+  ~Watch() = default;
 
   // The next change; nothing if none comes in time. Throws Pruned, Unauthorized, or ClosedError
   // once the watch or its client is closed.
@@ -59,19 +64,18 @@ class Watch {
   void close();
 
  private:
-  friend class Client;
+  friend ClientState;
   struct State;
-  explicit Watch(std::unique_ptr<State> state);
-
-  std::unique_ptr<State> state_;
+  explicit Watch(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
 };
 
 // A lease that is renewed in the background, and revoked when it is destroyed or its client closes.
 class Lease {
  public:
-  Lease(Lease&& other) noexcept;
-  Lease& operator=(Lease&& other) noexcept;
-  ~Lease();
+  Lease(Lease&& other) noexcept = default;
+  Lease& operator=(Lease&& other) noexcept = default;
+  ~Lease() = default;
 
   [[nodiscard]] std::uint64_t id() const;
   // For how long it is certain to last, unless somebody revokes it; zero once it is lost.
@@ -81,12 +85,11 @@ class Lease {
   // Deletes its keys. If no node answers, it throws, and the client tries on.
   void revoke();
 
- private:
-  friend class Client;
+ protected:
+  friend ClientState;
   struct State;
-  explicit Lease(std::unique_ptr<State> state);
-
-  std::unique_ptr<State> state_;
+  explicit Lease(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
 };
 
 struct LeaseStatus {
@@ -96,6 +99,107 @@ struct LeaseStatus {
   std::string owner;  // empty in a cluster without keys
   std::uint64_t key_count = 0;
   std::vector<std::string> keys;  // the first 16
+};
+
+// A lock that was acquired. It is released when it is destroyed. A paused holder can lose it
+// unawares: pass it as `guard` to writes, and its token to other systems.
+class Lock : public Lease {
+ public:
+  // Above that of every earlier holder.
+  [[nodiscard]] std::uint64_t token() const;
+  // For `paxledger put --guard`.
+  [[nodiscard]] std::string key() const;
+  [[nodiscard]] bool held() const { return remaining().count() > 0; }
+  // Throws LockLost unless it is held.
+  void check() const;
+  void release() { revoke(); }
+
+ private:
+  friend ClientState;
+  explicit Lock(std::shared_ptr<State> state) : Lease(std::move(state)) {}
+};
+
+struct LockOptions {
+  // Others get it so long after its holder has died.
+  std::chrono::duration<double> ttl = std::chrono::seconds(10);
+  // How long to wait; by default for ever.
+  std::optional<std::chrono::duration<double>> timeout{};
+};
+
+// A lock whose holder tells who it is.
+class Election {
+ public:
+  // Waits until this client leads. Throws Timeout.
+  [[nodiscard]] Lock lead(std::string_view value, const LockOptions& options = {}) const;
+  [[nodiscard]] std::optional<std::string> leader() const;
+  // Its changes are the present leader, and then each later one; `deleted` while there is none.
+  [[nodiscard]] Watch observe() const;
+
+ private:
+  friend class Client;
+  Election(std::shared_ptr<ClientState> client, std::string_view name)
+      : client_(std::move(client)), name_(name) {}
+  std::shared_ptr<ClientState> client_;
+  std::string name_;
+};
+
+// In a group it is this member's until it is acknowledged, released or destroyed.
+struct Message {
+  std::string value;
+  std::uint64_t revision = 0;   // what publish() returned
+  std::uint64_t attempt = 1;    // how often its group has given it out
+  std::optional<Lock> claim{};  // in a group; it serves as a guard
+
+  // Without a group, both do nothing. Throws LockLost.
+  void ack();
+  void release();
+};
+
+// One thread reads it; any may close it. Closing or destroying it gives its messages back.
+class Subscription {
+ public:
+  // The next message; nothing if none comes in time.
+  std::optional<Message> next(std::optional<std::chrono::duration<double>> timeout = {});
+  void close();
+
+ private:
+  friend class Topic;
+  struct State;
+  explicit Subscription(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
+};
+
+struct SubscribeOptions {
+  // Share the messages with its other members, and leave out those that it has acknowledged.
+  std::optional<std::string> group{};
+  // Leave out the present messages; for a group, if it does not exist yet.
+  bool only_new = false;
+  // The messages of a member that has crashed go to another after this time.
+  std::chrono::duration<double> ttl = std::chrono::seconds(10);
+};
+
+// By default a topic keeps all messages.
+struct Retention {
+  std::optional<std::uint64_t> count{};  // the newest so many, and at times a sixteenth more
+  std::optional<std::chrono::duration<double>> age{};  // of each later one
+};
+
+class Topic {
+ public:
+  // Adds a message, once, and returns its revision.
+  std::uint64_t publish(std::string_view value,
+                        std::optional<std::chrono::duration<double>> timeout = {}) const;
+  [[nodiscard]] Subscription subscribe(const SubscribeOptions& options = {}) const;
+  void retain(const Retention& retention) const;
+  [[nodiscard]] std::uint64_t count() const;
+  // Deletes its messages, its groups and its retention.
+  void remove() const;
+
+ private:
+  friend class Client;
+  struct State;
+  explicit Topic(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
 };
 
 }  // namespace paxledger

@@ -1,12 +1,13 @@
 // The exceptions of paxledger::Client, named as in Python.
 //
-// A write that throws Timeout may have been applied. After every other exception, nothing was
-// changed.
+// A write that throws Timeout may have been applied. One that throws ReceiptError was applied,
+// and put_many may have written a part. After every other exception, nothing was changed.
 #pragma once
 
 #include <cstdint>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #pragma GCC visibility push(default)
 namespace paxledger {
@@ -17,6 +18,10 @@ class Exception : public std::runtime_error {
   using std::runtime_error::runtime_error;
   // Whether a write may have been applied nevertheless, or may yet be.
   [[nodiscard]] virtual bool outcome_unknown() const { return false; }
+
+  std::size_t written = 0;  // of the items of put_many
+  // If the history has changed: the remembered and the received signed checkpoint.
+  std::vector<std::string> evidence{};
 };
 
 // No answer came in time.
@@ -42,7 +47,22 @@ class CompareFailed : public Exception {
   std::uint64_t revision_;
 };
 
+// The write was applied, but there is no receipt for it.
+class ReceiptError : public Exception {
+ public:
+  ReceiptError(const std::string& message, std::uint64_t revision)
+      : Exception(message), revision_(revision) {}
+  [[nodiscard]] std::uint64_t revision() const { return revision_; }
+
+ private:
+  std::uint64_t revision_;
+};
+
 // clang-format off
+// Client::transact gave up: others kept changing what it read.
+struct Conflict : CompareFailed { using CompareFailed::CompareFailed; };
+// A lock or a message is no longer this client's.
+struct LockLost : Exception { using Exception::Exception; };
 // The key does not exist.
 struct NotFound : Exception { using Exception::Exception; };
 // No node can be reached, or none can reach a majority.

@@ -1,104 +1,89 @@
-// Transactions that are functions. One reads from one revision, and its writes are committed on
-// the condition that each key that it read, and each range that it scanned, is unchanged.
-#include <algorithm>
-#include <map>
-#include <random>
-#include <thread>
-
-#include "client/keys/reads.hpp"
-#include "client/keys/scan.hpp"
+// Transactions that are functions.
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {
 
 struct Transaction::Attempt {
   // Leaves the function, which runs again. It is no std::exception, so that few handlers take it.
-  struct Outdated {};
+  struct Outdated {
+    const Attempt* of;
+  };
 
-  client::Client& client;
-  client::CallOptions call;
-  std::optional<Revision> revision{};
-  std::map<std::string, std::optional<std::string>, std::less<>> read{};
-  std::map<std::string, std::optional<std::string>, std::less<>> written{};
-  std::vector<op::Condition> conditions{};
+  ClientState& owner;
+  Own<client::Attempt> core;
 
-  template <class Value, class Start>
-  Value fetch(Start start) {
-    Result<Value> result = client::as_future<Result<Value>>(start).get();
-    if (!result && result.error().code == ErrorCode::pruned) throw Outdated();
-    Value value = value_or_throw(std::move(result), "transact: ");
-    revision = value.revision;
-    return value;
+  template <class Start>
+  client::Entries read(Start start) const {
+    auto found = client::await<Result<client::Entries>>(start);
+    if (!found && found.error().code == ErrorCode::pruned) throw Outdated{this};
+    return value_or_throw(std::move(found), "transact: ");
   }
 };
 
 std::optional<std::string> Transaction::get(std::string_view key) {
-  Attempt& attempt = *attempt_;
-  for (const auto* const known : {&attempt.written, &attempt.read}) {
-    if (const auto found = known->find(key); found != known->end()) return found->second;
-  }
-  const std::string name(key);
-  const auto item = attempt
-                        .fetch<client::Entries>([&](auto done) {
-                          client::get_many(attempt.client, {name}, kv::Consistency::linearizable,
-                                           attempt.revision, attempt.call, done);
-                        })
-                        .items.front();
-  attempt.conditions.push_back(op::revision(name) == (item ? item->revision.value() : 0));
-  return attempt.read[name] = item ? std::optional(std::string(item->value.view())) : std::nullopt;
+  return get_many({std::string(key)}).front();
 }
 
-std::vector<Entry> Transaction::scan(const op::Keys& keys) {
-  Attempt& attempt = *attempt_;
-  const kv::KeyRange range =
-      keys.stop ? kv::KeyRange{keys.start, *keys.stop} : kv::KeyRange::of_key(keys.start);
-  const auto scanned = attempt.fetch<client::Scanned>([&](auto done) {
-    client::scan(attempt.client, {.bounds = range, .revision = attempt.revision}, attempt.call,
-                 done);
-  });
+std::vector<std::optional<std::string>> Transaction::get_many(
+    const std::vector<std::string>& keys) {
+  return values_of(attempt_->read(
+      [&](auto done) { attempt_->core->get_many(attempt_->owner.core(), keys, done); }));
+}
+
+std::vector<Entry> Transaction::scan(const op::Keys& keys, const op::Options& options) {
+  if (options.limit == 0U) throw BadRequest("limit must be at least 1");
+  const client::Query query{.limit = options.limit.value_or(kv::kNoLimit),
+                            .bounds = range_of(keys),
+                            .keys_only = options.keys_only,
+                            .reverse = options.reverse};
+  const auto found =
+      attempt_->read([&](auto done) { attempt_->core->scan(attempt_->owner.core(), query, done); });
   std::vector<Entry> entries;
-  while (!scanned.pages->empty()) {
-    for (const kv::ScanItem& item : value_or_throw(scanned.pages->pop()).items)
-      entries.push_back(entry_of(item, scanned.height));
-  }
-  attempt.conditions.push_back(op::count(keys) == entries.size());
-  attempt.conditions.push_back(op::revision(keys) <= scanned.revision.value());
-  std::erase_if(entries, [&](const Entry& entry) { return attempt.written.contains(entry.key); });
-  for (const auto& [key, value] : attempt.written) {
-    if (value && range.contains(key)) entries.push_back({key, *value});
-  }
-  std::ranges::sort(entries, {}, &Entry::key);
+  entries.reserve(found.items.size());
+  for (const auto& item : found.items) entries.push_back(entry_of(*item, found.height));
   return entries;
 }
 
-void Transaction::put(std::string_view key, std::string_view value) {
-  attempt_->written[std::string(key)] = value;
+void Transaction::put(std::string_view key, std::string_view value, const op::Options& options) {
+  if (options.numbered || options.previous) throw BadRequest("numbered and previous need commit()");
+  attempt_->core->write(step_of(op::Operation::Kind::put, {key}, value, options));
 }
 
 void Transaction::remove(std::string_view key) {
-  attempt_->written[std::string(key)] = std::nullopt;
+  attempt_->core->write({kv::Step::Kind::remove, {key}});
+}
+
+void Transaction::remove_prefix(std::string_view prefix) {
+  const auto range = kv::KeyRange::of_prefix(prefix);
+  attempt_->core->write(step_of(op::Operation::Kind::remove, kv::Keys::of(range), {}, {}));
+}
+
+void Transaction::remove_all() {
+  attempt_->core->write({kv::Step::Kind::remove, {"", ""}});
+}
+
+void Transaction::ack(const Message& message) {
+  if (!message.claim) throw BadRequest("ack takes a message of a group");
+  attempt_->core->include(client::acknowledgement_of(ClientState::hold_of(*message.claim)));
 }
 
 void Client::transact(const std::function<void(Transaction&)>& function,
                       const TransactOptions& options) {
-  using Seconds = std::chrono::duration<double>;
-  const auto began = std::chrono::steady_clock::now();
-  std::minstd_rand random(std::random_device{}());
-  for (double pause_s_max = 0.002;; pause_s_max = std::min(2 * pause_s_max, 0.25)) {
-    Transaction::Attempt attempt{*usable().client, call_of(options.timeout)};
+  const Seconds retry_for(std::min(std::max(0.0, options.retry_for.count()), 1e9));
+  auto core = std::make_shared<client::Attempt>(
+      state()->terms(options.guard, {}).guards,
+      client::Clock::now() + std::chrono::duration_cast<Duration>(retry_for),
+      client::CallOptions{duration_of(options.timeout)});
+  for (;; core = core->next()) {
+    Transaction::Attempt attempt{*state(), Own<client::Attempt>(core)};
     try {
       Transaction transaction(attempt);
       function(transaction);
-      op::Branches branches{.when = std::move(attempt.conditions)};
-      for (auto& [key, value] : attempt.written)
-        branches.then.push_back(value ? op::put(key, std::move(*value)) : op::remove(key));
-      if (branches.then.empty() || commit(branches, {options.timeout}).succeeded) return;
-    } catch (const Transaction::Attempt::Outdated&) {  // NOLINT(bugprone-empty-catch)
+    } catch (const Transaction::Attempt::Outdated& outdated) {
+      if (outdated.of != &attempt) throw;
     }
-    if (!(Seconds(std::chrono::steady_clock::now() - began) < options.retry_for)) {
-      throw CompareFailed("transact: others kept changing what it read; nothing was written", 0);
-    }
-    std::this_thread::sleep_for(Seconds(std::uniform_real_distribution<>(0, pause_s_max)(random)));
+    const auto end = client::await([&](auto done) { attempt.core->commit(state()->core(), done); });
+    if (!client::Attempt::needs_another(end)) return check(end, "transact: ");
   }
 }
 

@@ -140,6 +140,7 @@ struct Options {
   // Of a put, as in WriteOptions.
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
+  bool numbered = false;  // append the revision to the key, in 20 digits
 };
 
 struct Operation {

@@ -3,8 +3,8 @@
 from paxledger import _core, op
 from paxledger.aio import AsyncClient
 from paxledger.chain import Block, Chain, Operation, Outcome
-from paxledger.client.blocking import Client, PendingFutures
-from paxledger.client.operations import Checkpoint, Entry, Key
+from paxledger.client.blocking import Client
+from paxledger.client.futures import PendingFutures
 from paxledger.client.transactions import AsyncTransaction, Transaction
 from paxledger.cluster.base import BaseCluster
 from paxledger.cluster.faults import Fault, LinkEffect
@@ -49,7 +49,8 @@ from paxledger.errors import (
     VerificationError,
 )
 from paxledger.keys.commits import Commit
-from paxledger.keys.entries import Change
+from paxledger.keys.entries import Change, Checkpoint, Entry
+from paxledger.transport.arguments import Key
 
 __version__ = _core.__version__
 

@@ -11,19 +11,23 @@ import os
 import typing
 
 __all__: list[str] = [
+    "Attempt",
     "Client",
     "CompletionQueue",
     "ErrorCode",
+    "History",
     "Hold",
-    "KnownRetention",
     "LocalCluster",
     "Member",
     "Operation",
     "PutSource",
     "ReadMode",
+    "Reason",
     "Simulation",
     "Spool",
+    "Topic",
     "Watch",
+    "WatchQuery",
     "assess",
     "await_waiters",
     "check_name",
@@ -31,7 +35,7 @@ __all__: list[str] = [
     "decode_results",
     "draw_plan",
     "encode_transaction",
-    "own_name",
+    "leaders_of",
     "plan_of_case",
     "random_fault_kinds",
     "read_configuration",
@@ -62,6 +66,16 @@ class ErrorCode(enum.IntEnum):
     disk_full = 67
     unverified = 68
 
+class Reason(enum.IntEnum):
+    """
+    Those that Python tells apart.
+    """
+
+    lock_lost = 130
+    conflict = 131
+    history_changed = 133
+    closed = 134
+
 class ReadMode(enum.IntEnum):
     """
     How fresh a read must be.
@@ -79,15 +93,11 @@ class Operation:
         """
         Whether the call has ended.
         """
-    def outcome(
-        self,
-    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int, int]]:
+    def outcome(self) -> typing.Any:
         """
         What the call came to. ValueError before its end.
         """
-    def result(
-        self,
-    ) -> int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int, int]]:
+    def result(self) -> typing.Any:
         """
         Waits, and returns what the call came to.
         """
@@ -101,13 +111,7 @@ class CompletionQueue:
     Ends of calls, for an event loop.
     """
     def __init__(self) -> None: ...
-    def drain(
-        self,
-    ) -> list[
-        tuple[
-            int, int | tuple[int, typing.Any, int, int, str, int, bool, tuple[int, int, int, int]]
-        ]
-    ]:
+    def drain(self) -> list[tuple[int, typing.Any]]:
         """
         All (token, outcome) that have come in.
         """
@@ -120,14 +124,14 @@ class Spool:
     """
     The pages of a scan.
     """
-    def is_ready(self, until_finished: bool) -> bool:
-        """
-        Whether pop() may be called; or whether all pages have arrived.
-        """
+    def is_ready(self) -> bool: ...
     def pop(self) -> list[tuple[bytes, bytes, int, int, int, int]] | None:
         """
-        [(key, value, revision, created, version, lease)]; None after the last page.
+        None after the last page.
         """
+    def when_ready(self, until_finished: bool, how: _How) -> typing.Any: ...
+    @property
+    def forked(self) -> bool: ...
 
 class PutSource:
     """
@@ -148,9 +152,6 @@ class Client:
     """
     The client of the C++ library.
     """
-    class _Tie:
-        pass
-
     def __init__(
         self,
         *,
@@ -163,29 +164,13 @@ class Client:
         session_ttl: float | None = None,
         attempt_timeout: float | None = None,
     ) -> None: ...
-    def admin(
-        self,
-        action: str,
-        argument: str,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def await_spool(
-        self, spool: Spool, until_finished: bool, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
+    def ack(self, message: Hold, how: _How) -> typing.Any: ...
+    def admin(self, action: str, argument: bytes, how: _How) -> typing.Any: ...
     def begin_close(self, abandon_session: bool = False) -> None:
         """
         What close() does, but for its wait. Abandoning the session ends that wait too.
         """
-    def chain(
-        self,
-        first: int,
-        fresh: bool,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
+    def chain(self, first: int, fresh: bool, how: _How) -> typing.Any: ...
     def check(self) -> None:
         """
         Raises ClosedError or ForkedError.
@@ -197,225 +182,143 @@ class Client:
     def commit(
         self,
         transaction: bytes,
+        guards: collections.abc.Sequence[Hold],
         receipt: os.PathLike[str] | str | bytes | None,
-        timeout: float = -1.0,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
+        how: _How,
+    ) -> typing.Any: ...
     def count(
-        self,
-        start: bytes,
-        stop: bytes,
-        mode: int,
-        revision: int | None,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
+        self, bounds: tuple[bytes, bytes], mode: int, revision: int | None, how: _How
+    ) -> typing.Any: ...
     def counters(self) -> dict[str, int]: ...
-    def entry(
+    def evidence(self) -> list[str]: ...
+    def get_many(
+        self, keys: collections.abc.Sequence[bytes], mode: int, revision: int | None, how: _How
+    ) -> typing.Any: ...
+    def grant(self, ttl_ms: int, how: _How) -> typing.Any: ...
+    def history(self, history: History, how: _How) -> typing.Any: ...
+    def leader(self, name: bytes, how: _How) -> typing.Any: ...
+    def leases(self, how: _How) -> typing.Any: ...
+    def member_keys(self, how: _How) -> typing.Any: ...
+    def put(self, key: bytes, value: bytes, how: _How) -> typing.Any: ...
+    def put_batch(self, source: PutSource, how: _How) -> typing.Any: ...
+    def read_key(
         self,
         key: bytes,
         mode: int,
         revision: int | None,
         time: int | None,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def get(
-        self,
-        key: bytes,
-        mode: int,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def get_many(
-        self,
-        keys: collections.abc.Sequence[bytes],
-        mode: int,
-        revision: int | None,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def get_verified(
-        self,
-        key: bytes,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def grant(
-        self, ttl_ms: int, timeout: float = -1.0, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
-    def history(
-        self,
-        start: bytes,
-        stop: bytes,
-        place: tuple[typing.Any, ...] | None,
-        after: int,
-        count_max: int,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def leases(
-        self, first: int, timeout: float = -1.0, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
-    def member_keys(
-        self, timeout: float = -1.0, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
-    def put(
-        self,
-        key: bytes,
-        value: bytes,
-        revision: int | None,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def put_batch(
-        self, source: PutSource, timeout: float = -1.0, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
-    def put_with_receipt(
-        self,
-        key: bytes,
-        value: bytes,
-        revision: int | None,
-        file: os.PathLike[str] | str | bytes,
-        timeout: float = -1.0,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def remove(
-        self,
-        key: bytes,
-        revision: int,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def renew(
-        self, lease: int, timeout: float = -1.0, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
-    def revoke(
-        self, lease: int, timeout: float = -1.0, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
+        verify: bool,
+        is_entry: bool,
+        how: _How,
+    ) -> typing.Any: ...
+    def remove_range(self, bounds: tuple[bytes, bytes], how: _How) -> typing.Any: ...
+    def renew(self, lease: int, how: _How) -> typing.Any: ...
+    def revoke(self, lease: int, how: _How) -> typing.Any: ...
     def scan(
         self,
         prefix: bytes,
-        start: bytes,
-        stop: bytes,
+        bounds: tuple[bytes, bytes],
         mode: int,
         limit: int,
-        verify: bool,
-        reverse: bool,
         keys_only: bool,
+        reverse: bool,
         revision: int | None,
-        streams: bool,
-        timeout: float = -1.0,
-        endpoint: int = -1,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int:
-        """
-        The pages of one state, as a Spool.
-        """
-    def trust(self) -> tuple[str, str]:
-        """
-        The trusted keys and the newest checkpoint, as texts.
-        """
+        verify: bool,
+        how: _How,
+    ) -> typing.Any: ...
+    def trust(self) -> tuple[str, str]: ...
     def write_key(
         self,
         key: bytes,
         value: bytes | None,
-        revision: int | None,
         lease: int,
         ttl_ms: int,
-        guard: tuple[bytes, int, int] | None,
+        revision: int | None,
+        guards: collections.abc.Sequence[Hold],
         receipt: os.PathLike[str] | str | bytes | None,
-        timeout: float = -1.0,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
+        how: _How,
+    ) -> typing.Any: ...
     @property
     def closed(self) -> bool: ...
     @property
     def forked(self) -> bool: ...
 
+class WatchQuery:
+    def __init__(
+        self, arg0: tuple[bytes, bytes], arg1: int | None, arg2: bool, arg3: bool
+    ) -> None: ...
+
 class Watch:
     """
     cpp/client/coordination/watch.hpp.
     """
-    def __init__(
-        self,
-        client: Client,
-        start: bytes,
-        stop: bytes,
-        after: int | None,
-        initial: bool,
-        previous: bool,
-        timeout: float,
-        endpoint: int,
-    ) -> None: ...
+    def __init__(self, arg0: Client, arg1: WatchQuery, arg2: float, arg3: int) -> None: ...
     def close(self) -> None: ...
-    def pop(self) -> typing.Any:
+    def start(self, how: _How) -> typing.Any: ...
+    def take(self, arg0: bool) -> tuple[list[typing.Any], int | None]:
         """
-        ([(entry, deleted, expired, previous)], is_initial, is_cut), or None.
+        [(entry, deleted, expired, previous)], and through() before.
         """
-    def start(self, queue: CompletionQueue | None = None) -> Operation | int: ...
     def through(self) -> int | None: ...
-    def when_ready(self, queue: CompletionQueue | None = None) -> Operation | int: ...
-
-class KnownRetention:
-    def __init__(self) -> None: ...
-
-class Member:
-    def __init__(self, topic: bytes, group: bytes, ttl_ms: int, skips_old: bool) -> None: ...
+    def when_ready(self, how: _How) -> typing.Any: ...
 
 class Hold:
     """
     cpp/client/coordination/hold.hpp.
     """
-    def __init__(self, client: Client) -> None: ...
-    def claim(self) -> tuple[bytes, int, int, bytes, int, bytes, int]:
-        """
-        The fields of recipes::Claim.
-        """
-    def consume(
-        self,
-        member: Member,
-        only_joins: bool,
-        patience: float | None,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
+    def __init__(self, arg0: Client) -> None: ...
+    def claim(self) -> tuple[typing.Any, ...]: ...
     def ending(self) -> str | None: ...
-    def forget(self) -> None: ...
-    def grant(
-        self, ttl_ms: int, timeout: float, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
+    def grant(self, ttl_ms: int, how: _How) -> typing.Any: ...
     def left(self) -> float: ...
     def lock(
-        self,
-        name: bytes,
-        value: bytes,
-        ttl_ms: int,
-        patience: float | None,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def publish(
-        self,
-        topic: bytes,
-        value: bytes,
-        known: KnownRetention,
-        timeout: float,
-        queue: CompletionQueue | None = None,
-    ) -> Operation | int: ...
-    def release(self, queue: CompletionQueue | None = None) -> Operation | int: ...
-    def retain(
-        self, topic: bytes, keep: int, keep_for_ms: int, queue: CompletionQueue | None = None
-    ) -> Operation | int: ...
-    def when_ended(self, queue: CompletionQueue | None = None) -> Operation | int: ...
+        self, name: bytes, value: bytes | None, ttl_ms: int, patience: float | None, how: _How
+    ) -> typing.Any: ...
+    def release(self, how: _How) -> typing.Any: ...
+    def when_ended(self, how: _How) -> typing.Any: ...
     @property
     def forked(self) -> bool: ...
+
+class Topic:
+    """
+    cpp/client/coordination/topics.hpp.
+    """
+    def __init__(self, arg0: bytes) -> None: ...
+    def all_keys(self) -> tuple[bytes, bytes]: ...
+    def message_keys(self) -> tuple[bytes, bytes]: ...
+    def messages(self, arg0: bool) -> WatchQuery: ...
+    def publish(self, client: Client, value: bytes, how: _How) -> typing.Any: ...
+    def retain(self, client: Client, keep: int, keep_for_ms: int, how: _How) -> typing.Any: ...
+
+class Member:
+    def __init__(self, arg0: Client, arg1: bytes, arg2: bytes, arg3: int, arg4: bool) -> None: ...
+    def close(self, how: _How) -> typing.Any: ...
+    def take(
+        self, hold: Hold, only_joins: bool, patience: float | None, how: _How
+    ) -> typing.Any: ...
+
+class Attempt:
+    """
+    cpp/client/keys/attempt.hpp.
+    """
+    def __init__(
+        self, arg0: Client, arg1: collections.abc.Sequence[Hold], arg2: float, arg3: float
+    ) -> None: ...
+    def ack(self, arg0: Hold) -> None: ...
+    def commit(self, how: _How) -> typing.Any: ...
+    def get_many(self, keys: collections.abc.Sequence[bytes], how: _How) -> typing.Any: ...
+    def next(self) -> Attempt: ...
+    def remove_range(self, arg0: tuple[bytes, bytes]) -> None: ...
+    def scan(
+        self, bounds: tuple[bytes, bytes], limit: int, keys_only: bool, reverse: bool, how: _How
+    ) -> typing.Any: ...
+    def write(self, arg0: bytes, arg1: bytes | None, arg2: int, arg3: int) -> None: ...
+
+class History:
+    def __init__(
+        self, arg0: tuple[bytes, bytes], arg1: int | None, arg2: int, arg3: int
+    ) -> None: ...
+    def has_more(self) -> bool: ...
 
 class LocalCluster:
     """
@@ -498,7 +401,7 @@ def await_waiters(seconds: float) -> bool:
     Forbids waits to other threads, and waits for theirs; whether none is left.
     """
 
-def check_name(what: str, name: bytes) -> None: ...
+def check_name(arg0: str, arg1: bytes) -> None: ...
 def decode_outcomes(outcomes: bytes) -> list[tuple[str, int, int, bool, str, bool, str]]:
     """
     [(result, revision, changes, repeated, user, succeeded, text)].
@@ -523,11 +426,7 @@ def encode_transaction(
         tuple[int, str, str | None, str, bool, bool, bool, bool, int, int, int, bool]
     ],
 ) -> bytes: ...
-def own_name() -> bytes:
-    """
-    Host and process, as JSON.
-    """
-
+def leaders_of(arg0: bytes) -> WatchQuery: ...
 def plan_of_case(text: str) -> str:
     """
     The plan in a saved case of any version, as JSON.
@@ -546,3 +445,4 @@ def read_configuration(file: os.PathLike[str] | str | bytes) -> dict[str, typing
 def transaction_text(transaction: bytes) -> str: ...
 
 __version__: str = "0.3.0"
+_How: typing.TypeAlias = tuple[CompletionQueue | None, float, int]

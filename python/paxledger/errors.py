@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
-from paxledger._core import ErrorCode
+from paxledger._core import ErrorCode, Reason
 
 
 class Error(Exception):
@@ -133,11 +133,7 @@ class Pruned(Error):
 
 
 class _ProofError(Error):
-    @property
-    def evidence(self) -> tuple[str, ...]:
-        """The remembered and the received signed checkpoint if they conflict, else empty."""
-        notes = self.message.partition("\nRemembered:\n")[2]
-        return tuple(notes.split("\nReceived:\n", 1)) if notes else ()
+    evidence: tuple[str, ...] = ()  # the remembered and the received checkpoint, if they conflict
 
 
 class VerificationError(_ProofError):
@@ -227,16 +223,22 @@ _BY_CODE: dict[int, type[Error]] = {
     )
 }
 _BY_CODE[ErrorCode.disk_full.value] = ProcessError
+_BY_REASON: dict[int, type[Error]] = {
+    Reason.lock_lost: LockLost,
+    Reason.conflict: Conflict,
+    Reason.closed: ClosedError,
+}
 
 
-def error_of(code: int, message: str) -> Error:
+def error_of(code: int, message: str, reason: int = 0) -> Error:
     """Return the exception for a code of the C++ libraries.
 
     Args:
         code: A number of `ErrorCode`, not 0.
         message: What happened.
+        reason: A number of `Reason`.
     """
-    kind = _BY_CODE[code]
+    kind = _BY_REASON.get(reason, _BY_CODE[code])
     if kind is Timeout:
         return Timeout(message, outcome_unknown=True)
     return kind(message)

@@ -25,7 +25,7 @@ from typing import Any, NoReturn
 
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Held, Ttl, lease_and_ttl
-from paxledger.transport.calls import U64_MAX, Key, key_bytes, key_range
+from paxledger.transport.arguments import U64_MAX, Key, key_bytes, key_range
 from paxledger.transport.connection import whole
 
 __all__ = [
@@ -54,6 +54,11 @@ class Keys:
     start: bytes
     stop: bytes | None
     named: Key
+
+    @property
+    def bounds(self) -> tuple[bytes, bytes]:
+        """Of a range."""
+        return self.start, self.stop or b""
 
 
 def _warn(message: str) -> None:

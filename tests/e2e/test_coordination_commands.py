@@ -134,7 +134,7 @@ def test_lock_runs_a_command_with_a_guard_and_returns_its_exit_code(one):
     assert int(first) < int(second) and leases(one) == []
     for line in ("put k 2", "delete k", "delete --prefix k"):
         said = shell(one.root, f"paxledger {line} --guard '{key}'", COMPARE_FAILED).stderr
-        assert "the lock l is lost" in said
+        assert "the lock 'l' is lost" in said
     assert one.json("get", "k")["value"] == "1"
 
 

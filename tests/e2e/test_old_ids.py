@@ -100,4 +100,4 @@ def test_the_token_of_a_restored_lock_guards_nothing(make_cluster):
         old.json(*put)
         old.json("backup", backup := old.root / "saved.backup")
     new.json("restore", backup)
-    assert "the lock nightly is lost" in new.command(*put).stderr
+    assert "the lock 'nightly' is lost" in new.command(*put).stderr

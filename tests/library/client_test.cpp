@@ -286,4 +286,117 @@ TEST(InstalledClient, NeitherServesNorHangsInAFork) {
   EXPECT_EQ(db->get("forked"), "no");
 }
 
+TEST(InstalledClient, GuardsWritesWithALock) {
+  namespace op = paxledger::op;
+  using paxledger::LockLost;
+  Client db("cluster.yaml");
+  std::uint64_t token = 0;
+  {
+    const auto lock = db.lock("g");
+    token = lock.token();
+    EXPECT_FALSE(db.try_lock("g"));
+    EXPECT_THROW((void)db.lock("g", {.timeout = 10ms}), paxledger::Timeout);
+    db.put("g/k", "1", {.guard = {&lock}});
+    EXPECT_THROW(db.put("g/k", "2", {.if_revision = 0, .guard = {&lock}}), CompareFailed);
+    EXPECT_FALSE(db.remove("g/none", {.guard = {&lock}}));
+    const auto result = db.commit({.when = {op::missing("g/k")}, .otherwise = {op::get("g/k")}},
+                                  {.guard = {&lock}});
+    EXPECT_FALSE(result.succeeded);
+    EXPECT_EQ(result.results.at(0).entries.at(0).value, "1");
+    EXPECT_THROW(db.put_many({{"g/k", "2"}}, {.guard = {&lock}}), BadRequest);
+  }
+  const auto lock = db.try_lock("g").value();
+  EXPECT_GT(lock.token(), token);
+  db.remove(lock.key());
+  EXPECT_TRUE(lock.wait_lost(20s));
+  EXPECT_THROW(lock.check(), LockLost);
+  EXPECT_THROW(db.put("g/k", "3", {.guard = {&lock}}), LockLost);
+  EXPECT_THROW(db.remove_prefix("g/", {.guard = {&lock}}), LockLost);
+  EXPECT_THROW(db.transact([](auto& txn) { txn.remove("g/k"); }, {.guard = {&lock}}), LockLost);
+  EXPECT_EQ(db.get("g/k"), "1");
+}
+
+TEST(InstalledClient, ElectsAndObserves) {
+  Client db("cluster.yaml");
+  const auto election = db.election("e");
+  auto leaders = election.observe();
+  EXPECT_TRUE(leaders.next(20s).value().deleted);
+  auto term = election.lead("web-1");
+  EXPECT_EQ(election.leader(), "web-1");
+  EXPECT_THROW((void)election.lead("web-2", {.timeout = 0s}), paxledger::Timeout);
+  term.release();
+  EXPECT_EQ(leaders.next(20s).value().value, "web-1");
+  EXPECT_TRUE(leaders.next(20s).value().deleted);
+  EXPECT_EQ(election.leader(), std::nullopt);
+}
+
+TEST(InstalledClient, SharesTheMessagesOfATopic) {
+  Client db("cluster.yaml");
+  const auto jobs = db.topic("jobs");
+  const auto first = jobs.publish("a");
+  jobs.publish("b");
+  EXPECT_EQ(jobs.subscribe().next(20s).value().revision, first);
+  EXPECT_FALSE(jobs.subscribe({.only_new = true}).next(0s));
+  auto workers = jobs.subscribe({.group = "workers"});
+  EXPECT_EQ(workers.next(20s).value().value, "a");  // and gives it back
+  auto again = workers.next(20s).value();
+  EXPECT_EQ(again.attempt, 2U);
+  db.transact([&](auto& txn) {
+    txn.put("done", again.value);
+    txn.ack(again);
+  });
+  EXPECT_EQ(db.get("done"), "a");
+  EXPECT_THROW(again.ack(), paxledger::LockLost);
+  workers.next(20s).value().ack();
+  EXPECT_FALSE(workers.next(0s));
+  workers.close();
+  EXPECT_THROW(workers.next(), paxledger::ClosedError);
+  jobs.retain({.count = 1});
+  EXPECT_EQ(jobs.count(), 1U);
+  jobs.remove();
+  EXPECT_EQ(db.count("jobs#"), 0U);
+  db.close();
+  EXPECT_THROW(jobs.publish("c"), paxledger::ClosedError);
+}
+
+TEST(InstalledClient, SeesItsOwnWritesInATransactionOrGivesUp) {
+  Client db("cluster.yaml");
+  db.put_many({{"o/a", "1"}, {"o/c", "3"}});
+  db.transact([](paxledger::Transaction& txn) {
+    txn.remove_prefix("o/");
+    txn.put("o/b", "2", {.ttl = 1h});
+    EXPECT_THAT(txn.get_many({"o/a", "o/b"}), testing::ElementsAre(std::nullopt, "2"));
+    EXPECT_EQ(txn.scan(paxledger::op::prefix("o/"), {.reverse = true, .limit = 1}).at(0).key,
+              "o/b");
+  });
+  EXPECT_THAT(keys_of(db.scan("o/")), testing::ElementsAre("o/b"));
+  EXPECT_NE(db.entry("o/b").lease, 0U);
+  const auto lose = [&db](paxledger::Transaction& txn) {
+    txn.put("o/d", txn.get("o/b").value());
+    db.put("o/b", "changed");
+  };
+  EXPECT_THROW(db.transact(lose, {.retry_for = 50ms}), paxledger::Conflict);
+  EXPECT_EQ(db.get("o/d"), std::nullopt);
+}
+
+TEST(InstalledClient, GetsReceiptsAndReadsTheChain) {
+  Client db("cluster.yaml");
+  auto put = db.futures().put("paid", "17", {.receipt = "paid.receipt"});
+  const auto revision = put.get();
+  EXPECT_EQ(db.trusted_keys(), db.member_keys());
+  EXPECT_THAT(db.checkpoint(), HasSubstr("node-1"));
+  std::vector<std::string> lines;
+  db.chain([&](const paxledger::Block& block) {
+    for (const auto& command : block.commands) lines.push_back(command.text + command.outcome);
+  });
+  EXPECT_THAT(lines, testing::Contains(
+                         testing::AllOf(HasSubstr("paid"), HasSubstr(std::to_string(revision)))));
+  EXPECT_THAT(db.admin(1, "status"), HasSubstr("leader"));
+  EXPECT_EQ(db.get("paid", {.node = 1}), "17");
+  EXPECT_THROW(db.get("paid", {.node = 2}), BadRequest);
+  Client doubting("cluster.yaml", {.keys = "other.pub"});
+  EXPECT_THROW(doubting.put("paid", "18", {.receipt = "none"}), paxledger::ReceiptError);
+  EXPECT_EQ(db.get("paid"), "18");
+}
+
 }  // namespace

@@ -84,3 +84,7 @@ def test_every_call_against_real_nodes(
         "CREDENTIALS": str(credentials),
     }
     subprocess.run([app], cwd=cluster.root, env={**os.environ, **given}, check=True)
+    verified = cluster.command(
+        "verify", cluster.root / "paid.receipt", "--keys", cluster.root / "cluster.pub"
+    )
+    assert verified.returncode == 0 and "paid" in verified.stdout

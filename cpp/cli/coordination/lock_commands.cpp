@@ -3,14 +3,13 @@
 #include <unistd.h>
 
 #include <iostream>
-#include <map>
 
 #include "cli/coordination/supervisor.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
+#include "client/coordination/locks.hpp"
 #include "client/coordination/overview.hpp"
-#include "recipes/lock.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -83,11 +82,11 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto hold = std::make_shared<client::Hold>(*connection->client);
-  const client::Outcome outcome = run_recipe(
-      *hold,
-      std::make_unique<recipes::LockWaiter>(
-          arguments.name, arguments.value.value_or(client::own_name()), arguments.ttl_ms),
-      arguments.wait == Duration::max() ? std::nullopt : std::optional(arguments.wait), signals);
+  const auto patience =
+      arguments.wait == Duration::max() ? std::nullopt : std::optional(arguments.wait);
+  const client::Outcome outcome = await_hold(*hold, signals, [&](const auto& done) {
+    client::acquire(*hold, arguments.name, arguments.value, arguments.ttl_ms, patience, done);
+  });
   if (const int signal = signals.arrived()) {
     if (outcome.ok()) release_hold(*hold);
     if (signal == SIGINT && signals.is_from_terminal()) die_of_interrupt(*connection->client);
@@ -128,30 +127,13 @@ Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& 
                token, {{"waiting", status->waiting}});
   if (!arguments.follow) return ExitCode::ok;
 
-  std::map<Revision, std::string> queue;
-  const auto tell = [&] {
-    const Revision first = queue.empty() ? Revision(0) : queue.begin()->first;
-    if (std::exchange(token, first) == first) return;
-    print_leader(
-        options,
-        queue.empty() ? std::nullopt : std::optional<std::string_view>(queue.begin()->second),
-        first);
+  const auto tell = [&](const client::Change& leader) {
+    if (std::exchange(token, leader.entry.created) == leader.entry.created) return;
+    print_leader(options, leader.deleted ? std::nullopt : std::optional(leader.entry.value), token);
   };
-  const auto take = [&](const std::vector<kv::WatchedChange>& changes,
-                        const client::WatchPage& page) {
-    for (std::size_t i = 0; i < changes.size(); ++i) {
-      const Revision place = recipes::number_in(changes[i].entry.key);
-      changes[i].deleted ? void(queue.erase(place)) : void(queue[place] = changes[i].entry.value);
-      const bool is_last = i + 1 == changes.size();
-      if (is_last ? !page.is_cut : changes[i + 1].entry.revision != changes[i].entry.revision)
-        tell();
-    }
-    return true;
-  };
-  const client::WatchQuery query{recipes::lock_queue(arguments.name), {}, true};
-  const auto followed = follow_watch(*connection->client, query, {}, signals, take);
-  if (!followed) return followed.error();
-  return ExitCode::ok;
+  const Following leaders{
+      .query = client::leaders_of(arguments.name), .print = tell, .whole = true};
+  return follow_watch(*connection->client, leaders, signals);
 }
 
 }  // namespace

@@ -7,8 +7,8 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/coordination/overview.hpp"
+#include "client/coordination/topics.hpp"
 #include "config/quantities.hpp"
-#include "recipes/group.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -31,23 +31,14 @@ Result<Connection> connect_to_topic(const CommonOptions& options, const TopicArg
   return checked ? connect(options) : checked.error();
 }
 
-client::Outcome run_publisher(client::Client& client,
-                              std::unique_ptr<recipes::Publisher> publisher) {
-  const auto hold = std::make_shared<client::Hold>(client);
-  return client::as_future<client::Outcome>(
-             [&](auto done) { hold->run(std::move(publisher), {}, {}, done); })
-      .get();
-}
-
 Result<ExitCode> publish(const CommonOptions& options, const TopicArguments& arguments) {
   const auto connection = connect_to_topic(options, arguments);
   if (!connection) return connection.error();
   auto value = value_or_input(arguments.value);
   if (!value) return value.error();
-  const client::Outcome outcome = run_publisher(
-      *connection->client,
-      std::make_unique<recipes::Publisher>(recipes::Topic(arguments.name), std::move(*value),
-                                           std::make_shared<recipes::KnownRetention>()));
+  const client::Outcome outcome = client::await([&](auto done) {
+    client::Topic(arguments.name).publish(*connection->client, *value, {}, done);
+  });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   return print(options, {{"revision", outcome.revision.value()}},
                fmt::format("published to {}, revision {}", shorten(arguments.name),
@@ -63,44 +54,23 @@ void print_message(const CommonOptions& options, Revision revision, std::string_
   std::cout << (options.json() ? dump(json) : escape(value)) << '\n';
 }
 
-Result<void> read_alone(const CommonOptions& options, const TopicArguments& arguments,
-                        client::Client& client, EndSignals& signals) {
-  std::size_t left = arguments.limit.value_or(SIZE_MAX);
-  const client::WatchQuery query{
-      recipes::Topic(arguments.name).messages(), {}, !arguments.skips_old};
-  return follow_watch(
-      client, query, {}, signals, [&](const auto& changes, const client::WatchPage&) {
-        for (const kv::WatchedChange& change : changes) {
-          if (change.deleted || left == 0) continue;
-          print_message(options, recipes::number_in(change.entry.key), change.entry.value, 0);
-          --left;
-        }
-        return left > 0;
-      });
-}
-
 // A message is acknowledged once it is written out.
 Result<void> read_in_group(const CommonOptions& options, const TopicArguments& arguments,
                            client::Client& client, EndSignals& signals) {
-  const auto member = std::make_shared<recipes::Member>(
-      recipes::Member{{recipes::Topic(arguments.name), *arguments.group},
-                      client::own_name(),
-                      arguments.ttl_ms,
-                      arguments.skips_old});
+  client::Member member(client, arguments.name, *arguments.group, arguments.ttl_ms,
+                        arguments.skips_old);
   for (std::size_t left = arguments.limit.value_or(SIZE_MAX); left > 0; --left) {
     const auto hold = std::make_shared<client::Hold>(client);
     const client::Outcome taken =
-        run_recipe(*hold, std::make_unique<recipes::Consumer>(member, false), {}, signals);
+        await_hold(*hold, signals, [&](const auto& done) { member.take(*hold, false, {}, done); });
     if (!taken.ok()) return signals.arrived() != 0 ? Result<void>() : taken.error();
     const recipes::Claim claim = hold->claim();
     auto written = flush_output();
     if (written) print_message(options, claim.message, claim.value, claim.attempt);
     if (written) written = flush_output();
     if (!written) return release_hold(*hold), written;
-    kv::TransactionWriter writer;
-    recipes::add_acknowledgement(writer, claim);
-    // If that fails, the message comes again.
-    client.commit(writer.encode()).get().ok() ? hold->forget() : release_hold(*hold);
+    const auto acked = client::await([&](auto done) { client::acknowledge(client, *hold, done); });
+    if (!acked.ok()) release_hold(*hold);  // the message comes again
   }
   return {};
 }
@@ -111,8 +81,14 @@ Result<ExitCode> subscribe(const CommonOptions& options, const TopicArguments& a
       arguments.group ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
   const auto connection = connect_to_topic(options, arguments);
   if (!connection) return connection.error();
-  const auto read = (arguments.group ? read_in_group : read_alone)(options, arguments,
-                                                                   *connection->client, signals);
+  if (!arguments.group) {
+    const auto print_change = [&](const client::Change& message) {
+      print_message(options, message.entry.revision, message.entry.value, 0);
+    };
+    const auto messages = client::Topic(arguments.name).messages(arguments.skips_old);
+    return follow_watch(*connection->client, {messages, print_change, arguments.limit}, signals);
+  }
+  const auto read = read_in_group(options, arguments, *connection->client, signals);
   if (!read) return read.error();
   return exit_code_after(signals);
 }
@@ -122,9 +98,9 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicArguments& 
   if (!connection) return connection.error();
   if (arguments.keep || arguments.keep_for_ms != 0 || arguments.keeps_all) {
     const recipes::Retention retention{arguments.keep.value_or(0), arguments.keep_for_ms};
-    const auto set = run_publisher(
-        *connection->client,
-        std::make_unique<recipes::Publisher>(recipes::Topic(arguments.name), retention));
+    const auto set = client::await([&](auto done) {
+      client::Topic(arguments.name).retain(*connection->client, retention, done);
+    });
     if (!set.ok()) return report(options, set.error(), set.outcome_unknown);
   }
   const auto status = client::topic_status(*connection->client, arguments.name);

@@ -7,10 +7,9 @@
 
 namespace paxledger::cli {
 
-client::Outcome run_recipe(client::Hold& hold, std::unique_ptr<recipes::Recipe> recipe,
-                           std::optional<Duration> patience, EndSignals& signals) {
-  auto ended = client::as_future<client::Outcome>(
-      [&](auto done) { hold.run(std::move(recipe), patience, {}, done); });
+client::Outcome await_hold(client::Hold& hold, EndSignals& signals,
+                           const std::function<void(client::Client::Callback)>& start) {
+  auto ended = client::as_future<client::Outcome>(start);
   if (await_unless_signalled(ended, signals)) return ended.get();
   release_hold(hold);
   return {.code = ErrorCode::shutting_down, .message = "interrupted"};
@@ -30,24 +29,22 @@ Result<void> flush_output() {
   return Error{ErrorCode::io, "cannot write to standard output"};
 }
 
-Result<void> follow_watch(client::Client& client, client::WatchQuery query,
-                          const client::CallOptions& call, EndSignals& signals,
-                          const PageVisitor& visit) {
-  const auto watch = std::make_shared<client::Watch>(client, std::move(query), call);
+Result<ExitCode> follow_watch(client::Client& client, const Following& following,
+                              EndSignals& signals) {
+  const auto watch = std::make_shared<client::Watch>(client, following.query, following.call);
   auto started = client::as_future<client::Outcome>([&](auto done) { watch->start(done); });
-  if (!await_unless_signalled(started, signals)) return {};
+  if (!await_unless_signalled(started, signals)) return ExitCode::ok;
   if (const client::Outcome outcome = started.get(); !outcome.ok()) return outcome.error();
-  for (bool goes_on = true; goes_on && signals.arrived() == 0;) {
-    const auto page = watch->wait(std::chrono::milliseconds(50));
-    if (!page) return page.error();
-    if (*page) {
-      const auto changes = kv::decode_changes((*page)->changes.view());
-      if (!changes) return changes.error();
-      goes_on = visit(*changes, **page);
+  for (std::size_t left = following.limit.value_or(SIZE_MAX); left > 0 && signals.arrived() == 0;) {
+    auto next = watch->wait(following.whole, std::chrono::milliseconds(50));
+    for (; next && !next->empty(); next = watch->take(following.whole)) {
+      following.print(next->front());
+      if (--left % 1024 == 0) break;
     }
-    if (auto flushed = flush_output(); !flushed) return flushed;
+    if (auto flushed = flush_output(); !flushed) return flushed.error();
+    if (!next) return next.error();
   }
-  return {};
+  return ExitCode::ok;
 }
 
 }  // namespace paxledger::cli

@@ -32,20 +32,25 @@ bool await_unless_signalled(const std::future<Value>& future, EndSignals& signal
                                                               : exit_code_for_signal(signal);
 }
 
-// Runs the recipe. After a signal it leaves nothing behind, and the code is shutting_down.
-[[nodiscard]] client::Outcome run_recipe(client::Hold& hold,
-                                         std::unique_ptr<recipes::Recipe> recipe,
-                                         std::optional<Duration> patience, EndSignals& signals);
+// Waits for what `start` gets into the hold. After a signal it leaves nothing behind, and the code
+// is shutting_down.
+[[nodiscard]] client::Outcome await_hold(
+    client::Hold& hold, EndSignals& signals,
+    const std::function<void(client::Client::Callback)>& start);
 // Waits for at most a second.
 void release_hold(client::Hold& hold);
 
-// Calls `visit` for each page until it returns false, or a signal comes. Errors: those of the
-// watch; io, if nobody reads the output any more.
-using PageVisitor =
-    std::function<bool(const std::vector<kv::WatchedChange>&, const client::WatchPage&)>;
-[[nodiscard]] Result<void> follow_watch(client::Client& client, client::WatchQuery query,
-                                        const client::CallOptions& call, EndSignals& signals,
-                                        const PageVisitor& visit);
+// Prints changes until `limit` of them, or a signal. Errors: those of the watch; io, if nobody
+// reads the output any more.
+struct Following {
+  client::WatchQuery query;
+  std::function<void(const client::Change&)> print;
+  std::optional<std::size_t> limit;
+  client::CallOptions call;
+  bool whole = false;  // as Watch::take()
+};
+[[nodiscard]] Result<ExitCode> follow_watch(client::Client& client, const Following& following,
+                                            EndSignals& signals);
 // Errors: io.
 [[nodiscard]] Result<void> flush_output();
 

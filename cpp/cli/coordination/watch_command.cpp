@@ -61,20 +61,11 @@ Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& 
       arguments.initial,
       arguments.previous};
   if (arguments.after) query.after = Revision(*arguments.after);
-  std::size_t left = arguments.limit.value_or(SIZE_MAX);
-  const auto print_page = [&](const std::vector<kv::WatchedChange>& changes,
-                              const client::WatchPage&) {
-    for (std::size_t i = 0; i < changes.size() && left > 0; ++i, --left) {
-      std::cout << (options.json() ? watched_json(changes[i])
-                                   : watched_text(changes[i], arguments.full))
-                << '\n';
-    }
-    return left > 0;
+  const auto print_change = [&](const client::Change& change) {
+    std::cout << (options.json() ? watched_json(change) : watched_text(change, arguments.full))
+              << '\n';
   };
-  const auto followed =
-      follow_watch(*connection->client, std::move(query), *call, signals, print_page);
-  if (!followed) return followed.error();
-  return ExitCode::ok;
+  return follow_watch(*connection->client, {query, print_change, arguments.limit, *call}, signals);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/terminal.hpp"
+#include "client/keys/history.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -67,29 +68,27 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   if (!connection) return connection.error();
   const auto call = connection->call_to(arguments.node);
   if (!call) return call.error();
-  kv::PastQuery query{.range = arguments.prefix ? kv::KeyRange::of_prefix(*arguments.prefix)
-                                                : kv::KeyRange::of_key(*arguments.key),
-                      .after = Revision(arguments.after)};
-  if (arguments.revision) query.from = {Revision(*arguments.revision), {}};
+  const auto history = std::make_shared<client::History>(
+      arguments.prefix ? kv::KeyRange::of_prefix(*arguments.prefix)
+                       : kv::KeyRange::of_key(*arguments.key),
+      std::optional<Revision>(arguments.revision), Revision(arguments.after),
+      arguments.limit.value_or(SIZE_MAX));
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "changes");
   std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
   if (!arguments.prefix) std::erase(titles, "KEY");
-  const std::size_t limit = arguments.limit.value_or(SIZE_MAX);
   std::size_t count = 0;
-  const client::CallOptions tied = call->tied();
-  do {
-    query.count_max = static_cast<std::uint32_t>(std::min<std::size_t>(limit - count, 4096));
-    auto reply = connection->client->history(query, tied).get();
+  while (history->has_more()) {
+    const auto reply = client::await<Result<client::History::Page>>(
+        [&](auto done) { history->next(*connection->client, *call, done); });
     if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
-    for (const kv::PastChange& change : reply->page.changes) {
+    for (const kv::PastChange& change : *reply) {
       if (count++ == 0) listing.add_row(titles);
       options.json() ? listing.add_item(change_json(change))
                      : listing.add_row(change_row(change, arguments));
       if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
     }
-    query.from = std::move(reply->page.next);
-  } while (query.from && count < limit);
+  }
   if (count == 0 && arguments.key && arguments.after == 0 && !arguments.revision) {
     return Error{ErrorCode::not_found, shorten(*arguments.key) + " was never written"};
   }

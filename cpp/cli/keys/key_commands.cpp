@@ -7,9 +7,7 @@
 
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
-#include "client/keys/guarded_write.hpp"
 #include "client/keys/reads.hpp"
-#include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -33,7 +31,7 @@ struct KeyArguments {
 Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   Error error = outcome.error();
   const std::string key = shorten(arguments.key);
-  if (outcome.code == ErrorCode::session_expired) return guard_failed(arguments.guard);
+  if (outcome.reason == Reason::lock_lost) return error;
   if (outcome.code == ErrorCode::not_found && arguments.lease == 0) error.message = key;
   if (outcome.code == ErrorCode::compare_failed) {
     const std::uint64_t revision = outcome.revision.value();
@@ -45,34 +43,22 @@ Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   return error;
 }
 
-Result<client::ReceiptOutcome> run_key_write(const Connection& connection,
-                                             const KeyArguments& arguments, std::string_view value,
-                                             bool removes) {
-  kv::Put put{arguments.key, value};
-  if (arguments.if_revision) put.if_revision = Revision(*arguments.if_revision);
-  if (arguments.lease == 0 && arguments.ttl_ms == 0 && arguments.guard.empty()) {
-    const kv::Remove remove{arguments.key, put.if_revision.value_or(Revision(0))};
-    return run_write(connection, arguments.receipt, removes ? kv::Operation(remove) : put);
-  }
-  const kv::Step step{.kind = removes ? kv::Step::Kind::remove : kv::Step::Kind::put,
-                      .keys = {arguments.key},
-                      .value = value,
-                      .lease = LeaseId(arguments.lease),
-                      .ttl_ms = arguments.ttl_ms};
-  const auto bytes = client::KeyWrite{step, put.if_revision, guard_of(arguments.guard)}.encode();
-  auto executed =
-      bytes ? run_write(connection, arguments.receipt, kv::Transaction{*bytes}) : bytes.error();
-  if (executed) executed->put = client::key_outcome(*bytes, std::move(executed->put));
-  return executed;
-}
-
 Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arguments,
                            bool removes) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto value = value_or_input(arguments.value);
   if (!value) return value.error();
-  const auto executed = run_key_write(*connection, arguments, *value, removes);
+  const kv::Step step{.kind = removes ? kv::Step::Kind::remove : kv::Step::Kind::put,
+                      .keys = {arguments.key},
+                      .value = *value,
+                      .lease = LeaseId(arguments.lease),
+                      .ttl_ms = arguments.ttl_ms};
+  const auto start = [&](const auto& terms, const auto& done) {
+    client::write_key(*connection->client, step, std::optional<Revision>(arguments.if_revision),
+                      terms, {}, done);
+  };
+  const auto executed = run_write(*connection, arguments.receipt, arguments.guard, start);
   if (!executed) return executed.error();
   const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, error_of(arguments, outcome), outcome.outcome_unknown);
@@ -95,16 +81,12 @@ Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments&
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto range = kv::KeyRange::of_prefix(arguments.prefix.value_or(""));
-  kv::TransactionWriter writer;
-  if (const auto guard = guard_of(arguments.guard)) writer.when(*guard);
-  const std::string transaction =
-      writer.then({kv::Step::Kind::remove, kv::Keys::of(range)}).encode();
-  const client::Outcome outcome = connection->client->commit(transaction).get();
+  const auto start = [&](const auto& terms, const auto& done) {
+    client::remove_range(*connection->client, range, terms, {}, done);
+  };
+  const client::Outcome outcome = run_write(*connection, {}, arguments.guard, start)->put;
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
-  const auto result = kv::decode_results(transaction, outcome.value.view());
-  if (!result) return result.error();
-  if (!result->succeeded) return guard_failed(arguments.guard);
-  const std::uint64_t count = result->results.front().count;
+  const std::uint64_t count = outcome.count;
   return print(options,
                {{"deleted", count},
                 {"revision", outcome.revision.value()},
@@ -131,13 +113,9 @@ Result<client::Outcome> read_key(const CommonOptions& options, const KeyArgument
   const auto call = connection->call_to(arguments.read.node);
   if (!call) return call.error();
   if (!arguments.read.verify) {
-    client::Client& client = *connection->client;
-    return client::as_future<client::Outcome>([&](auto done) {
-             if (moment.revision || moment.time)
-               return client::read_entry_at(client, arguments.key, moment, *call, done);
-             client::read_entry(client, arguments.key, arguments.read.mode(), *call, done);
-           })
-        .get();
+    const client::KeyRead read{arguments.key, arguments.read.mode(), moment};
+    return client::await(
+        [&](auto done) { client::read_key(*connection->client, read, *call, done); });
   }
   const auto verifier = connection->verifier(arguments.read.keys);
   if (!verifier) return verifier.error();

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "cli/terminal.hpp"
-#include "recipes/lock.hpp"
+#include "client/coordination/locks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -69,25 +69,10 @@ Result<std::string> value_or_input(const std::string& argument) {
 void add_guard_option(CLI::App& app, std::string& key) {
   app.add_option("--guard", key, "Only while this lock is held: \"$PAXLEDGER_LOCK\"")
       ->check([](const std::string& text) {
-        const bool is_lock = recipes::lock_queue(text.substr(0, text.find('#'))).contains(text);
-        return is_lock
+        return client::guard_of_key(text)
                    ? ""
                    : "expected the key of a lock, which `paxledger lock` puts into $PAXLEDGER_LOCK";
       });
-}
-
-std::optional<kv::Condition> guard_of(const std::string& key) {
-  if (key.empty()) return std::nullopt;
-  // A restore creates the key again, at another revision than its token. No key is created at 0.
-  const std::uint64_t token = recipes::number_in(key).value();
-  return kv::Condition{.target = kv::Condition::Target::created,
-                       .keys = {key},
-                       .number = token == 0 ? UINT64_MAX : token};
-}
-
-Error guard_failed(const std::string& key) {
-  return {ErrorCode::compare_failed,
-          "the lock " + shorten(key.substr(0, key.find('#'))) + " is lost; nothing was written"};
 }
 
 void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments) {
@@ -97,27 +82,21 @@ void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arg
 }
 
 Result<client::ReceiptOutcome> run_write(const Connection& connection,
-                                         const ReceiptArguments& receipt,
-                                         const kv::Operation& operation) {
-  if (receipt.file.empty()) {
-    const auto* const transaction = std::get_if<kv::Transaction>(&operation);
-    client::Client& client = *connection.client;
-    return client::ReceiptOutcome{
-        (transaction != nullptr ? client.commit(transaction->body) : client.execute(operation))
-            .get(),
-        {}};
-  }
+                                         const ReceiptArguments& receipt, const std::string& guard,
+                                         const StartWrite& start) {
+  client::WriteTerms terms;
+  if (const auto lock = client::guard_of_key(guard)) terms.guards = {*lock};
+  const auto put = [&](const std::optional<std::filesystem::path>& file) {
+    terms.receipt_file = file;
+    return client::await<client::ReceiptOutcome>([&](auto done) { start(terms, done); });
+  };
+  if (receipt.file.empty()) return put(std::nullopt);
   if (auto checked = check_not_terminal(receipt.file, "a receipt"); !checked) {
     return checked.error();
   }
   const auto verifier = connection.verifier(receipt.keys);
   if (!verifier) return verifier.error();
-  const auto put = [&](const std::optional<std::filesystem::path>& file) {
-    const auto start = [&](auto done) {
-      client::put_with_receipt(*verifier, operation, file, {}, std::move(done));
-    };
-    return client::as_future<client::ReceiptOutcome>(start).get();
-  };
+  terms.verifier = *verifier;
   if (!is_stream(receipt.file)) return put(receipt.file);
   auto output = Output::open(receipt.file);
   if (!output) return output.error();

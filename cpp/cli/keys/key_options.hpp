@@ -7,7 +7,7 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "client/proofs/receipt.hpp"
+#include "client/keys/writes.hpp"
 #include "kv/entry.hpp"
 
 namespace paxledger::cli {
@@ -36,20 +36,20 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
 // The argument, or for - standard input. Errors: io, too_large.
 [[nodiscard]] Result<std::string> value_or_input(const std::string& argument);
 
-// --guard: the key of a lock, as `paxledger lock` gives it. The condition is a view into it.
+// --guard: the key of a lock, as `paxledger lock` gives it.
 void add_guard_option(CLI::App& app, std::string& key);
-[[nodiscard]] std::optional<kv::Condition> guard_of(const std::string& key);
-[[nodiscard]] Error guard_failed(const std::string& key);
 
 struct ReceiptArguments {
   std::string file;  // empty: no receipt
   std::string keys;
 };
 void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments);
-// Runs a write, and saves its receipt if one is wanted.
+// Runs a write under its guard, and saves its receipt if one is wanted.
+using StartWrite = std::function<void(const client::WriteTerms&, const client::Written&)>;
 [[nodiscard]] Result<client::ReceiptOutcome> run_write(const Connection& connection,
                                                        const ReceiptArguments& receipt,
-                                                       const kv::Operation& operation);
+                                                       const std::string& guard,
+                                                       const StartWrite& start);
 // Prints the result of a write that succeeded, and what became of its receipt.
 ExitCode print_write(const CommonOptions& options, const ReceiptArguments& receipt,
                      const client::ReceiptOutcome& outcome, Json json, std::string text);

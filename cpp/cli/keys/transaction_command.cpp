@@ -8,7 +8,6 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/keys/transaction_json.hpp"
 #include "cli/terminal.hpp"
-#include "client/keys/guarded_write.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -65,18 +64,17 @@ Result<ExitCode> run_transaction(const CommonOptions& options,
                                  const TransactionArguments& arguments) {
   auto bytes = read_transaction(arguments.file);
   if (!bytes) return Error{bytes.error().code, bytes.error().message + "; nothing was written"};
-  const auto guard = guard_of(arguments.guard);
-  if (guard) bytes = client::guarded(*guard, *bytes);
   const auto connection = connect(options);
   if (!connection) return connection.error();
-  const auto executed = run_write(*connection, arguments.receipt, kv::Transaction{*bytes});
+  const auto start = [&](const auto& terms, const auto& done) {
+    client::commit(*connection->client, *bytes, terms, {}, done);
+  };
+  const auto executed = run_write(*connection, arguments.receipt, arguments.guard, start);
   if (!executed) return executed.error();
   const client::Outcome& outcome = executed->put;
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   auto result = kv::decode_results(*bytes, outcome.value.view());
   if (!result) return result.error();
-  if (guard && !result->succeeded) return guard_failed(arguments.guard);
-  if (guard) result = kv::StepResult(result->results.front());
   Json json = results_json(*result);
   json.update({{"revision", outcome.revision.value()}, {"height", outcome.height.value()}});
   std::string text =

@@ -13,10 +13,6 @@ constexpr auto kUnwatchedTime = std::chrono::milliseconds(50);
 // How long a caller whose time is up waits for an answer. Even a mere try needs some.
 constexpr Duration kAnswerGrace = std::chrono::seconds(1);
 
-Outcome outcome_from(const Error& error) {
-  return {.code = error.code, .message = error.message};
-}
-
 }  // namespace
 
 // --- getting it ---------------------------------------------------------------------------------
@@ -24,7 +20,7 @@ Outcome outcome_from(const Error& error) {
 void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback done) {
   const auto held = background_->lock();
   if (stage_ != Stage::unused || background_->client() == nullptr)
-    return done(outcome_from(client_was_closed()));
+    return done(Outcome::of(client_was_closed()));
   stage_ = Stage::waiting;
   done_ = std::move(done);
   call_ = call.tied();
@@ -37,7 +33,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
     if (self->stage_ == Stage::ended) return self->release([](const Outcome&) {});
     if (ids.empty()) return self->end("it was not granted", outcome);
     if (self->background_->client() == nullptr)
-      return self->end(client_was_closed().message, outcome_from(client_was_closed()));
+      return self->end(client_was_closed().message, Outcome::of(client_was_closed()));
     self->keep(sent, ttl_ms);
     self->stage_ = Stage::held;
     self->settle({});
@@ -48,7 +44,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
 void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> patience,
                const CallOptions& call, Client::Callback done) {
   const auto held = background_->lock();
-  if (stage_ != Stage::unused) return done(outcome_from(client_was_closed()));
+  if (stage_ != Stage::unused) return done(Outcome::of(client_was_closed()));
   stage_ = Stage::waiting;
   recipe_ = std::move(recipe);
   if (patience) until_ = Clock::now() + *patience;
@@ -66,7 +62,7 @@ void Hold::start_over() {
 }
 
 void Hold::send(const std::string& transaction) {
-  if (background_->client() == nullptr) return fail(transaction, outcome_from(client_was_closed()));
+  if (background_->client() == nullptr) return fail(transaction, Outcome::of(client_was_closed()));
   is_sending_ = claim_.lease == kNoLease;
   background_->client()->commit(
       transaction, call_,
@@ -85,14 +81,14 @@ void Hold::take(const std::string& transaction, LeaseClock::time_point sent,
   if (stage_ == Stage::ended) return release([](const Outcome&) {});
   // A caller must hear whether its message was published.
   if (background_->client() == nullptr && recipe_->ttl_ms() != 0) {
-    return end(client_was_closed().message, outcome_from(client_was_closed()));
+    return end(client_was_closed().message, Outcome::of(client_was_closed()));
   }
   if (!outcome.ok()) return fail(transaction, outcome);
   answered_at_ = Clock::now();
   if (may_claim && claim_.lease != kNoLease) keep(sent, recipe_->ttl_ms());
   if (move) return proceed(std::move(*move), outcome.revision);
   if (move.error().code == ErrorCode::compare_failed) return start_over();
-  end(move.error().message, outcome_from(move.error()));
+  end(move.error().message, Outcome::of(move.error()));
 }
 
 void Hold::fail(const std::string& transaction, const Outcome& outcome) {
@@ -114,7 +110,7 @@ void Hold::keep(LeaseClock::time_point sent, std::uint64_t ttl_ms) {
     if (self->stage_ == Stage::waiting && self->background_->client() != nullptr)
       return self->start_over();
     self->is_revoked_ = true;
-    self->end(reason, outcome_from(client_was_closed()));
+    self->end(reason, Outcome::of(client_was_closed()));
   };
   background_->renewals().keep(claim_.lease, {ttl, std::min(ttl / 3, longest), sent, lost});
 }
@@ -140,7 +136,7 @@ void Hold::proceed(recipes::Move move, Revision revision) {
 
 bool Hold::runs_out() {
   if (background_->client() == nullptr) {
-    end(client_was_closed().message, outcome_from(client_was_closed()));
+    end(client_was_closed().message, Outcome::of(client_was_closed()));
   } else if (stage_ == Stage::waiting && until_ && Clock::now() >= *until_) {
     // The caller goes on only when its place in the queue is gone.
     leaving_ = std::exchange(done_, nullptr);
@@ -187,7 +183,7 @@ void Hold::probe(std::vector<LeaseId> leases, const std::map<LeaseId, ClusterTim
                      is_noting](const Result<kv::LeasePage>& page) {
     if (self->round_ != round || self->stage_ == Stage::ended || self->runs_out()) return;
     if (!page && !is_passing(page.error().code))
-      return self->end(page.error().message, outcome_from(page.error()));
+      return self->end(page.error().message, Outcome::of(page.error()));
     auto left = leases;
     auto noted = deadlines;
     const bool exists = page && !page->leases.empty() && page->leases.front().id == id;
@@ -276,7 +272,8 @@ void Hold::release(Client::Callback done) {
           done(std::move(outcome));
         });
   }
-  end("it was released", {.code = ErrorCode::shutting_down, .message = "the wait was cancelled"});
+  end("it was released",
+      Outcome::of({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed}));
 }
 
 void Hold::forget() {

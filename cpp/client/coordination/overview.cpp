@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
@@ -35,6 +36,20 @@ Result<Found> first_of(Client& client, const kv::KeyRange& range, std::uint32_t 
 }
 
 }  // namespace
+
+void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePage>& done,
+                 kv::LeasePage found) {
+  const CallOptions tied = call.tied();
+  auto take = [&client, tied, done,
+               all = std::move(found.leases)](Result<kv::LeasePage> page) mutable {
+    if (!page) return done(page.error());
+    std::ranges::move(page->leases, std::back_inserter(all));
+    page->leases = std::move(all);
+    page->next == kNoLease ? done(std::move(page))
+                           : list_leases(client, tied, done, std::move(*page));
+  };
+  client.leases({found.next}, tied, std::move(take));
+}
 
 Result<LockStatus> lock_status(Client& client, std::string_view name) {
   const auto queue = first_of(client, recipes::lock_queue(name), 1);

@@ -1,5 +1,5 @@
 // The leases, locks and topics of a cluster, as the command line and the console show them.
-// All calls block.
+// Calls without a callback block.
 #pragma once
 
 #include <string>
@@ -9,6 +9,10 @@
 #include "recipes/topic.hpp"
 
 namespace paxledger::client {
+
+// Those of this user, after the ones in `found`; for an administrator, all.
+void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePage>& done,
+                 kv::LeasePage found = {});
 
 struct LockStatus {
   std::optional<kv::ScanItem> holder;

@@ -19,9 +19,19 @@ Duration poll_wait(const void* watch) {
 
 void Watch::start(const Client::Callback& done) {
   const auto held = background_->lock();
+  if (started_) return done(*started_);
+  starting_.push_back(done);
+  if (starting_.size() > 1) return;
+  find_start([self = shared_from_this()](const Outcome& outcome) {
+    self->started_ = outcome;
+    for (const auto& waiter : std::exchange(self->starting_, {})) waiter(outcome);
+  });
+}
+
+void Watch::find_start(const Client::Callback& done) {
   const auto fail = [self = shared_from_this(), done](const Error& error) {
     self->end(error);
-    done({.code = error.code, .message = error.message});
+    done(Outcome::of(error));
   };
   const auto begin = [self = shared_from_this(), done](kv::ChangePage page) {
     self->is_asking_ = false;
@@ -67,11 +77,11 @@ void Watch::ask() {
       {query_.range, next_, query_.previous}, poll_wait(this),
       {.endpoint = call_.endpoint, .tie = call_.tie},
       background_->locked([weak = weak_from_this()](Result<wire::ChangesReply> reply) {
-        if (const auto self = weak.lock()) self->take(std::move(reply));
+        if (const auto self = weak.lock()) self->receive(std::move(reply));
       }));
 }
 
-void Watch::take(Result<wire::ChangesReply> reply) {
+void Watch::receive(Result<wire::ChangesReply> reply) {
   if (reply) {
     is_asking_ = false;
     doubts_since_.reset();
@@ -121,7 +131,7 @@ void Watch::end(const Error& error, bool drops_pages) {
   waiters_.wake();
 }
 
-Result<std::optional<WatchPage>> Watch::pop_initial() {
+Result<std::optional<Watch::WatchPage>> Watch::pop_initial() {
   const auto page = initial_->pop();
   if (!page) return end(page.error(), true), page.error();
   std::string changes;
@@ -130,11 +140,10 @@ Result<std::optional<WatchPage>> Watch::pop_initial() {
   }
   const bool is_cut = !initial_->empty();
   if (!is_cut) initial_.reset();
-  if (changes.empty()) return pop();
   return std::optional(WatchPage{SharedBytes(std::move(changes)), true, is_cut, through_});
 }
 
-Result<std::optional<WatchPage>> Watch::pop() {
+Result<std::optional<Watch::WatchPage>> Watch::pop() {
   const auto held = background_->lock();
   if (initial_) return pop_initial();
   if (pages_.empty() && error_) return *error_;
@@ -152,17 +161,49 @@ void Watch::when_ready(std::function<void()> ready) {
   initial_ || !pages_.empty() || error_ ? ready() : waiters_.add(std::move(ready));
 }
 
-Result<std::optional<WatchPage>> Watch::wait(std::optional<Duration> timeout) {
-  const auto until = Clock::now() + timeout.value_or(Duration());
-  for (;;) {
-    if (auto page = pop(); !page || *page) return page;
-    const auto ready = as_future<bool>([this](auto done) { when_ready([done] { done(true); }); });
-    if (!timeout) ready.wait();
-    if (ready.wait_until(until) != std::future_status::ready) return pop();
+bool Watch::has_enough(bool whole) const {
+  if (changes_.empty() || is_closed_) return false;
+  if (!whole || !last_.is_cut) return true;
+  // The page that ends a large revision may go on with others.
+  return !last_.is_initial && changes_.front().entry.revision != changes_.back().entry.revision;
+}
+
+Result<Changes> Watch::take(bool whole) {
+  Changes taken;
+  while (taken.empty()) {
+    while (!has_enough(whole)) {
+      auto page = pop();
+      if (!page) return page.error();
+      if (!*page) return taken;
+      last_ = std::move(**page);
+      const auto changes = kv::decode_changes(last_.changes.view());
+      if (!changes) return end(changes.error(), true), changes.error();
+      for (const kv::WatchedChange& change : *changes) changes_.push_back({change, last_.changes});
+      if (last_.is_initial && !last_.is_cut) break;
+    }
+    const auto follows = [&](const Change& change) {
+      return whole && (last_.is_initial || change.entry.revision == taken.back().entry.revision);
+    };
+    for (; !changes_.empty() && (taken.empty() || follows(changes_.front()));
+         changes_.pop_front()) {
+      taken.push_back(std::move(changes_.front()));
+    }
+    if (query_.filter) query_.filter(taken);
   }
+  return taken;
+}
+
+Result<Changes> Watch::wait(bool whole, std::optional<Duration> timeout) {
+  Result<Changes> taken = Changes();
+  const auto has_any = [&] { return !(taken = take(whole)) || !taken->empty(); };
+  block_until(
+      has_any, [this](auto ready) { when_ready(ready); }, timeout);
+  return taken;
 }
 
 std::optional<Revision> Watch::through() const {
+  if (!changes_.empty() && last_.is_initial) return std::nullopt;
+  if (!changes_.empty()) return Revision(changes_.front().entry.revision.value() - 1);
   const auto held = background_->lock();
   return initial_ ? std::nullopt : std::optional(through_);
 }

@@ -36,9 +36,7 @@ void find_chain_source(Client& client, const CallOptions& call,
 }
 
 ChainSource find_chain_source(Client& client, const CallOptions& call) {
-  return as_future<ChainSource>(
-             [&](auto done) { find_chain_source(client, call, std::move(done)); })
-      .get();
+  return await<ChainSource>([&](auto done) { find_chain_source(client, call, std::move(done)); });
 }
 
 Result<void> read_blocks(Client& client, const CallOptions& call, Height first, Height last,

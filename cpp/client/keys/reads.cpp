@@ -9,15 +9,11 @@
 namespace paxledger::client {
 namespace {
 
-Outcome failed(const Error& error) {
-  return {.code = error.code, .message = error.message};
-}
-
 void look_up(Client& client, kv::PastQuery query, const Budget& budget, Client::Callback done) {
   client.history(
       query, budget.left(),
       [&client, query, budget, done = std::move(done)](Result<wire::HistoryReply> reply) mutable {
-        if (!reply) return done(failed(reply.error()));
+        if (!reply) return done(Outcome::of(reply.error()));
         if (reply->page.next) {
           query.from = std::move(reply->page.next);
           query.time.reset();
@@ -110,25 +106,34 @@ void read_entry(Client& client, std::string key, kv::Consistency mode, const Cal
                 if (is_too_old(outcome.error())) return client.get(key, mode, budget.left(), done);
                 if (!outcome.ok()) return done(std::move(outcome));
                 const SharedBytes entries = kv::first_entries(outcome.value);
-                const auto items = items_of(entries.view(), entries);
-                if (items.empty())
-                  return done({.code = ErrorCode::not_found, .height = outcome.height});
-                const kv::ScanItem& item = items.front();
-                done({.revision = item.revision,
-                      .height = outcome.height,
-                      .value = item.value,
-                      .created = item.created,
-                      .version = item.version,
-                      .lease = item.lease});
+                done(outcome_of(items_of(entries.view(), entries), outcome.height));
               });
 }
 
 void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
                    Client::Callback done) {
-  if (const auto fits = check_sizes(key, {}); !fits) return done(failed(fits.error()));
+  if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
   kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};
   if (moment.revision) query.from = {*moment.revision, {}};
   look_up(client, std::move(query), Budget(client.options(), call.tied()), std::move(done));
+}
+
+void read_key(Client& client, const KeyRead& read, const CallOptions& call, Client::Callback done) {
+  const auto refuse = [&done](const char* why) {
+    done(Outcome::of({ErrorCode::bad_request, why}));
+  };
+  const auto& [key, mode, moment, verifier, is_entry] = read;
+  if (moment.revision && moment.time) return refuse("name either a revision or a time");
+  if (moment.revision || moment.time) {
+    if (verifier || mode != kv::Consistency::linearizable)
+      return refuse("a read of the past takes neither verify nor consistency");
+    return read_entry_at(client, key, moment, call, std::move(done));
+  }
+  if (verifier) {
+    return verifier->get(key, call, [done](const auto& proven) { done(outcome_of(proven)); });
+  }
+  if (is_entry) return read_entry(client, std::string(key), mode, call, std::move(done));
+  client.get(key, mode, call, std::move(done));
 }
 
 void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mode,
@@ -152,7 +157,7 @@ void count(Client& client, const kv::KeyRange& range, kv::Consistency mode,
               [transaction, done = std::move(done)](Outcome outcome) {
                 if (!outcome.ok()) return done(std::move(outcome));
                 const auto results = kv::decode_results(transaction.view(), outcome.value.view());
-                if (!results) return done(failed(results.error()));
+                if (!results) return done(Outcome::of(results.error()));
                 outcome.count = results->results.front().count;
                 done(std::move(outcome));
               });

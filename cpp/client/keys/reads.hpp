@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/transport/client.hpp"
+#include "client/proofs/verifier.hpp"
 #include "kv/entry.hpp"
 
 namespace paxledger::client {
@@ -22,6 +22,16 @@ struct Moment {
 };
 void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
                    Client::Callback done);
+
+// Any read of one key.
+struct KeyRead {
+  std::string_view key;
+  kv::Consistency mode = kv::Consistency::linearizable;
+  Moment moment;
+  std::shared_ptr<Verifier> verifier;  // if set, it checks a proof
+  bool is_entry = true;                // else value and revision suffice, which is faster
+};
+void read_key(Client& client, const KeyRead& read, const CallOptions& call, Client::Callback done);
 
 struct Entries {
   Revision revision;  // of the state

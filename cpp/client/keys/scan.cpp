@@ -202,9 +202,8 @@ void scan(Client& client, Query query, const CallOptions& call, Done<Scanned> do
 }
 
 Result<Scanned> scan(Client& client, Query query, const CallOptions& call) {
-  return as_future<Result<Scanned>>(
-             [&](auto done) { scan(client, std::move(query), call, std::move(done)); })
-      .get();
+  return await<Result<Scanned>>(
+      [&](auto done) { scan(client, std::move(query), call, std::move(done)); });
 }
 
 }  // namespace paxledger::client

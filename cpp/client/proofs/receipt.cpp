@@ -75,7 +75,8 @@ struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
     done({put, Error{saved.error().code,
                      std::string(key.empty() ? "the transaction" : "the value") +
                          " was written with revision " + std::to_string(put.revision.value()) +
-                         ", but there is no receipt: " + saved.error().message}});
+                         ", but there is no receipt: " + saved.error().message,
+                     saved.error().reason}});
   }
 
   [[nodiscard]] Result<std::string> save(const Result<Proven>& proven) const {
@@ -143,7 +144,7 @@ void put_with_receipt(const std::shared_ptr<Verifier>& verifier, const kv::Opera
   wanted->verifier = verifier;
   if (const auto* const put = std::get_if<kv::Put>(&operation)) {
     if (const auto fits = check_sizes(put->key, put->value); !fits) {
-      return done({{.code = fits.error().code, .message = fits.error().message}, {}});
+      return done({Outcome::of(fits.error()), {}});
     }
     wanted->key = put->key;
     wanted->value = put->value;

@@ -146,9 +146,8 @@ void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKey
 }
 
 Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call) {
-  return as_future<Result<ledger::ClusterKeys>>(
-             [&](auto done) { fetch_keys(client, call, std::move(done)); })
-      .get();
+  return await<Result<ledger::ClusterKeys>>(
+      [&](auto done) { fetch_keys(client, call, std::move(done)); });
 }
 
 std::vector<NodeId> missing_keys(const ledger::ClusterKeys& keys) {

@@ -51,10 +51,13 @@ Result<Proven> read_proof(const Client& client, const kv::KeyRange& asked, const
 }  // namespace
 
 Outcome outcome_of(const Result<Proven>& proven) {
-  if (!proven) return {.code = proven.error().code, .message = proven.error().message};
-  const Height height = proven->checkpoint.height;
-  if (proven->page.items.empty()) return {.code = ErrorCode::not_found, .height = height};
-  const kv::ScanItem& item = proven->page.items.front();
+  return proven ? outcome_of(proven->page.items, proven->checkpoint.height)
+                : Outcome::of(proven.error());
+}
+
+Outcome outcome_of(const std::vector<kv::ScanItem>& found, Height height) {
+  if (found.empty()) return {.code = ErrorCode::not_found, .height = height};
+  const kv::ScanItem& item = found.front();
   return {.revision = item.revision,
           .height = height,
           .value = item.value,
@@ -85,6 +88,11 @@ Trust Verifier::trust() const {
   return published_;
 }
 
+std::vector<std::string> Verifier::evidence() const {
+  const std::lock_guard lock(published_mutex_);
+  return evidence_;
+}
+
 void Verifier::publish() {
   const std::lock_guard lock(published_mutex_);
   published_ = trust_;
@@ -107,7 +115,7 @@ void Verifier::get(std::string_view key, const CallOptions& call, Done<Proven> d
 }
 
 Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
-  return as_future<Result<Proven>>([&](auto done) { get(key, call, std::move(done)); }).get();
+  return await<Result<Proven>>([&](auto done) { get(key, call, std::move(done)); });
 }
 
 void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {
@@ -333,10 +341,12 @@ Result<void> Verifier::reload() {
 }
 
 // python/paxledger/errors.py finds the two notes by their headings.
-Error Verifier::conflict(const Trust& known, const Proven& proven) const {
+Error Verifier::conflict(const Trust& known, const Proven& proven) {
+  const std::lock_guard lock(published_mutex_);
+  evidence_ = {known.note, proven.note};
   const Height before = known.checkpoint.height;
   const Height now = proven.checkpoint.height;
-  return refused_proof(
+  Error error = refused_proof(
       client_, proven.endpoint,
       "its checkpoint at height " + std::to_string(now.value()) +
           " does not continue the remembered one at height " + std::to_string(before.value()) +
@@ -344,6 +354,8 @@ Error Verifier::conflict(const Trust& known, const Proven& proven) const {
           ", or this node lies. Keep the two signed checkpoints below as evidence. If the cluster "
           "was created anew on purpose, " +
           how_to_forget() + ".\n\nRemembered:\n" + known.note + "\nReceived:\n" + proven.note);
+  error.reason = Reason::history_changed;
+  return error;
 }
 
 std::string Verifier::how_to_forget() const {

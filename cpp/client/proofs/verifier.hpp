@@ -30,7 +30,8 @@ struct Proven {
   std::size_t endpoint = 0;  // that answered
 };
 
-// The result of Verifier::get() as that of Client::get().
+// A read of one key, as Client::get() ends.
+[[nodiscard]] Outcome outcome_of(const std::vector<kv::ScanItem>& found, Height height);
 [[nodiscard]] Outcome outcome_of(const Result<Proven>& proven);
 
 // Create it with std::make_shared. Any number of threads may use it at once; callbacks run as those
@@ -67,6 +68,8 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
 
   // The keys and the newest checkpoint, as of the last call. Waits for no file.
   [[nodiscard]] Trust trust() const;
+  // The remembered and the received checkpoint of the last Reason::history_changed.
+  [[nodiscard]] std::vector<std::string> evidence() const;
   // The height of the newest checkpoint, including that of the file; 0 before the first. Reads
   // the file, so call it on the file thread.
   [[nodiscard]] Result<Height> remembered_height();
@@ -100,7 +103,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   [[nodiscard]] bool tolerates(const Error& error);
   void publish();
 
-  [[nodiscard]] Error conflict(const Trust& known, const Proven& proven) const;
+  [[nodiscard]] Error conflict(const Trust& known, const Proven& proven);
   [[nodiscard]] std::string how_to_forget() const;
 
   Client& client_;
@@ -113,6 +116,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
 
   mutable std::mutex published_mutex_;  // never held for long
   Trust published_;                     // a copy of trust_
+  std::vector<std::string> evidence_;
 
   std::mutex mutex_;  // guards what follows; held while the file is read or written
   bool has_warned_ = false;

@@ -47,7 +47,7 @@ class Background : public std::enable_shared_from_this<Background> {
 };
 
 [[nodiscard]] inline Error client_was_closed() {
-  return {ErrorCode::shutting_down, "the client was closed"};
+  return {ErrorCode::shutting_down, "the client was closed", Reason::closed};
 }
 
 // Whether a request that failed so may succeed later.
@@ -65,5 +65,17 @@ class Waiters {
  private:
   std::vector<std::function<void()>> waiters_;
 };
+
+// Waits until `holds()`, and returns whether it does. `enlist(waiter)` adds a waiter for that.
+template <class Holds, class Enlist>
+bool block_until(Holds holds, Enlist enlist, std::optional<Duration> timeout) {
+  const auto until = Clock::now() + timeout.value_or(Duration());
+  while (!holds()) {
+    if (timeout && Clock::now() >= until) return false;
+    const auto woken = as_future<bool>([&](auto done) { enlist([done] { done(true); }); });
+    timeout ? void(woken.wait_until(until)) : woken.wait();
+  }
+  return true;
+}
 
 }  // namespace paxledger::client

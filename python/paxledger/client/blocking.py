@@ -3,29 +3,25 @@
 from __future__ import annotations
 
 import functools
-import os
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from types import TracebackType
+from collections.abc import Callable
 from typing import Any
 
-from paxledger.chain import Block
 from paxledger.client import transactions
-from paxledger.client.coordination import Coordinates
+from paxledger.client.base import BaseClient
 from paxledger.client.futures import PendingFutures
-from paxledger.client.many_keys import HistoryCursor
-from paxledger.client.operations import Blocking
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Held
-from paxledger.keys.block_reader import BlockReader
-from paxledger.keys.entries import Change, Entry
-from paxledger.transport.calls import Key, T, missing
-from paxledger.transport.connection import Connection
+from paxledger.coordination.holds import Held, Ttl
+from paxledger.coordination.leases import Lease
+from paxledger.coordination.locks import Election, Lock
+from paxledger.coordination.topics import Topic
+from paxledger.coordination.watches import Watch, WatchArguments
+from paxledger.transport.arguments import Key, missing
+from paxledger.transport.calls import T
+from paxledger.transport.styles import Blocking
 
-__all__ = ["Client", "PendingFutures"]
 
-
-class Client(Blocking, Coordinates):
+class Client(BaseClient):
     """A client of a cluster.
 
     Any number of threads may use it at once. Ctrl-C ends every wait; the request continues, so the
@@ -43,48 +39,9 @@ class Client(Blocking, Coordinates):
         b'555-0100'
     """
 
+    _style = Blocking()
     # Without this, `for key in db` would ask for the keys 0, 1, 2, …
     __iter__ = None
-
-    def __init__(
-        self,
-        address: str | os.PathLike[str] | Iterable[str] | Mapping[int, str],
-        *,
-        codec: str | Codec = "bytes",
-        timeout: float = 5.0,
-        cluster: str | None = None,
-        pending_max: int = 1024,
-        keys: str | os.PathLike[str] | None = None,
-        trust_file: str | os.PathLike[str] | None = None,
-    ) -> None:
-        """Create a client. It connects when it is first used.
-
-        Args:
-            address: One or more nodes, such as `"127.0.0.1:7101"`, separated by commas or in a
-                list; or a cluster.yaml or a user's credentials file.
-            codec: How values become bytes; see `paxledger.codecs`.
-            timeout: Seconds for each operation.
-            cluster: The cluster's name; nodes of another cluster then refuse.
-            pending_max: Requests that may be pending at once; others wait for their turn.
-            keys: A cluster.pub, with the keys that must have signed verified reads and receipts.
-                By default the client trusts the keys that the nodes name on first use.
-            trust_file: Where to remember keys and newest checkpoint for later clients.
-
-        Raises:
-            BadRequest: An address or an option is invalid.
-            ConfigurationError: The cluster.yaml is invalid.
-        """
-        super().__init__(
-            Connection(
-                address,
-                cluster=cluster,
-                timeout=timeout,
-                pending_max=pending_max,
-                keys=keys,
-                trust_file=trust_file,
-            ),
-            codec,
-        )
 
     @functools.cached_property
     def futures(self) -> PendingFutures:
@@ -95,105 +52,6 @@ class Client(Blocking, Coordinates):
             True
         """
         return PendingFutures(self._connection, self._codec)
-
-    def scan(
-        self,
-        prefix: Key = "",
-        *,
-        start: Key | None = None,
-        stop: Key | None = None,
-        reverse: bool = False,
-        limit: int | None = None,
-        keys_only: bool = False,
-        revision: int | None = None,
-        verify: bool = False,
-        consistency: str = "linearizable",
-        node: int | None = None,
-        codec: str | Codec | None = None,
-        timeout: float | None = None,
-    ) -> Iterator[Entry]:
-        """Yield all entries whose keys begin with `prefix`, in the order of the keys' bytes.
-
-        All entries are of one state, however slowly they are consumed: the client fetches further
-        pages in the background, and keeps what exceeds 16 MiB in a temporary file.
-
-        Args:
-            prefix: Of the keys, which are returned as `bytes` if it is `bytes`, else as `str`.
-            start: Only keys from this one on.
-            stop: Only keys below this one.
-            reverse: The last key first.
-            limit: At most so many entries.
-            keys_only: Fetch no values.
-            revision: The state at this revision. It must be recent: a node keeps the changes of
-                ten minutes, but at most 32 MiB of old entries. Else it raises Pruned.
-            verify: Demand a proof that the entries are right and that none is missing. Such a
-                scan fetches all before it yields, and takes neither `reverse` nor `revision`.
-            consistency: `"linearizable"` or `"local"`; see `get`.
-            node: See `get`.
-            codec: See `get`.
-            timeout: Seconds for each page.
-
-        Example:
-            >>> _ = db.put("a/1", "x")
-            >>> [(entry.key, entry.value) for entry in db.scan("a/")]
-            [('a/1', b'x')]
-        """
-        pages = self._scan(
-            prefix,
-            start=start,
-            stop=stop,
-            reverse=reverse,
-            limit=limit,
-            keys_only=keys_only,
-            revision=revision,
-            verify=verify,
-            consistency=consistency,
-            node=node,
-            codec=codec,
-            timeout=timeout,
-        )
-        while True:
-            if not pages.spool.is_ready(False):
-                self._await_page(pages)
-            if (page := pages.spool.pop()) is None:
-                return
-            yield from pages.entries(page)
-
-    def history(
-        self,
-        key: Key | None = None,
-        *,
-        prefix: Key | None = None,
-        revision: int | None = None,
-        after: int = 0,
-        limit: int | None = None,
-        node: int | None = None,
-        codec: str | Codec | None = None,
-        timeout: float | None = None,
-    ) -> Iterator[Change]:
-        """Yield the puts and deletes of a key that took effect, the newest first.
-
-        Args:
-            key: It need not exist any more.
-            prefix: Instead: of all keys that begin with this.
-            revision: Only changes up to this revision.
-            after: Only changes above this revision.
-            limit: At most so many.
-            node: See `get`.
-            codec: See `get`.
-            timeout: Seconds for each page.
-
-        Raises:
-            Pruned: After the last change that is kept, if older ones could be missing.
-
-        Example:
-            >>> _ = db.put("timeout", "30"), db.put("timeout", "5")
-            >>> [change.value for change in db.history("timeout")]
-            [b'5', b'30']
-        """
-        cursor = HistoryCursor(key, prefix, revision, after, limit)
-        while cursor.left:
-            yield from self._history_page(cursor, node, codec, timeout)
 
     def transact(
         self,
@@ -230,39 +88,91 @@ class Client(Blocking, Coordinates):
         """
         return transactions.run(self, function, self._choose(codec), timeout, retry_for, guard)
 
-    def chain(
+    def watch(
         self,
-        first: int | None = None,
-        last: int | None = None,
+        prefix: Key = "",
         *,
+        key: Key | None = None,
+        start: Key | None = None,
+        stop: Key | None = None,
+        after: int | None = None,
+        initial: bool = False,
+        previous: bool = False,
         node: int | None = None,
+        codec: str | Codec | None = None,
         timeout: float | None = None,
-    ) -> Iterator[Block]:
-        """Yield the blocks of the chain, each verified by itself and against the one before.
+    ) -> Watch:
+        """Follow the keys that begin with `prefix`: every change, once and in order.
 
-        It has every write that was acknowledged before. If no majority can confirm that, it is the
-        chain that a node has; without `node`, a warning is logged then.
+        No change after it returns is missed, whichever nodes fail, and however slowly it is read.
 
         Args:
-            first: The first height; by default the oldest block that is not pruned.
-            last: The last height; by default the head of the chain when reading begins.
+            prefix: Of the keys, as for `scan`.
+            key: Instead: only this key.
+            start: Only keys from this one on.
+            stop: Only keys below this one.
+            after: Begin after this revision, as far back as the ledger is kept.
+            initial: Instead: begin with the present keys, as puts.
+            previous: Give each change the entry that it replaces.
             node: See `get`.
-            timeout: Seconds for each page of blocks.
+            codec: See `get`.
+            timeout: Seconds for the start.
 
         Raises:
-            CorruptionError: A block is damaged, or does not link to the one before.
-            Pruned: The node no longer has a block.
+            Pruned: No node has the changes after that revision.
+            BadRequest: That revision is in the future.
 
         Example:
-            >>> _ = db.put("k", "v")
-            >>> heights = [block.height for block in db.chain()]
-            >>> heights == list(range(1, len(heights) + 1))
+            >>> _ = db.put("config/timeout", "30")
+            >>> next(db.watch("config/", initial=True)).value
+            b'30'
+        """
+        keys = prefix, key, start, stop
+        return Watch(self, WatchArguments(*keys, after, initial, previous, node, codec, timeout))
+
+    def lease(self, ttl: Ttl = 10, *, timeout: float | None = None) -> Lease:
+        """Return a lease that is renewed in the background, for `put(lease=)`.
+
+        Args:
+            ttl: Its keys are deleted so many seconds after the last renewal; 0.1 to 365 days.
+            timeout: Seconds; by default the client's.
+
+        Example:
+            >>> db.lease(ttl=10).revoke()
+        """
+        return Lease(self, ttl, timeout)
+
+    def lock(self, name: Key, ttl: Ttl = 10, *, timeout: float | None = None) -> Lock:
+        """Return a lock, for `with`. Clients get it in the order in which they ask.
+
+        Args:
+            name: Its keys begin with this and "#lock/".
+            ttl: Others get it so many seconds after its holder has died.
+            timeout: Seconds after which `with` raises Timeout; by default it waits for ever.
+
+        Example:
+            >>> with db.lock("nightly", ttl=10) as lock:
+            ...     lock.held
             True
         """
-        reader = BlockReader(first, last, self._connection.genesis)
-        while not reader.done:
-            page = self._chain_page(reader.next, node=node, timeout=timeout, fresh=reader.fresh)
-            yield from reader.take(page)
+        return Lock(self, name, ttl, timeout)
+
+    def election(self, name: Key, ttl: Ttl = 10, *, codec: str | Codec | None = None) -> Election:
+        """Return an election: the lock of this name, whose holder tells who it is.
+
+        Example:
+            >>> db.election("scheduler").leader()
+        """
+        return Election(self, name, ttl, codec)
+
+    def topic(self, name: Key, *, codec: str | Codec | None = None) -> Topic:
+        """Return a topic. Its keys begin with `name` and "#topic/".
+
+        Example:
+            >>> db.topic("events").publish("hello") > 0
+            True
+        """
+        return Topic(self, name, codec)
 
     def __getitem__(self, key: Key) -> Any:
         return self.entry(key).value
@@ -276,26 +186,6 @@ class Client(Blocking, Coordinates):
 
     def __contains__(self, key: Key) -> bool:
         return self.get(key, codec="bytes") is not None
-
-    @property
-    def endpoints(self) -> list[str]:
-        """The addresses of the nodes.
-
-        Example:
-            >>> db.endpoints[0].startswith("tcp://")
-            True
-        """
-        return list(self._connection.endpoints)
-
-    @property
-    def closed(self) -> bool:
-        """Whether `close` was called.
-
-        Example:
-            >>> db.closed
-            False
-        """
-        return self._connection.closed
 
     def close(self) -> None:
         """Close the connection. Closing twice does nothing.
@@ -312,17 +202,8 @@ class Client(Blocking, Coordinates):
         self._connection.close()
 
     def __enter__(self) -> Client:
-        self._connection.core.check()
+        self._core.check()
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        failure: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *exception: object) -> None:
         self.close()
-
-    def __repr__(self) -> str:
-        state = "closed" if self.closed else "open"
-        return f"<paxledger.Client of {', '.join(self.endpoints)}: {state}>"

@@ -13,12 +13,13 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.client import transactions
-from paxledger.client.operations import Blocking, Futures
+from paxledger.client.operations import Operations
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Held
-from paxledger.transport.calls import Call, RawOutcome, T
+from paxledger.transport.calls import Call, Caller, RawOutcome, T
 from paxledger.transport.connection import Connection
+from paxledger.transport.styles import Pending
 from paxledger.transport.turns import NO_TURN, Progress
 
 _log = logging.getLogger("paxledger")
@@ -62,7 +63,7 @@ class _LazyFuture(Future[T]):
         return super().result(timeout)
 
 
-class PendingFutures(Futures):
+class PendingFutures(Operations):
     """The operations of a client as futures: `db.futures.put(...)` returns at once.
 
     Operations may overtake each other, also two writes of the same key; wait for the first where
@@ -74,6 +75,8 @@ class PendingFutures(Futures):
         >>> [future.result() > 0 for future in futures]
         [True, True, True]
     """
+
+    _style = Pending()
 
     def __init__(self, connection: Connection, codec: str | Codec) -> None:
         super().__init__(connection, codec)
@@ -122,8 +125,8 @@ class PendingFutures(Futures):
         Example:
             >>> db.futures.transact(lambda txn: txn.put("k", "v")).result()
         """
-        self._connection.core.check()
-        client = Blocking(self._connection, self._choose(codec))
+        self._core.check()
+        client = Caller(self._connection, self._choose(codec))
         future: Future[T] = Future()
         future.set_running_or_notify_cancel()
 

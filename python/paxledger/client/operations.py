@@ -1,136 +1,63 @@
-"""The operations of the database, each written once for every kind of client.
+"""The operations of one request, each written once for every kind of client.
 
-A method of `Operations` checks its arguments and returns a `Call`. `Client` waits for the result of
-the call, `Client.futures` returns a future, and `AsyncClient` a coroutine.
+A method checks its arguments and returns a `Call`. `Client` waits for the result of the call,
+`Client.futures` returns a future, and `AsyncClient` a coroutine.
 """
 
 from __future__ import annotations
 
 import base64
 import json
-import logging
 import os
-from collections.abc import Callable
-from datetime import datetime, timedelta
+from collections.abc import Iterable, Mapping
+from datetime import datetime
 from functools import partial
-from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
-from paxledger import _core
-from paxledger._paths import typed_path
-from paxledger.client.many_keys import ManyKeys
+from paxledger import op
 from paxledger.codecs import Codec, find_codec
-from paxledger.coordination.holds import Held, Ttl, guard_of, lease_and_ttl, lock_lost
-from paxledger.coordination.leases import LeaseCalls
-from paxledger.errors import BadRequest, CompareFailed, ReceiptError
-from paxledger.keys.block_reader import BlockReader, ChainPage
-from paxledger.keys.entries import Entry, make_entry
-from paxledger.transport.calls import (
-    EPOCH,
+from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, lease_id, ttl_ms
+from paxledger.coordination.leases import LeaseStatus, statuses_of
+from paxledger.errors import BadRequest
+from paxledger.keys import commits
+from paxledger.keys.commits import Commit
+from paxledger.keys.entries import Checkpoint, Entry, make_entry
+from paxledger.keys.pages import values_of
+from paxledger.keys.put_many import first_batch
+from paxledger.transport.arguments import (
     U64_MAX,
-    Call,
     Key,
-    Outcome,
-    RawOutcome,
-    ReturnsCoroutines,
-    ReturnsFutures,
-    Waits,
     decode_value,
     encode_value,
-    error_from,
     key_bytes,
+    key_range,
     missing,
     mode_of,
     named,
-    operation,
+    receipt_of,
     revision_of,
+    time_of,
     timeout_of,
 )
+from paxledger.transport.calls import (
+    NOT_FOUND,
+    Call,
+    Caller,
+    Outcome,
+    its_count,
+    its_revision,
+    succeeded,
+)
 from paxledger.transport.connection import whole
+from paxledger.transport.styles import operation
 
-__all__ = [
-    "Asynchronous",
-    "BlockReader",
-    "Blocking",
-    "Call",
-    "ChainPage",
-    "Checkpoint",
-    "Entry",
-    "Futures",
-    "Key",
-    "Operations",
-    "Outcome",
-    "RawOutcome",
-]
-
-_log = logging.getLogger("paxledger")
-_NOT_FOUND = _core.ErrorCode.not_found.value
-_COMPARE_FAILED = _core.ErrorCode.compare_failed.value
-_GUARD_FAILED = _core.ErrorCode.session_expired.value  # cpp/client/keys/guarded_write.hpp
+_ABSENT = (NOT_FOUND,)
 
 
-class Checkpoint(NamedTuple):
-    """A state and its history, which a majority of the voters has signed.
-
-    Attributes:
-        height: The number of blocks.
-        chain: The digest of these blocks.
-        state: The digest of all keys and values after them.
-        note: The same as a text with the signatures, in the C2SP signed-note format.
-    """
-
-    height: int
-    chain: bytes
-    state: bytes
-    note: str
-
-
-class _Put(Call[int]):
-    """One object instead of closures, which would keep the garbage collector busy."""
-
-    expected: int | None = None
-    timeout = timeout_of(None)
-    receipt: Path | None = None
-
-    def __init__(self, core: _core.Client, key: Key, stored: bytes, data: bytes) -> None:
-        self.core, self.key, self.stored, self.data = core, key, stored, data
-
-    def start(self, queue: _core.CompletionQueue | None = None) -> Any:
-        if self.receipt is None:
-            return self.core.put(self.stored, self.data, self.expected, self.timeout, -1, queue)
-        return self.core.put_with_receipt(
-            self.stored, self.data, self.expected, self.receipt, self.timeout, queue
-        )
-
-    def _finish(self, outcome: Outcome) -> int:
-        if outcome.code == _COMPARE_FAILED:
-            raise _compare_failed(outcome, self.key, self.expected)
-        if outcome.code:
-            raise error_from(outcome, "put", self.key)
-        if outcome.message:
-            message = f"put {named(self.key)}: {outcome.message}"
-            raise ReceiptError(message, revision=outcome.revision)
-        return outcome.revision
-
-
-class _LeasedPut(_Put):
-    """One with a lease, a time to live or a guard."""
-
-    lease = (0, 0)
-    guard: tuple[bytes, int, int] | None = None
-
-    def start(self, queue: _core.CompletionQueue | None = None) -> Any:
-        write = self.stored, self.data, self.expected, *self.lease, self.guard
-        return self.core.write_key(*write, self.receipt, self.timeout, queue)
-
-    def _finish(self, outcome: Outcome) -> int:
-        if outcome.code == _GUARD_FAILED and self.guard is not None:
-            raise lock_lost(self.guard[0])
-        return super()._finish(outcome)
-
-
-class Operations(ManyKeys, LeaseCalls):
+class Operations(Caller):
     """Reads and writes of one connection with one codec."""
+
+    # ---- one key
 
     @operation
     def put(
@@ -177,19 +104,17 @@ class Operations(ManyKeys, LeaseCalls):
         """
         stored = key_bytes(key)
         data = encode_value(self._codec if codec is None else find_codec(codec), key, value)
-        if ttl is None and lease is None and guard is None:
-            call = _Put(self._connection.core, key, stored, data)
+        if if_revision is ttl is None and lease is guard is None and receipt is None:
+            send = partial(self._core.put, stored, data)
         else:
-            call = _LeasedPut(self._connection.core, key, stored, data)
-            call.lease = lease_and_ttl(lease, ttl)
-            call.guard = None if guard is None else guard_of(guard)
-        if if_revision is not None:
-            call.expected = whole(if_revision, "if_revision", 0, U64_MAX)
-        if timeout is not None:
-            call.timeout = timeout_of(timeout)
-        if receipt is not None:
-            call.receipt = typed_path(receipt, "receipt").absolute()
-        return call
+            expected = (
+                if_revision
+                if if_revision is None
+                else whole(if_revision, "if_revision", 0, U64_MAX)
+            )
+            terms = *lease_and_ttl(lease, ttl), expected, guards_of(guard), receipt_of(receipt)
+            send = partial(self._core.write_key, stored, data, *terms)
+        return Call(self._core, "put", key, send, its_revision, timeout_of(timeout))
 
     @operation
     def delete(
@@ -221,24 +146,10 @@ class Operations(ManyKeys, LeaseCalls):
             >>> db.delete("k"), db.delete("k")
             (True, False)
         """
-        expected = 0 if if_revision is None else whole(if_revision, "if_revision", 1, U64_MAX)
-
-        lock = None if guard is None else guard_of(guard)
-
-        def finish(outcome: Outcome) -> bool:
-            if outcome.code == _GUARD_FAILED and lock is not None:
-                raise lock_lost(lock[0])
-            if outcome.code == _COMPARE_FAILED:
-                raise _compare_failed(outcome, key, expected)
-            if outcome.code not in (0, _NOT_FOUND):
-                raise error_from(outcome, "delete", key)
-            return outcome.code == 0
-
-        if lock is not None:
-            write = key_bytes(key), None, expected or None, 0, 0, lock, None, timeout_of(timeout)
-            return Call(partial(self._connection.core.write_key, *write), finish)
-        remove = self._connection.core.remove
-        return Call(partial(remove, key_bytes(key), expected, timeout_of(timeout), -1), finish)
+        expected = None if if_revision is None else whole(if_revision, "if_revision", 1, U64_MAX)
+        terms = expected, guards_of(guard), None
+        send = partial(self._core.write_key, key_bytes(key), None, 0, 0, *terms)
+        return self._call("delete", key, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
     def get(
@@ -283,17 +194,11 @@ class Operations(ManyKeys, LeaseCalls):
         reader = self._choose(codec)
 
         def finish(outcome: Outcome) -> Any:
-            if outcome.code == _NOT_FOUND:
-                return default
-            if outcome.code:
-                raise error_from(outcome, "get", key)
-            return decode_value(reader, key, outcome.value)
+            return default if outcome.code else decode_value(reader, key, outcome.value)
 
-        if revision is not None or at is not None:
-            return Call(
-                self._read_entry(key, revision, at, verify, consistency, node, timeout), finish
-            )
-        return Call(self._read(key, verify, consistency, node, timeout), finish)
+        read = mode_of(consistency, verify), revision_of(revision), time_of(at), bool(verify)
+        send = partial(self._core.read_key, key_bytes(key), *read, False)
+        return self._call("get", key, send, finish, timeout, node, _ABSENT)
 
     @operation
     def entry(
@@ -321,15 +226,217 @@ class Operations(ManyKeys, LeaseCalls):
         reader = self._choose(codec)
 
         def finish(outcome: Outcome) -> Entry:
-            if outcome.code == _NOT_FOUND:
-                raise missing(key)
             if outcome.code:
-                raise error_from(outcome, "get", key)
+                raise missing(key)
             value = decode_value(reader, key, outcome.value)
             created, version, _, lease = outcome.details
             return make_entry(key, value, outcome.revision, outcome.height, created, version, lease)
 
-        return Call(self._read_entry(key, revision, at, verify, consistency, node, timeout), finish)
+        read = mode_of(consistency, verify), revision_of(revision), time_of(at), bool(verify)
+        send = partial(self._core.read_key, key_bytes(key), *read, True)
+        return self._call("get", key, send, finish, timeout, node, _ABSENT)
+
+    # ---- many keys
+
+    @operation
+    def commit(
+        self,
+        *,
+        when: Iterable[op.Condition] = (),
+        then: Iterable[op.Operation | op.Count] = (),
+        otherwise: Iterable[op.Operation | op.Count] = (),
+        guard: Held | Iterable[Held] | None = None,
+        receipt: str | os.PathLike[str] | None = None,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Call[Commit]:
+        """Run a transaction in one request: atomically, once, and at one revision.
+
+        Args:
+            when: Conditions of `paxledger.op`.
+            then: Its operations, for when all conditions hold. No key is written twice.
+            otherwise: The same, for when one does not.
+            guard: Run it only while this lock is held, or all of these.
+            receipt: Save a proof of its writes in this file, if it changes a key.
+            codec: Instead of the client's.
+            timeout: Seconds; by default the client's.
+
+        Raises:
+            LockLost: A guard has failed.
+            NotFound: The lease of a put has ended.
+            TooLarge: It exceeds a limit, which the message names.
+            Timeout: The outcome is unknown.
+            ReceiptError: It ran, but there is no receipt.
+            CodecError: If its `commit` is not None, it ran, and that has the results.
+            Error: Any other one: nothing was changed.
+
+        Example:
+            >>> from paxledger import op
+            >>> result = db.commit(when=[op.missing("lock")], then=[op.put("lock", "me")])
+            >>> result.succeeded, db.entry("lock").revision == result.revision
+            (True, True)
+        """
+        chosen = self._choose(codec)
+        transaction = op.commit(when=when, then=then, otherwise=otherwise)
+        data = commits.encode(transaction, chosen)
+        send = partial(self._core.commit, data, guards_of(guard), receipt_of(receipt))
+        finish = partial(commits.result_of, transaction, data, chosen)
+        return self._call("commit", None, send, finish, timeout)
+
+    @operation
+    def delete_prefix(self, prefix: Key, *, timeout: float | None = None) -> Call[int]:
+        """Delete all keys that begin with `prefix`, atomically, and return their number.
+
+        An empty prefix matches all keys, with a warning; `delete_all` gives none.
+
+        Example:
+            >>> _ = db.put_many({"tmp/1": "a", "tmp/2": "b"})
+            >>> db.delete_prefix("tmp/")
+            2
+        """
+        send = partial(self._core.remove_range, op.delete(prefix=key_bytes(prefix)).keys.bounds)
+        return self._call("delete_prefix", prefix, send, its_count, timeout)
+
+    @operation
+    def delete_all(self, *, timeout: float | None = None) -> Call[int]:
+        """Delete all keys, atomically, and return their number.
+
+        Example:
+            >>> _ = db.delete_all()
+            >>> db.count()
+            0
+        """
+        send = partial(self._core.remove_range, (b"", b""))
+        return self._call("delete_all", None, send, its_count, timeout)
+
+    @operation
+    def put_many(
+        self,
+        items: Mapping[Any, Any] | Iterable[tuple[Key, Any]],
+        *,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Call[int]:
+        """Store any number of values in their order, and return that number.
+
+        It is not atomic: up to 2,048 puts at a time share a transaction.
+
+        Args:
+            items: A mapping, or any iterable of (key, value). It is read as the writes proceed.
+            codec: Instead of the client's.
+            timeout: Seconds for each transaction.
+
+        Raises:
+            Error: As `put`. The first `.written` items were written; after a Timeout, maybe more.
+
+        Example:
+            >>> db.put_many((f"user/{i}", str(i)) for i in range(3000))
+            3000
+        """
+        return first_batch(self, items, self._choose(codec), timeout)
+
+    @operation
+    def get_many(
+        self,
+        keys: Iterable[Key],
+        default: Any = None,
+        *,
+        revision: int | None = None,
+        consistency: str = "linearizable",
+        node: int | None = None,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Call[list[Any]]:
+        """Return the values of any number of keys, all of one state.
+
+        The arguments are those of `get`; `revision` must be a recent one, as for `scan`.
+
+        Example:
+            >>> _ = db.put("user/1", "a")
+            >>> db.get_many(["user/1", "user/9"])
+            [b'a', None]
+        """
+        if isinstance(keys, (str, bytes)):
+            raise TypeError("keys must be a list of keys; get() reads one")
+        names, read = list(keys), (mode_of(consistency), revision_of(revision))
+        send = partial(self._core.get_many, list(map(key_bytes, names)), *read)
+        finish = partial(values_of, names, default, self._choose(codec))
+        return self._call("get_many", None, send, finish, timeout, node)
+
+    @operation
+    def count(
+        self,
+        prefix: Key = "",
+        *,
+        start: Key | None = None,
+        stop: Key | None = None,
+        revision: int | None = None,
+        consistency: str = "linearizable",
+        node: int | None = None,
+        timeout: float | None = None,
+    ) -> Call[int]:
+        """Return the number of keys that `scan` would yield, without fetching them.
+
+        Example:
+            >>> _ = db.put_many({"user/1": "a", "user/2": "b"})
+            >>> db.count("user/")
+            2
+        """
+        bounds = key_range(prefix, start, stop)
+        send = partial(self._core.count, bounds, mode_of(consistency), revision_of(revision))
+        return self._call("count", prefix, send, its_count, timeout, node)
+
+    # ---- leases by their ids
+
+    @operation
+    def grant(self, ttl: Ttl, *, timeout: float | None = None) -> Call[int]:
+        """Return the id of a new lease, which only `renew` renews.
+
+        Example:
+            >>> _ = db.put("k", "v", lease=db.grant(60))
+        """
+        send = partial(self._core.grant, ttl_ms(ttl))
+        return self._call(
+            "grant", None, send, lambda end: int.from_bytes(end.value, "little"), timeout
+        )
+
+    @operation
+    def renew(self, lease: Held | int, *, timeout: float | None = None) -> Call[None]:
+        """Start the time to live of a lease again.
+
+        Raises:
+            NotFound: It has ended.
+            Unauthorized: It belongs to another user.
+
+        Example:
+            >>> db.renew(db.grant(60))
+        """
+        send = partial(self._core.renew, lease_id(lease))
+        return self._call("renew", None, send, lambda _: None, timeout)
+
+    @operation
+    def revoke(self, lease: Held | int, *, timeout: float | None = None) -> Call[bool]:
+        """End a lease and delete its keys, and return whether it existed.
+
+        Example:
+            >>> lease = db.grant(60)
+            >>> db.revoke(lease), db.revoke(lease)
+            (True, False)
+        """
+        send = partial(self._core.revoke, lease_id(lease))
+        return self._call("revoke", None, send, succeeded, timeout, handles=_ABSENT)
+
+    @operation
+    def leases(self, *, timeout: float | None = None) -> Call[list[LeaseStatus]]:
+        """Return the leases of this user; for an administrator, all.
+
+        Example:
+            >>> db.grant(60) in [lease.id for lease in db.leases()]
+            True
+        """
+        return self._call("leases", None, self._core.leases, statuses_of, timeout)
+
+    # ---- nodes and their signatures
 
     @operation
     def admin(
@@ -355,15 +462,10 @@ class Operations(ManyKeys, LeaseCalls):
         if not action.isascii():
             raise BadRequest(f"unknown action: {named(action)}")
         text = b"" if argument is None else find_codec("json").encode(argument)
-        limit, endpoint = timeout_of(timeout), self._connection.endpoint_of(node)
-        start = partial(self._connection.core.admin, action, text.decode(), limit, endpoint)
-
-        def finish(outcome: Outcome) -> Any:
-            if outcome.code:
-                raise error_from(outcome, "admin", action)
-            return json.loads(outcome.value) if outcome.value else None
-
-        return Call(start, finish)
+        send = partial(self._core.admin, action, text)
+        return self._call(
+            "admin", action, send, lambda end: json.loads(end.value or "null"), timeout, node
+        )
 
     @operation
     def member_keys(self, *, timeout: float | None = None) -> Call[str]:
@@ -373,13 +475,8 @@ class Operations(ManyKeys, LeaseCalls):
             >>> db.member_keys().splitlines()[1]
             'node-1+...'
         """
-
-        def finish(outcome: Outcome) -> str:
-            if outcome.code:
-                raise error_from(outcome, "member", "keys")
-            return str(outcome.value, "ascii")
-
-        return Call(partial(self._connection.core.member_keys, timeout_of(timeout)), finish)
+        send = self._core.member_keys
+        return self._call("member", "keys", send, lambda end: str(end.value, "ascii"), timeout)
 
     @property
     def trusted_keys(self) -> str | None:
@@ -390,7 +487,7 @@ class Operations(ManyKeys, LeaseCalls):
             >>> db.trusted_keys == db.member_keys()
             True
         """
-        return self._connection.core.trust()[0] or None
+        return self._core.trust()[0] or None
 
     @property
     def checkpoint(self) -> Checkpoint | None:
@@ -401,93 +498,8 @@ class Operations(ManyKeys, LeaseCalls):
             >>> db.entry("k", verify=True).height == db.checkpoint.height
             True
         """
-        note = self._connection.core.trust()[1]
+        note = self._core.trust()[1]
         if not note:
             return None
         _, height, chain, _, state, _ = note.split(maxsplit=5)
         return Checkpoint(int(height), base64.b64decode(chain), base64.b64decode(state), note)
-
-    # ---- pages, of which chain() is made
-
-    @operation
-    def _chain_page(
-        self, first: int, *, node: int | None, timeout: float | None, fresh: bool = False
-    ) -> Call[ChainPage]:
-        endpoint = self._connection.endpoint_of(node)
-        start = partial(self._connection.core.chain, first, fresh, timeout_of(timeout), endpoint)
-
-        def finish(outcome: Outcome) -> ChainPage:
-            if outcome.code:
-                raise error_from(outcome, "chain", f"from height {first}")
-            if outcome.message and node is None:
-                _log.warning("the chain may lack the newest writes: %s", outcome.message)
-            blocks, outcomes = outcome.value
-            return ChainPage(outcome.height, blocks, outcome.revision, outcomes)
-
-        return Call(start, finish)
-
-    def _read(
-        self, key: Key, verify: bool, consistency: str, node: int | None, timeout: float | None
-    ) -> Callable[..., Any]:
-        limit, endpoint = timeout_of(timeout), self._connection.endpoint_of(node)
-        core, mode = self._connection.core, mode_of(consistency, verify)
-        if verify:
-            return partial(core.get_verified, key_bytes(key), limit, endpoint)
-        return partial(core.get, key_bytes(key), mode, limit, endpoint)
-
-    def _read_entry(
-        self,
-        key: Key,
-        revision: int | None,
-        at: datetime | None,
-        verify: bool,
-        consistency: str,
-        node: int | None,
-        timeout: float | None,
-    ) -> Callable[..., Any]:
-        if revision is not None and at is not None:
-            raise BadRequest("name either a revision or a time")
-        if (revision is not None or at is not None) and (verify or consistency != "linearizable"):
-            raise BadRequest("a read of the past takes neither verify nor consistency")
-        if verify:
-            return self._read(key, verify, consistency, node, timeout)
-        return partial(
-            self._connection.core.entry,
-            key_bytes(key),
-            mode_of(consistency),
-            revision_of(revision),
-            _microseconds(at),
-            timeout_of(timeout),
-            self._connection.endpoint_of(node),
-        )
-
-
-class Blocking(Waits, Operations):
-    """Methods wait and return the result."""
-
-
-class Futures(ReturnsFutures, Operations):
-    """Methods return a `concurrent.futures.Future` at once."""
-
-
-class Asynchronous(ReturnsCoroutines, Operations):
-    """Methods return a coroutine."""
-
-
-def _microseconds(at: datetime | None) -> int | None:
-    """A time without a zone is local, as everywhere in Python."""
-    if at is None:
-        return None
-    if not isinstance(at, datetime):
-        raise TypeError(f"at must be a datetime, not {type(at).__qualname__}")
-    if at.year < EPOCH.year:
-        return 0
-    return max(0, ((at if at.tzinfo else at.astimezone()) - EPOCH) // timedelta(microseconds=1))
-
-
-def _compare_failed(outcome: Outcome, key: Key, expected: int | None) -> CompareFailed:
-    found = outcome.revision
-    there = f"has revision {found}" if found else "does not exist"
-    wanted = f"revision {expected}" if expected else "that it does not exist"
-    message = f"key {named(key)} {there}, expected {wanted}"
-    return CompareFailed(message, revision=found, leader=outcome.leader or None)

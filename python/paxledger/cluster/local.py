@@ -334,7 +334,7 @@ class Cluster(BaseCluster):
         with Client(self._address) as db:
             core, endpoint_of = db._connection.core, db._connection.endpoint_of
             calls: dict[int, Any] = {
-                node: core.admin("status", "", _STATUS_TIMEOUT_S, endpoint_of(node))
+                node: core.admin("status", b"", (None, _STATUS_TIMEOUT_S, endpoint_of(node)))
                 for node, report in reports.items()
                 if report["state"] != "paused"
             }

@@ -2,32 +2,37 @@
 
 from __future__ import annotations
 
+import dataclasses
 import inspect
 from collections.abc import Callable
-from typing import Any
+from functools import partial
+from typing import Any, cast
 
+from paxledger.client.base import BaseClient
 from paxledger.client.operations import Operations
 from paxledger.compat.hooks.client import takes_deadline
 from paxledger.compat.renamed import OldNames
 from paxledger.keys.entries import Entry
-from paxledger.transport.calls import Call, Caller, Key, Outcome, operation
+from paxledger.transport.arguments import Key
+from paxledger.transport.calls import Call, Caller, Outcome, succeeded
+from paxledger.transport.styles import operation
 
 # These return the call instead of running it.
-_put, _get, _scan = map(inspect.unwrap, (Operations.put, Operations.get, Operations._scan))
+_put, _get = map(inspect.unwrap, (Operations.put, Operations.get))
 
 
 def _listing(
     client: Caller, prefix: Key, options: dict[str, Any], pick: Callable[[Entry], Any]
 ) -> Call[list[Any]]:
-    call = _scan(client, prefix, streams=False, **options)
+    first: Call[Any] = next(BaseClient.scan(client, prefix, **options))
 
-    def finish(outcome: Outcome) -> list[Any]:
-        pages = call.result(outcome)
-        return [
-            pick(entry) for page in iter(pages.spool.pop, None) for entry in pages.entries(page)
-        ]
+    def await_all(outcome: Outcome) -> Any:
+        pages = first.finish(outcome)
+        entries = (entry for page in iter(pages.spool.pop, None) for entry in pages.entries(page))
+        send = partial(pages.spool.when_ready, True)
+        return client._call("scan", prefix, send, lambda _: list(map(pick, entries)))
 
-    return Call(call.start, finish)
+    return dataclasses.replace(first, finish=await_all)
 
 
 @takes_deadline
@@ -45,7 +50,7 @@ def compare_and_put(self: Any, /, key: Key, value: Any, revision: int, **options
 def contains(self: Any, /, key: Key, **options: Any) -> Call[bool]:
     """Return whether a key exists."""
     call = _get(self, key, codec="bytes", **options)
-    return Call(call.start, lambda outcome: call.result(outcome) is not None)
+    return dataclasses.replace(cast(Call[bool], call), finish=succeeded)
 
 
 @takes_deadline

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-import contextlib
 import math
 from collections.abc import Callable, Iterable
 from datetime import timedelta
+from functools import partial
 from numbers import Real
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger.errors import BadRequest, Error, LockLost
-from paxledger.transport.calls import U64_MAX, Caller, Key, Outcome, error_from, key_bytes, named
+from paxledger.errors import BadRequest
+from paxledger.transport.arguments import U64_MAX, Key, key_bytes
+from paxledger.transport.calls import Caller, Outcome, error_from
 from paxledger.transport.connection import whole
+from paxledger.transport.styles import waits
 from paxledger.transport.waits import Deadline, Steps, Wait, outcome_of
 
 Ttl = float | timedelta
@@ -67,34 +69,37 @@ class Held:
         """Seconds for which it is certain to last, unless somebody revokes it."""
         return self._hold.left() if self._hold is not None and self.held else 0.0
 
-    def _take(self, start: Callable[..., Any]) -> Steps[Outcome]:
-        """Run `start(hold, queue)`."""
-        hold = self._hold = _core.Hold(self._client._connection.core)
-        self._claim = Claim()
-        outcome = yield from outcome_of(lambda queue=None: start(hold, queue), hold.release)
-        if not outcome.code:
-            self._claim = Claim(*hold.claim())
-        else:
-            self._client._connection.core.check()
-        return outcome
-
-    def _release(self, what: str) -> Steps[None]:
-        if self._hold is not None:
-            outcome = yield Wait(self._hold.release)
-            if outcome is not None and outcome.code:
-                raise error_from(outcome, what)
-
-    def _leave(self) -> Steps[None]:
-        """End a `with`. It stays the parent's in a fork, and an outage raises nothing."""
-        if self._hold is not None and not self._hold.forked:
-            with contextlib.suppress(Error):
-                yield from self._release("")
-
-    def _wait_lost(self, timeout: float | None) -> Steps[bool]:
+    @waits
+    def wait_lost(self, timeout: float | None = None) -> Steps[bool]:
+        """Wait until it is no longer `held`, and return whether that is so."""
         deadline = Deadline(timeout)
         while self._hold is not None and self.held and deadline.left != 0:
             yield Wait(self._hold.when_ended, deadline.left)
         return not self.held
+
+    def _take(
+        self, send: Callable[..., Any], *arguments: Any, timeout: float = -1
+    ) -> Steps[Outcome]:
+        """Run `send(hold, *arguments)`."""
+        hold = self._hold = _core.Hold(self._client._core)
+        self._claim = Claim()
+        wait = Wait(partial(send, hold, *arguments), None, timeout)
+        outcome = yield from outcome_of(wait, hold.release)
+        if not outcome.code:
+            self._claim = Claim(*hold.claim())
+        else:
+            self._client._core.check()
+        return outcome
+
+    def _release(self, what: str) -> Steps[None]:
+        if self._hold is not None and (outcome := (yield Wait(self._hold.release))).code:
+            raise error_from(outcome, what)
+
+    @waits
+    def _leave(self) -> Steps[None]:
+        """End a `with`. It stays the parent's in a fork, and an outage raises nothing."""
+        if self._hold is not None and not self._hold.forked:
+            yield Wait(self._hold.release)
 
 
 def lease_id(lease: Held | int) -> int:
@@ -113,29 +118,17 @@ def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
     return 0 if lease is None else lease_id(lease), 0 if ttl is None else ttl_ms(ttl)
 
 
-def guard_of(guard: Held) -> tuple[bytes, int, int]:
-    """Return the key of a lock or a message, the revision that created it, and its lease."""
+def guard_of(guard: Held) -> _core.Hold:
+    """Return the argument `guard` for the C++ client."""
     if not isinstance(guard, Held):
         raise TypeError(f"guard must be a lock or a message, not {type(guard).__qualname__}")
-    if not guard._claim.key:
+    if guard._hold is None or not guard._claim.key:
         raise BadRequest("guard must be a lock that was acquired, or a message of a group")
-    return guard._claim.key, guard._claim.token, guard._claim.lease
+    return guard._hold
 
 
-def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int]]:
+def guards_of(guard: Held | Iterable[Held] | None) -> list[_core.Hold]:
     """The same for any number of them."""
     if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
         return list(map(guard_of, guard))
     return [] if guard is None else [guard_of(guard)]
-
-
-def lock_lost(key: bytes) -> LockLost:
-    """Return the error for a guard that failed."""
-    name, _, rest = key.decode("utf-8", "backslashreplace").partition("#")
-    if rest.startswith("lock/"):
-        return LockLost(f"the lock {named(name)} is lost; nothing was written")
-    return LockLost(
-        f"the message of {named(name)} is no longer this member's: it was acknowledged, it "
-        "expired, or it was released, as when its subscription is closed or dropped; "
-        "nothing was written"
-    )

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
-from typing import Any
+import contextlib
+from functools import partial
+from typing import Any, Generic, TypeVar
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Claim, Held, Ttl, lock_lost, name_bytes, ttl_ms
-from paxledger.errors import BadRequest, Timeout
-from paxledger.keys.entries import Change
-from paxledger.transport.calls import Key, decode_value, encode_value, error_from, key_like, named
+from paxledger.coordination.holds import Claim, Held, Ttl, name_bytes, ttl_ms
+from paxledger.coordination.watches import BaseWatch, WatchArguments
+from paxledger.errors import BadRequest, LockLost, Timeout
+from paxledger.transport.arguments import Key, decode_value, encode_value, key_like, named
+from paxledger.transport.calls import NOT_FOUND, Caller, Outcome, error_from
 from paxledger.transport.connection import seconds
-from paxledger.transport.waits import Steps, run_async, run_blocking
-
-_NOT_FOUND = _core.ErrorCode.not_found.value
+from paxledger.transport.styles import Async, Blocking, streams, waits
+from paxledger.transport.waits import Items, Steps, Stream
 
 
 class BaseLock(Held):
@@ -31,7 +32,7 @@ class BaseLock(Held):
         self.name = name
         self._name, self._ttl_ms = name_bytes("lock", name), ttl_ms(ttl)
         self._timeout = None if timeout is None else seconds(timeout, "timeout")
-        self._value = _core.own_name() if value is None else value
+        self._value = value
 
     @property
     def token(self) -> int:
@@ -48,10 +49,30 @@ class BaseLock(Held):
         """The id of its lease."""
         return self._claim.lease
 
+    @waits
+    def acquire(self, timeout: float | None = None) -> Steps[bool]:
+        """Wait for its turn, at most `timeout` seconds, and return whether it has the lock."""
+        if self._hold is not None and self._hold.ending() is None:
+            raise BadRequest(
+                f"this object holds or awaits the lock {named(self.name)} already; "
+                "call lock() once for each thread or task"
+            )
+        patience = None if timeout is None else seconds(timeout, "timeout")
+        lock = self._name, self._value, self._ttl_ms
+        outcome = yield from self._take(_core.Hold.lock, *lock, patience)
+        if outcome.code not in (0, NOT_FOUND):
+            raise error_from(outcome, "lock", self.name)
+        return outcome.code == 0
+
+    @waits
+    def release(self) -> Steps[None]:
+        """Let the next one have it. If no node answers, this raises, and the client tries on."""
+        return self._release("release")
+
     def check(self) -> None:
         """Raise LockLost unless it is `held`."""
         if not self.held:
-            raise lock_lost(self._name + b"#lock/")
+            raise LockLost(f"the lock {named(self.name)} is lost")
 
     def _acquired(self) -> Claim:
         if not self._claim.key:
@@ -60,22 +81,9 @@ class BaseLock(Held):
             )
         return self._claim
 
-    def _acquire(self, timeout: float | None) -> Steps[bool]:
-        if self._hold is not None and self._hold.ending() is None:
-            raise BadRequest(
-                f"this object holds or awaits the lock {named(self.name)} already; "
-                "call lock() once for each thread or task"
-            )
-        patience = None if timeout is None else seconds(timeout, "timeout")
-        outcome = yield from self._take(
-            lambda hold, queue: hold.lock(self._name, self._value, self._ttl_ms, patience, queue)
-        )
-        if outcome.code not in (0, _NOT_FOUND):
-            raise error_from(outcome, "lock", self.name)
-        return outcome.code == 0
-
+    @waits
     def _enter(self) -> Steps[None]:
-        if not (yield from self._acquire(self._timeout)):
+        if not (yield from BaseLock.acquire(self, self._timeout)):
             raise Timeout(f"lock {named(self.name)}: not acquired within {self._timeout:g} s")
 
     def __repr__(self) -> str:
@@ -95,24 +103,14 @@ class Lock(BaseLock):
         False
     """
 
-    def acquire(self, timeout: float | None = None) -> bool:
-        """Wait for its turn, at most `timeout` seconds, and return whether it has the lock."""
-        return run_blocking(self._acquire(timeout))
-
-    def release(self) -> None:
-        """Let the next one have it. If no node answers, this raises, and the client tries on."""
-        run_blocking(self._release("release"))
-
-    def wait_lost(self, timeout: float | None = None) -> bool:
-        """Wait until it is no longer `held`, and return whether that is so."""
-        return run_blocking(self._wait_lost(timeout))
+    _style = Blocking()
 
     def __enter__(self) -> Lock:
-        run_blocking(self._enter())
+        self._enter()
         return self
 
     def __exit__(self, *exception: object) -> None:
-        run_blocking(self._leave())
+        self._leave()
 
 
 class AsyncLock(BaseLock):
@@ -126,74 +124,61 @@ class AsyncLock(BaseLock):
         True
     """
 
-    async def acquire(self, timeout: float | None = None) -> bool:
-        """Wait for its turn; see `Lock.acquire`. Cancelling it leaves the queue."""
-        return await run_async(self._client, self._acquire(timeout))
-
-    async def release(self) -> None:
-        """Let the next one have it; see `Lock.release`."""
-        await run_async(self._client, self._release("release"))
-
-    async def wait_lost(self, timeout: float | None = None) -> bool:
-        """Wait until it is no longer `held`, and return whether that is so."""
-        return await run_async(self._client, self._wait_lost(timeout))
+    _style = Async()
 
     async def __aenter__(self) -> AsyncLock:
-        await run_async(self._client, self._enter())
+        await self._enter()
         return self
 
     async def __aexit__(self, *exception: object) -> None:
-        await run_async(self._client, self._leave())
+        await self._leave()
 
 
-class _Candidates:
-    """The queue of an election, as its changes tell it."""
-
-    def __init__(self) -> None:
-        self._values: dict[bytes, bytes] = {}  # in the order of their keys
-        self._leader = b"none yet"
-
-    def apply(self, changes: list[Change]) -> bool:
-        """Return whether the leader is another one now."""
-        for change in changes:
-            if change.deleted:
-                self._values.pop(change.key, None)
-            else:
-                self._values[change.key] = change.value
-        before, self._leader = self._leader, next(iter(self._values), b"")
-        return before != self._leader
-
-    @property
-    def value(self) -> bytes | None:
-        return self._values.get(self._leader)
+L = TypeVar("L", bound=BaseLock)
 
 
-class BaseElection:
+class BaseElection(Generic[L]):
     """What `Election` and `AsyncElection` share.
 
     Attributes:
         name: Of the election.
     """
 
-    def __init__(self, client: Any, name: Key, ttl: Ttl, codec: str | Codec | None) -> None:
+    _lock_type: type[L]
+
+    def __init__(self, client: Caller, name: Key, ttl: Ttl, codec: str | Codec | None) -> None:
         self.name = name
         self._client, self._codec = client, client._choose(codec)
-        self._queue, self._ttl = name_bytes("lock", name) + b"#lock/0", ttl_ms(ttl) / 1000
+        self._name, self._ttl = name_bytes("lock", name), ttl_ms(ttl) / 1000
 
-    def _lock_arguments(self, value: Any, timeout: float | None) -> tuple[Any, ...]:
-        return (
-            self._client,
-            self.name,
-            self._ttl,
-            timeout,
-            encode_value(self._codec, self.name, value),
-        )
+    def lead(self, value: Any, *, timeout: float | None = None) -> L:
+        """Return the lock that makes this client the leader. Others see `value`."""
+        data = encode_value(self._codec, self.name, value)
+        return self._lock_type(self._client, self.name, self._ttl, timeout, data)
 
-    def _decode(self, data: bytes | None) -> Any:
-        return None if data is None else decode_value(self._codec, self.name, data)
+    @waits
+    def leader(self) -> Steps[Any]:
+        """Return the value of the leader; None if there is none."""
+
+        def finish(outcome: Outcome) -> Any:
+            return None if outcome.code else decode_value(self._codec, self.name, outcome.value)
+
+        send = partial(self._client._core.leader, self._name)
+        return (yield self._client._call("leader", self.name, send, finish, handles=[NOT_FOUND]))
+
+    @streams
+    def observe(self) -> Stream[Any]:
+        """Yield `leader()`, and then the value of each later one; None while there is none."""
+        arguments = WatchArguments(self.name, codec=self._codec)
+        with contextlib.closing(
+            BaseWatch(self._client, arguments, _core.leaders_of(self._name))
+        ) as watch:
+            while True:
+                (leader,) = yield from BaseWatch.next_batch(watch)
+                yield Items([leader.value])
 
 
-class Election(BaseElection):
+class Election(BaseElection[Lock]):
     """What `Client.election` returns. Candidates lead in the order in which they asked.
 
     Example:
@@ -203,27 +188,11 @@ class Election(BaseElection):
         'web-1'
     """
 
-    def lead(self, value: Any, *, timeout: float | None = None) -> Lock:
-        """Return the lock that makes this client the leader. Others see `value`."""
-        return Lock(*self._lock_arguments(value, timeout))
-
-    def leader(self) -> Any:
-        """Return the value of the leader; None if there is none."""
-        first = list(self._client.scan(self._queue, limit=1, codec="bytes"))
-        return self._decode(first[0].value if first else None)
-
-    def observe(self) -> Iterator[Any]:
-        """Yield `leader()`, and then the value of each later one; None while there is none."""
-        candidates = _Candidates()
-        with self._client.watch(self._queue, initial=True, codec="bytes") as watch:
-            changes = watch.next_batch(timeout=0)  # the present keys, if there are any
-            while True:
-                if candidates.apply(changes):
-                    yield self._decode(candidates.value)
-                changes = watch.next_batch()
+    _style = Blocking()
+    _lock_type = Lock
 
 
-class AsyncElection(BaseElection):
+class AsyncElection(BaseElection[AsyncLock]):
     """What `AsyncClient.election` returns; see `Election`.
 
     Example:
@@ -233,21 +202,5 @@ class AsyncElection(BaseElection):
         >>> asyncio.run(main())
     """
 
-    def lead(self, value: Any, *, timeout: float | None = None) -> AsyncLock:
-        """Return the lock that makes this client the leader. Others see `value`."""
-        return AsyncLock(*self._lock_arguments(value, timeout))
-
-    async def leader(self) -> Any:
-        """Return the value of the leader; None if there is none."""
-        first = [entry async for entry in self._client.scan(self._queue, limit=1, codec="bytes")]
-        return self._decode(first[0].value if first else None)
-
-    async def observe(self) -> AsyncIterator[Any]:
-        """Yield the value of each leader; see `Election.observe`."""
-        candidates = _Candidates()
-        async with self._client.watch(self._queue, initial=True, codec="bytes") as watch:
-            changes = await watch.next_batch(timeout=0)  # the present keys, if there are any
-            while True:
-                if candidates.apply(changes):
-                    yield self._decode(candidates.value)
-                changes = await watch.next_batch()
+    _style = Async()
+    _lock_type = AsyncLock

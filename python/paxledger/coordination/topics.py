@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -10,17 +9,11 @@ from paxledger import _core
 from paxledger.codecs import Codec
 from paxledger.coordination.holds import Ttl, name_bytes, ttl_ms
 from paxledger.coordination.subscriptions import AsyncSubscription, Subscription
-from paxledger.transport.calls import (
-    U64_MAX,
-    Call,
-    Key,
-    Outcome,
-    encode_value,
-    error_from,
-    timeout_of,
-)
+from paxledger.transport.arguments import U64_MAX, Key, encode_value
+from paxledger.transport.calls import Caller, its_count, its_revision, succeeded
 from paxledger.transport.connection import whole
-from paxledger.transport.waits import run_blocking
+from paxledger.transport.styles import Async, Blocking, waits
+from paxledger.transport.waits import Steps
 
 
 class BaseTopic:
@@ -30,37 +23,42 @@ class BaseTopic:
         name: Of the topic.
     """
 
-    def __init__(self, client: Any, name: Key, codec: str | Codec | None) -> None:
+    def __init__(self, client: Caller, name: Key, codec: str | Codec | None) -> None:
         self.name = name
         self._client, self._codec = client, client._choose(codec)
-        self._name = name_bytes("topic", name)
-        self._prefix = self._name + b"#topic/"
-        self._known = _core.KnownRetention()
+        self._core = _core.Topic(name_bytes("topic", name))
 
-    def _run(
-        self, what: str, method: Callable[..., Any], *arguments: Any, timeout: float | None = None
-    ) -> Any:
-        def finish(outcome: Outcome) -> int:
-            if outcome.code:
-                raise error_from(outcome, what, self.name)
-            return outcome.revision
-
-        hold = _core.Hold(self._client._connection.core)
-        call = Call(partial(method, hold, self._name, *arguments), finish)
-        if timeout is not None:
-            call.patience = timeout_of(timeout)
-        return self._client._run(call)
-
-    def _publish(self, value: Any, timeout: float | None) -> Any:
+    @waits
+    def publish(self, value: Any, *, timeout: float | None = None) -> Steps[int]:
+        """Add a message, once, and return its revision. Raises as `Client.put`."""
         data = encode_value(self._codec, self.name, value)
-        arguments = data, self._known, timeout_of(timeout)
-        return self._run("publish", _core.Hold.publish, *arguments, timeout=timeout)
+        send = partial(self._core.publish, self._client._core, data)
+        return int((yield self._client._call("publish", self.name, send, its_revision, timeout)))
 
-    def _retain(self, count: int | None, age: Ttl | None) -> Any:
+    @waits
+    def retain(self, *, count: int | None = None, age: Ttl | None = None) -> Steps[None]:
+        """Set which messages the topic keeps, acknowledged or not; without arguments, all.
+
+        Args:
+            count: The newest so many, and at times a sixteenth more.
+            age: Each later one for so many seconds.
+        """
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)
-        return self._run(
-            "retain", _core.Hold.retain, newest, 0 if age is None else ttl_ms(age, "age")
-        )
+        age_ms = 0 if age is None else ttl_ms(age, "age")
+        send = partial(self._core.retain, self._client._core, newest, age_ms)
+        yield self._client._call("retain", self.name, send, succeeded)
+
+    @waits
+    def count(self) -> Steps[int]:
+        """Return the number of messages that are kept."""
+        send = partial(self._client._core.count, self._core.message_keys(), 0, None)
+        return int((yield self._client._call("count", self.name, send, its_count)))
+
+    @waits
+    def delete(self) -> Steps[None]:
+        """Delete its messages, its groups and its retention."""
+        send = partial(self._client._core.remove_range, self._core.all_keys())
+        yield self._client._call("delete", self.name, send, succeeded)
 
 
 class Topic(BaseTopic):
@@ -73,9 +71,7 @@ class Topic(BaseTopic):
         (1, {'id': 17})
     """
 
-    def publish(self, value: Any, *, timeout: float | None = None) -> int:
-        """Add a message, once, and return its revision. Raises as `Client.put`."""
-        return int(self._publish(value, timeout))
+    _style = Blocking()
 
     def subscribe(
         self, group: Key | None = None, *, new: bool = False, ttl: Ttl = 10
@@ -88,25 +84,8 @@ class Topic(BaseTopic):
             ttl: Seconds after which the messages of a member that has crashed go to another.
         """
         subscription = Subscription(self._client, self.name, self._codec, group, new, ttl)
-        run_blocking(subscription._begin())
+        subscription._begin()
         return subscription
-
-    def retain(self, *, count: int | None = None, age: Ttl | None = None) -> None:
-        """Set which messages the topic keeps, acknowledged or not; without arguments, all.
-
-        Args:
-            count: The newest so many, and at times a sixteenth more.
-            age: Each later one for so many seconds.
-        """
-        self._retain(count, age)
-
-    def count(self) -> int:
-        """Return the number of messages that are kept."""
-        return int(self._client.count(self._prefix + b"message/"))
-
-    def delete(self) -> None:
-        """Delete its messages, its groups and its retention."""
-        self._client.delete_prefix(self._prefix)
 
 
 class AsyncTopic(BaseTopic):
@@ -120,24 +99,10 @@ class AsyncTopic(BaseTopic):
         0
     """
 
-    async def publish(self, value: Any, *, timeout: float | None = None) -> int:
-        """Add a message; see `Topic.publish`."""
-        return int(await self._publish(value, timeout))
+    _style = Async()
 
     def subscribe(
         self, group: Key | None = None, *, new: bool = False, ttl: Ttl = 10
     ) -> AsyncSubscription:
         """Return the messages; see `Topic.subscribe`."""
         return AsyncSubscription(self._client, self.name, self._codec, group, new, ttl)
-
-    async def retain(self, *, count: int | None = None, age: Ttl | None = None) -> None:
-        """Set which messages the topic keeps; see `Topic.retain`."""
-        await self._retain(count, age)
-
-    async def count(self) -> int:
-        """Return the number of messages that are kept."""
-        return int(await self._client.count(self._prefix + b"message/"))
-
-    async def delete(self) -> None:
-        """Delete its messages, its groups and its retention."""
-        await self._client.delete_prefix(self._prefix)

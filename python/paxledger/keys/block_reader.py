@@ -8,7 +8,7 @@ from typing import NamedTuple
 from paxledger.audit import Damage, Head, decode_block
 from paxledger.chain import Block
 from paxledger.errors import CorruptionError
-from paxledger.transport.calls import U64_MAX
+from paxledger.transport.arguments import U64_MAX
 from paxledger.transport.connection import whole
 
 

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from functools import partial
+from typing import Any, cast
 
 from paxledger import _core, op
 from paxledger.codecs import Codec, Lenient, find_codec
-from paxledger.errors import TooLarge
-from paxledger.keys.entries import make_entry
-from paxledger.transport.calls import decode_value, encode_value, key_like
+from paxledger.errors import CodecError, TooLarge
+from paxledger.keys.pages import entries_of
+from paxledger.transport.arguments import encode_value
+from paxledger.transport.calls import Outcome
 
 # The numbers and the limit of cpp/kv/transactions/transaction.hpp.
 _TARGETS = {"value": 1, "revision": 2, "created": 3, "version": 4, "count": 5, "lease": 6}
@@ -100,14 +102,21 @@ def decode(
     count, _, found = result
     if step.kind != "get" and not step.previous:
         return None if step.kind == "put" else count
-    reader, entries = _codec_of(step, codec), []
-    if lenient:
-        reader = Lenient(reader)
-    for data, value, changed, *rest in found:
-        key = key_like(step.keys.named, data)
-        value = None if step.keys_only else decode_value(reader, key, value)
-        entries.append(make_entry(key, value, changed, height, *rest))
+    reader = Lenient(_codec_of(step, codec)) if lenient else _codec_of(step, codec)
+    entries = list(entries_of(found, height, step.keys.named, None if step.keys_only else reader))
     return entries if step.keys.stop is not None else next(iter(entries), None)
+
+
+def result_of(transaction: op.Operation, data: bytes, codec: Codec, outcome: Outcome) -> Commit:
+    """Return the result of a transaction that ran, whose bytes are `data`. Raises CodecError."""
+    results = _core.decode_results(data, outcome.value)
+    read = partial(decode, transaction, results, codec, outcome.revision, outcome.height)
+    try:
+        return cast(Commit, read())
+    except CodecError as failure:
+        error = CodecError(f"the transaction ran at revision {outcome.revision}, but the {failure}")
+        error.commit = read(lenient=True)
+        raise error from failure
 
 
 def _codec_of(step: op.Operation, default: Codec) -> Codec:

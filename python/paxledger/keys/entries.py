@@ -95,3 +95,19 @@ class Change:
     lease: int | None = None
     expired: bool = False
     previous: Entry | None = None
+
+
+class Checkpoint(NamedTuple):
+    """A state and its history, which a majority of the voters has signed.
+
+    Attributes:
+        height: The number of blocks.
+        chain: The digest of these blocks.
+        state: The digest of all keys and values after them.
+        note: The same as a text with the signatures, in the C2SP signed-note format.
+    """
+
+    height: int
+    chain: bytes
+    state: bytes
+    note: str

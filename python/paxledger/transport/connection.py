@@ -9,7 +9,7 @@ import re
 import weakref
 from collections.abc import Iterable, Mapping
 from numbers import Real
-from typing import Any, NoReturn, SupportsIndex
+from typing import NoReturn, SupportsIndex
 
 from paxledger import _core
 from paxledger._paths import names_file, typed_path
@@ -100,10 +100,9 @@ class Connection:
         Scans that are still in use fetch their remaining pages first, for they outlive the client.
         """
         try:
-            for spool in [] if self.core.forked else list(self.spools):
-                if not spool.is_ready(True):
-                    waiting: Any = self.core.await_spool(spool, True)
-                    waiting.result()
+            for spool in list(self.spools):
+                if not spool.forked:
+                    spool.when_ready(True, (None, -1, -1)).result()
         finally:
             self.core.close()
 

@@ -11,7 +11,7 @@ from paxledger.transport.calls import Call, RawOutcome
 _TIMEOUT = _core.ErrorCode.timeout.value
 _UNANSWERED = (_TIMEOUT, _core.ErrorCode.no_quorum.value)
 _NO_TURN = "the pending calls before it got no answer in time; it was not sent"
-NO_TURN: RawOutcome = (_TIMEOUT, None, 0, 0, _NO_TURN, 0, False, (0, 0, 0, 0))
+NO_TURN: RawOutcome = (_TIMEOUT, None, 0, 0, _NO_TURN, 0, False, (0, 0, 0, 0), 0, False)
 
 
 class Progress:
@@ -29,6 +29,6 @@ class Progress:
 
     def left(self, call: Call[Any], since: float) -> float | None:
         """Return the seconds that a call may still wait; None if it has no `timeout`."""
-        if not hasattr(call, "patience"):
+        if call.timeout < 0:
             return None
-        return max(0.0, max(since, self._at) + call.patience - time.monotonic())
+        return max(0.0, max(since, self._at) + call.timeout - time.monotonic())

@@ -1,16 +1,18 @@
 """Operations that wait, each written once for blocking clients and for asyncio.
 
-Such an operation is a generator. It yields what it waits for, and is sent the result.
+Such an operation is a generator. It yields a `Wait` or a `Call`, and is sent the result. It yields
+None to let other tasks run.
 """
 
 from __future__ import annotations
 
-import contextlib
 import time
-from collections.abc import Callable, Generator
-from typing import Any, NamedTuple
+from collections.abc import Callable, Generator, Iterable
+from dataclasses import dataclass
+from typing import Any, Generic, NamedTuple
 
-from paxledger.transport.calls import Outcome, T
+from paxledger import _core
+from paxledger.transport.calls import Call, Caller, Outcome, T
 from paxledger.transport.connection import seconds
 
 # How long an interrupted operation waits for the cluster to take back what it had got.
@@ -18,13 +20,26 @@ CLEAN_UP_S = 0.5
 
 
 class Wait(NamedTuple):
-    """`start(queue)` begins it. Its result is an `Outcome`, or None after `seconds`."""
+    """Unlike a `Call`, it may last long. Its result is an `Outcome`, or None after `seconds`."""
 
-    start: Callable[..., Any]
+    send: Callable[..., Any]
     seconds: float | None = None
+    timeout: float = -1
+
+    def start(self, queue: _core.CompletionQueue | None = None) -> Any:
+        """As `Call.start`."""
+        return self.send((queue, self.timeout, -1))
 
 
-Steps = Generator[Wait, Outcome | None, T]
+@dataclass
+class Items(Generic[T]):
+    """What an operation that is an iterator yields to its caller."""
+
+    items: Iterable[T]
+
+
+Steps = Generator[Wait | Call[Any] | None, Any, T]
+Stream = Generator[Wait | Call[Any] | None | Items[T], Any, None]
 
 
 class Deadline:
@@ -39,54 +54,55 @@ class Deadline:
         return None if self._at is None else max(0.0, self._at - time.monotonic())
 
 
-def outcome_of(start: Callable[..., Any], undo: Callable[..., Any]) -> Steps[Outcome]:
+def outcome_of(wait: Wait, undo: Callable[..., Any]) -> Steps[Outcome]:
     """Wait for a request. If Ctrl-C or a cancellation ends the wait, start `undo`."""
     try:
-        outcome = yield Wait(start)
+        outcome: Outcome = yield wait
     except GeneratorExit:
-        undo()
+        Wait(undo).start()
         raise
     except BaseException:
         yield Wait(undo, CLEAN_UP_S)
         raise
-    assert outcome is not None
     return outcome
 
 
-def run_blocking(steps: Steps[T]) -> T:
-    """Run an operation in this thread."""
-    with contextlib.closing(steps):
-        try:
-            wait = next(steps)
-            while True:
-                try:
-                    operation = wait.start()
-                    outcome = (
-                        Outcome(*operation.outcome()) if operation.wait(wait.seconds) else None
-                    )
-                except BaseException as failure:
-                    wait = steps.throw(failure)
-                else:
-                    wait = steps.send(outcome)
-        except StopIteration as end:
-            result: T = end.value
-            return result
+def _block(client: Caller, step: Wait | Call[Any] | None) -> Any:
+    if not isinstance(step, Wait):
+        return step and client._run(step)
+    operation = step.start()
+    return Outcome(*operation.outcome()) if operation.wait(step.seconds) else None
 
 
-async def run_async(client: Any, steps: Steps[T]) -> T:
-    """Run an operation of an `AsyncClient`."""
-    with contextlib.closing(steps):
-        try:
-            wait = next(steps)
-            while True:
-                try:
-                    outcome = await client._wait(wait)
-                except GeneratorExit:
-                    raise
-                except BaseException as failure:
-                    wait = steps.throw(failure)
-                else:
-                    wait = steps.send(outcome)
-        except StopIteration as end:
-            result: T = end.value
-            return result
+def run_blocking(client: Caller, steps: Generator[Any, Any, Any]) -> Any:
+    """Run an operation in this thread, until it returns or yields `Items`."""
+    try:
+        step = next(steps)
+        while not isinstance(step, Items):
+            try:
+                result = _block(client, step)
+            except BaseException as failure:
+                step = steps.throw(failure)
+            else:
+                step = steps.send(result)
+    except StopIteration as end:
+        return end.value
+    return step
+
+
+async def run_async(client: Any, steps: Generator[Any, Any, Any]) -> Any:
+    """The same for an `AsyncClient`."""
+    try:
+        step = next(steps)
+        while not isinstance(step, Items):
+            try:
+                result = await client._await(step)
+            except GeneratorExit:
+                raise
+            except BaseException as failure:
+                step = steps.throw(failure)
+            else:
+                step = steps.send(result)
+    except StopIteration as end:
+        return end.value
+    return step

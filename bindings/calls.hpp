@@ -1,0 +1,49 @@
+// Turns a call of the client into a method that starts it and does not wait.
+#pragma once
+
+#include "completion.hpp"
+
+namespace paxledger::bindings {
+
+// Where a call ends. It serves as a callback of any type.
+struct Done {
+  std::shared_ptr<CompletionQueue> queue;
+  std::uint64_t token = 0;
+  std::shared_ptr<Operation> operation;  // without a queue
+
+  void operator()(Completion end = client::Outcome()) const {
+    queue ? queue->push(token, std::move(end)) : operation->complete(std::move(end));
+  }
+};
+
+struct Call : client::CallOptions {
+  Done done;
+};
+
+// -1 is the default of both.
+[[nodiscard]] inline client::CallOptions options_of(double timeout_s, int endpoint = -1) {
+  client::CallOptions call;
+  if (timeout_s != -1) call.deadline = duration_of(timeout_s, "timeout");
+  if (endpoint >= 0) call.endpoint = static_cast<std::size_t>(endpoint);
+  return call;
+}
+
+// The method takes the arguments of `start`, and then (queue, timeout, endpoint). It
+// returns a token of the queue; without one, an Operation to wait for.
+template <class Class, class Self, class... Arguments, class... Names>
+void define_call(Class& type, const char* name, void (*start)(Self&, const Call&, Arguments...),
+                 Names... names) {
+  using How = std::tuple<std::optional<std::shared_ptr<CompletionQueue>>, double, int>;
+  const auto method = [start](Self& self, Arguments... arguments, const How& how) {
+    const auto& [queue, timeout_s, endpoint] = how;
+    enter();
+    Call call{options_of(timeout_s, endpoint), {}};
+    call.done = queue ? Done{*queue, (*queue)->next_token()}
+                      : Done{.operation = std::make_shared<Operation>()};
+    start(self, call, arguments...);
+    return queue ? pybind11::cast(call.done.token) : pybind11::cast(call.done.operation);
+  };
+  type.def(name, method, pybind11::arg(names)..., pybind11::arg("how"));
+}
+
+}  // namespace paxledger::bindings

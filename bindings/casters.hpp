@@ -1,0 +1,46 @@
+// Types that cross the border to Python as plain values.
+#pragma once
+
+#include <pybind11/pybind11.h>
+#include <pybind11/stl.h>
+#include <pybind11/stl/filesystem.h>
+
+#include "base/bytes.hpp"
+#include "base/strong_id.hpp"
+#include "kv/key_range.hpp"
+
+namespace pybind11::detail {
+
+template <class Tag, class Rep>
+struct type_caster<paxledger::StrongId<Tag, Rep>> {
+  using Id = paxledger::StrongId<Tag, Rep>;
+  PYBIND11_TYPE_CASTER(Id, const_name("int"));
+  bool load(handle number, bool /*convert*/) { return value = Id(number.cast<Rep>()), true; }
+  static handle cast(Id id, return_value_policy /*policy*/, handle /*parent*/) {
+    return int_(id.value()).release();
+  }
+};
+
+template <>
+struct type_caster<paxledger::SharedBytes> {
+  PYBIND11_TYPE_CASTER(paxledger::SharedBytes, const_name("bytes"));
+  static handle cast(const paxledger::SharedBytes& data, return_value_policy /*policy*/,
+                     handle /*parent*/) {
+    return bytes(data.view()).release();
+  }
+};
+
+template <>
+struct type_caster<paxledger::kv::KeyRange> {
+  PYBIND11_TYPE_CASTER(paxledger::kv::KeyRange, const_name("tuple[bytes, bytes]"));
+  bool load(handle bounds, bool /*convert*/) {
+    std::tie(value.from, value.to) = bounds.cast<std::pair<std::string, std::string>>();
+    return true;
+  }
+  static handle cast(const paxledger::kv::KeyRange& range, return_value_policy /*policy*/,
+                     handle /*parent*/) {
+    return pybind11::make_tuple(bytes(range.from), bytes(range.to)).release();
+  }
+};
+
+}  // namespace pybind11::detail

@@ -1,0 +1,176 @@
+// The calls of the client for keys, transactions and the history.
+#include "client/coordination/topics.hpp"
+#include "client_binding.hpp"
+#include "transaction_binding.hpp"
+
+namespace paxledger::bindings {
+namespace py = pybind11;
+namespace {
+
+using Guards = const std::vector<Handle<client::Hold>*>&;
+using Receipt = const std::optional<std::filesystem::path>&;
+using MaybeRevision = std::optional<Revision>;
+
+// From a number of ReadMode, which itself would be read by Python code at each call.
+kv::Consistency mode_of(std::uint8_t number) {
+  return std::min(kv::Consistency{number}, kv::Consistency::ledger);
+}
+
+client::WriteTerms terms_of(ClientBinding& self, Guards guards, Receipt receipt) {
+  client::WriteTerms terms{{}, self.verifier_if(receipt.has_value()), receipt};
+  for (const auto* hold : guards) terms.guards.push_back(client::guard_of((*hold)->claim()));
+  return terms;
+}
+
+// Without a value, a delete.
+kv::Step step_of(Key key, const std::optional<py::bytes>& value, LeaseId lease,
+                 std::uint64_t ttl_ms) {
+  if (!value) return {kv::Step::Kind::remove, {key}};
+  return {.kind = kv::Step::Kind::put,
+          .keys = {key},
+          .value = *value,
+          .lease = lease,
+          .ttl_ms = ttl_ms};
+}
+
+// --- writes -------------------------------------------------------------------------------------
+
+// The fast way, for a put without options.
+void plain_put(ClientBinding& self, const Call& call, Key key, Value value) {
+  self.client().execute(kv::Put{key, value}, call, [done = call.done](client::Outcome outcome) {
+    outcome.ok() ? done(outcome.revision) : done(std::move(outcome));
+  });
+}
+
+void write_key(ClientBinding& self, const Call& call, Key key,
+               const std::optional<py::bytes>& value, LeaseId lease, std::uint64_t ttl_ms,
+               MaybeRevision revision, Guards guards, Receipt receipt) {
+  client::write_key(self.client(), step_of(key, value, lease, ttl_ms), revision,
+                    terms_of(self, guards, receipt), call, call.done);
+}
+
+void remove_range(ClientBinding& self, const Call& call, const kv::KeyRange& range) {
+  client::remove_range(self.client(), range, {}, call, call.done);
+}
+
+void commit(ClientBinding& self, const Call& call, Value transaction, Guards guards,
+            Receipt receipt) {
+  client::commit(self.client(), transaction, terms_of(self, guards, receipt), call, call.done);
+}
+
+void put_batch(ClientBinding& self, const Call& call, PutSource& source) {
+  client::Client& client = self.client();
+  source.batch().size() == 0 ? call.done() : source.batch().send(client, call, call.done);
+}
+
+// --- reads --------------------------------------------------------------------------------------
+
+void read_key(ClientBinding& self, const Call& call, Key key, std::uint8_t mode,
+              MaybeRevision revision, std::optional<std::uint64_t> time, bool verify,
+              bool is_entry) {
+  const client::Moment moment{revision, std::optional<Timestamp>(time)};
+  client::read_key(self.client(), {key, mode_of(mode), moment, self.verifier_if(verify), is_entry},
+                   call, call.done);
+}
+
+std::vector<std::string> copies_of(const std::vector<py::bytes>& keys) {
+  std::vector<std::string> copies(keys.size());
+  std::ranges::transform(keys, copies.begin(), [](Key key) -> std::string { return key; });
+  return copies;
+}
+
+void get_many(ClientBinding& self, const Call& call, const std::vector<py::bytes>& keys,
+              std::uint8_t mode, MaybeRevision revision) {
+  client::get_many(self.client(), copies_of(keys), mode_of(mode), revision, call, call.done);
+}
+
+void count(ClientBinding& self, const Call& call, const kv::KeyRange& range, std::uint8_t mode,
+           MaybeRevision revision) {
+  client::count(self.client(), range, mode_of(mode), revision, call, call.done);
+}
+
+void scan(ClientBinding& self, const Call& call, Key prefix, const kv::KeyRange& bounds,
+          std::uint8_t mode, std::size_t limit, bool keys_only, bool reverse,
+          MaybeRevision revision, bool verify) {
+  client::Query query{prefix, mode_of(mode), limit, bounds, keys_only, reverse, revision};
+  query.streams = true;
+  query.verifier = self.verifier_if(verify);
+  client::scan(self.client(), std::move(query), call, call.done);
+}
+
+void history_page(ClientBinding& self, const Call& call, client::History& history) {
+  history.next(self.client(), call, call.done);
+}
+
+// --- transactions that are functions ------------------------------------------------------------
+
+struct Attempt {
+  std::shared_ptr<ClientBinding> owner;
+  Handle<client::Attempt> core;
+};
+
+Attempt first_attempt(const std::shared_ptr<ClientBinding>& owner, Guards guards, double retry_for,
+                      double timeout) {
+  const auto until = client::Clock::now() + duration_of(retry_for, "retry_for");
+  return {owner, Handle<client::Attempt>(std::make_shared<client::Attempt>(
+                     terms_of(*owner, guards, {}).guards, until, options_of(timeout)))};
+}
+
+void get_in(Attempt& self, const Call& call, const std::vector<py::bytes>& keys) {
+  self.core->get_many(self.owner->client(), copies_of(keys), call.done);
+}
+
+void scan_in(Attempt& self, const Call& call, const kv::KeyRange& bounds, std::size_t limit,
+             bool keys_only, bool reverse) {
+  const client::Query query{
+      .limit = limit, .bounds = bounds, .keys_only = keys_only, .reverse = reverse};
+  self.core->scan(self.owner->client(), query, call.done);
+}
+
+void commit_attempt(Attempt& self, const Call& call) {
+  self.core->commit(self.owner->client(), call.done);
+}
+
+void define_attempt(py::module_& module) {
+  py::class_<Attempt> attempt(module, "Attempt", "cpp/client/keys/attempt.hpp.");
+  attempt.def(py::init(&first_attempt));
+  attempt.def("write",
+              [](Attempt& self, Key key, const std::optional<py::bytes>& value, LeaseId lease,
+                 std::uint64_t ttl_ms) { self.core->write(step_of(key, value, lease, ttl_ms)); });
+  attempt.def("remove_range", [](Attempt& self, const kv::KeyRange& range) {
+    self.core->write({kv::Step::Kind::remove, kv::Keys::of(range)});
+  });
+  attempt.def("ack", [](Attempt& self, const Handle<client::Hold>& message) {
+    self.core->include(client::acknowledgement_of(*message));
+  });
+  attempt.def("next", [](Attempt& self) {
+    return Attempt{self.owner, Handle<client::Attempt>(self.core->next())};
+  });
+  define_call(attempt, "get_many", get_in, "keys");
+  define_call(attempt, "scan", scan_in, "bounds", "limit", "keys_only", "reverse");
+  define_call(attempt, "commit", commit_attempt);
+}
+
+}  // namespace
+
+void define_keys(py::module_& module, ClientClass& client) {
+  define_attempt(module);
+  py::class_<client::History, std::shared_ptr<client::History>>(module, "History")
+      .def(py::init<kv::KeyRange, MaybeRevision, Revision, std::size_t>())
+      .def("has_more", &client::History::has_more);
+  define_call(client, "put", plain_put, "key", "value");
+  define_call(client, "write_key", write_key, "key", "value", "lease", "ttl_ms", "revision",
+              "guards", "receipt");
+  define_call(client, "remove_range", remove_range, "bounds");
+  define_call(client, "commit", commit, "transaction", "guards", "receipt");
+  define_call(client, "put_batch", put_batch, "source");
+  define_call(client, "read_key", read_key, "key", "mode", "revision", "time", "verify",
+              "is_entry");
+  define_call(client, "get_many", get_many, "keys", "mode", "revision");
+  define_call(client, "count", count, "bounds", "mode", "revision");
+  define_call(client, "scan", scan, "prefix", "bounds", "mode", "limit", "keys_only", "reverse",
+              "revision", "verify");
+  define_call(client, "history", history_page, "history");
+}
+
+}  // namespace paxledger::bindings

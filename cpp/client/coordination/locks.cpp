@@ -1,0 +1,57 @@
+#include "client/coordination/locks.hpp"
+
+#include "client/coordination/overview.hpp"
+#include "client/keys/scan.hpp"
+#include "recipes/lock.hpp"
+
+namespace paxledger::client {
+
+void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> value,
+             std::uint64_t ttl_ms, std::optional<Duration> patience, Client::Callback done) {
+  std::string shown = value ? std::string(*value) : own_name();
+  hold.run(std::make_unique<recipes::LockWaiter>(std::string(name), std::move(shown), ttl_ms),
+           patience, {}, std::move(done));
+}
+
+void read_leader(Client& client, std::string_view name, const CallOptions& call,
+                 const Client::Callback& done) {
+  scan(client, {.limit = 1, .bounds = recipes::lock_queue(name)}, call,
+       [done](Result<Scanned> queue) {
+         const auto page = queue ? queue->pages->pop() : queue.error();
+         done(page ? outcome_of(page->items, queue->height) : Outcome::of(page.error()));
+       });
+}
+
+WatchQuery leaders_of(std::string_view name) {
+  auto filter = [queue = std::map<std::string, Change>(),
+                 told = std::string("nothing yet")](Changes& changes) mutable {
+    for (const Change& change : std::exchange(changes, {})) {
+      const std::string key(change.entry.key);
+      change.deleted ? void(queue.erase(key)) : void(queue[key] = change);
+    }
+    const Change first = queue.empty() ? Change{{.deleted = true}} : queue.begin()->second;
+    if (std::exchange(told, first.entry.key) != first.entry.key) changes = {first};
+  };
+  return {.range = recipes::lock_queue(name), .initial = true, .filter = std::move(filter)};
+}
+
+Guard guard_of(const recipes::Claim& claim) {
+  const std::string name = in_quotes(claim.key.substr(0, claim.key.find('#')));
+  const std::string lost =
+      claim.open_key.empty()
+          ? "the lock " + name + " is lost"
+          : "the message of " + name +
+                " is no longer this member's: it was acknowledged, it expired, or it was released, "
+                "as when its subscription is closed or dropped";
+  Error error{ErrorCode::compare_failed, lost + "; nothing was written", Reason::lock_lost};
+  return {claim.key, claim.token, claim.lease, std::move(error)};
+}
+
+std::optional<Guard> guard_of_key(const std::string& key) {
+  if (!recipes::lock_queue(key.substr(0, key.find('#'))).contains(key)) return std::nullopt;
+  // A key that does not exist was "created at 0".
+  const Revision token = recipes::number_in(key);
+  return guard_of({key, token == Revision(0) ? Revision(UINT64_MAX) : token});
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,40 @@
+// Lists the changes of a range, the newest first.
+#pragma once
+
+#include <algorithm>
+
+#include "client/transport/client.hpp"
+
+namespace paxledger::client {
+
+// One page at a time. The deadline is for each.
+class History : public std::enable_shared_from_this<History> {
+ public:
+  using Page = std::vector<kv::PastChange>;
+
+  // At most `limit` changes up to `newest` and above `after`.
+  History(kv::KeyRange range, std::optional<Revision> newest, Revision after, std::size_t limit)
+      : query_{.range = std::move(range), .after = after}, left_(limit) {
+    if (newest) query_.from = {*newest, {}};
+  }
+
+  [[nodiscard]] bool has_more() const { return left_ > 0; }
+  void next(Client& client, const CallOptions& call, const Done<Page>& done) {
+    query_.count_max = static_cast<std::uint32_t>(std::min<std::size_t>(left_, 1000));
+    const auto take = [self = shared_from_this(), done](Result<wire::HistoryReply> reply) {
+      if (!reply) return done(reply.error());
+      auto& [changes, following] = reply->page;
+      self->left_ -= following ? std::min(self->left_, changes.size()) : self->left_;
+      self->query_.from = std::move(following);
+      done(std::move(changes));
+    };
+    client.history(query_, {call.deadline, call.endpoint, tie_}, take);
+  }
+
+ private:
+  kv::PastQuery query_;
+  std::size_t left_;
+  std::shared_ptr<ClusterTie> tie_ = std::make_shared<ClusterTie>();
+};
+
+}  // namespace paxledger::client

@@ -1,0 +1,125 @@
+#include "client/keys/writes.hpp"
+
+#include <algorithm>
+
+#include "base/utf8.hpp"
+#include "client/transport/request.hpp"
+#include "kv/transactions/transaction_results.hpp"
+
+namespace paxledger::client {
+namespace {
+
+std::string guarded(const Guard& guard, std::string_view transaction) {
+  using enum kv::Condition::Target;
+  kv::TransactionWriter writer;
+  writer.when({.target = created, .keys = {guard.key}, .number = guard.token.value()});
+  if (guard.lease != kNoLease) {
+    writer.when({.target = lease, .keys = {guard.key}, .number = guard.lease.value()});
+  }
+  return writer.then({kv::Step::Kind::transaction, {}, transaction}).encode();
+}
+
+// Each guard is a transaction around the next one, and so has one of the first choices.
+Outcome without_guards(Outcome outcome, const std::vector<Guard>& guards) {
+  if (!outcome.ok() || guards.empty()) return outcome;
+  ByteReader in(outcome.value.view());
+  const kv::Choices choices = in.sized();
+  const std::size_t failed = choices.find('\0');
+  if (failed == kv::Choices::npos) return outcome;
+  if (failed < guards.size()) return Outcome::of(guards[failed].lost);
+  std::string results;
+  append_sized(results, choices.substr(guards.size()));
+  outcome.value = SharedBytes(results.append(in.rest()));
+  return outcome;
+}
+
+// Runs a transaction whose branches have one step. Outcome::count is that of the step. The step of
+// `otherwise` reads the key, whose revision then comes with compare_failed.
+void commit_step(Client& client, const std::string& transaction, const WriteTerms& terms,
+                 const CallOptions& call, const Written& done) {
+  commit(client, transaction, terms, call, [transaction, done](ReceiptOutcome end) {
+    if (!end.put.ok()) return done(std::move(end));
+    const auto result = kv::decode_results(transaction, end.put.value.view());
+    if (!result) return done({Outcome::of(result.error())});
+    end.put.count = result->results.front().count;
+    if (!result->succeeded) {
+      const auto found = result->results.front().decode_entries();
+      end.put.code = ErrorCode::compare_failed;
+      end.put.revision = found.empty() ? Revision(0) : found.front().revision;
+    }
+    done(std::move(end));
+  });
+}
+
+std::string mismatch(std::string_view key, Revision found, Revision expected) {
+  const auto name = [](Revision revision) {
+    return "revision " + std::to_string(revision.value());
+  };
+  return "key " + in_quotes(key) +
+         (found == Revision(0) ? " does not exist" : " has " + name(found)) + ", expected " +
+         (expected == Revision(0) ? "that it does not exist" : name(expected));
+}
+
+}  // namespace
+
+void commit(Client& client, std::string transaction, const WriteTerms& terms,
+            const CallOptions& call, const Written& done) {
+  for (auto guard = terms.guards.rbegin(); guard != terms.guards.rend(); ++guard) {
+    transaction = guarded(*guard, transaction);
+  }
+  const auto finish = [guards = terms.guards, done](ReceiptOutcome end) {
+    end.put = without_guards(std::move(end.put), guards);
+    done(std::move(end));
+  };
+  if (terms.verifier) {
+    return put_with_receipt(terms.verifier, kv::Transaction{transaction}, terms.receipt_file, call,
+                            finish);
+  }
+  client.commit(transaction, call, [finish](Outcome outcome) { finish({std::move(outcome)}); });
+}
+
+void write_key(Client& client, const kv::Step& step, std::optional<Revision> if_revision,
+               const WriteTerms& terms, const CallOptions& call, const Written& done) {
+  const std::string_view key = step.keys.from;
+  if (auto fits = check_sizes(key, step.value); !fits) return done({Outcome::of(fits.error())});
+  const bool removes = step.kind == kv::Step::Kind::remove;
+  // The plain commands also work in cluster version 1.
+  const bool is_plain = step.lease == kNoLease && step.ttl_ms == 0 && terms.guards.empty() &&
+                        !(removes && terms.verifier);
+  const Revision expected = if_revision.value_or(Revision(0));
+  const auto finish = [=, name = std::string(key)](ReceiptOutcome end) {
+    Outcome& write = end.put;
+    const bool differs = write.code == ErrorCode::compare_failed && write.reason == Reason::none;
+    if (differs) write.message = mismatch(name, write.revision, expected);
+    if (removes && !is_plain && write.count == 0 && (differs || write.ok()))
+      write.code = ErrorCode::not_found;
+    done(std::move(end));
+  };
+  if (is_plain) {
+    const kv::Put put{key, step.value, if_revision};
+    if (terms.verifier)
+      return put_with_receipt(terms.verifier, put, terms.receipt_file, call, finish);
+    return client.execute(removes ? kv::Operation(kv::Remove{key, expected}) : put, call,
+                          [finish](Outcome outcome) { finish({std::move(outcome)}); });
+  }
+  kv::TransactionWriter writer;
+  if (if_revision) {
+    writer.when({.keys = step.keys, .number = expected.value()})
+        .otherwise({.keys = step.keys, .keys_only = true});
+  }
+  commit_step(client, writer.then(step).encode(), terms, call, finish);
+}
+
+void remove_range(Client& client, const kv::KeyRange& range, const WriteTerms& terms,
+                  const CallOptions& call, const Written& done) {
+  const kv::Step remove{kv::Step::Kind::remove, kv::Keys::of(range)};
+  commit_step(client, kv::TransactionWriter().then(remove).encode(), terms, call, done);
+}
+
+std::string in_quotes(std::string_view key) {
+  const bool is_text = key.size() <= 64 && utf8_length(key) == key.size() &&
+                       std::ranges::none_of(key, [](unsigned char byte) { return byte < ' '; });
+  return "'" + (is_text ? std::string(key) : printable(key)) + "'";
+}
+
+}  // namespace paxledger::client

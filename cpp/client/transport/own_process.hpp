@@ -1,0 +1,46 @@
+// A fork has the objects of its parent, but not their threads, and their mutexes may be locked for
+// ever. So it neither uses nor destroys them.
+#pragma once
+
+#include <pthread.h>
+
+#include <atomic>
+#include <memory>
+#include <tuple>
+
+#include "base/invariant.hpp"
+
+namespace paxledger::client {
+
+// Differs in a process and in each of its forks.
+[[nodiscard]] inline unsigned fork_generation() {
+  static std::atomic<unsigned> generation = 0;
+  static const int failure = ::pthread_atfork(nullptr, nullptr, [] { ++generation; });
+  invariant(failure == 0, "there is memory for a fork handler");
+  return generation;
+}
+
+// Shares an object. In a fork, a use of it calls `refuse`, which throws.
+template <class Object, void (*refuse)()>
+class OwnProcess {
+ public:
+  explicit OwnProcess(std::shared_ptr<Object> object)
+      : object_(std::make_unique<std::shared_ptr<Object>>(std::move(object))) {}
+  OwnProcess(OwnProcess&&) noexcept = default;
+  ~OwnProcess() {
+    if (is_forked()) std::ignore = object_.release();
+  }
+
+  [[nodiscard]] bool is_forked() const { return generation_ != fork_generation(); }
+  Object& operator*() const {
+    if (is_forked()) refuse();
+    return **object_;
+  }
+  Object* operator->() const { return &**this; }
+
+ private:
+  unsigned generation_ = fork_generation();
+  std::unique_ptr<std::shared_ptr<Object>> object_;
+};
+
+}  // namespace paxledger::client

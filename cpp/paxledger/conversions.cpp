@@ -1,0 +1,130 @@
+// Between the types of the library and those of the client.
+#include <cmath>
+#include <cstdio>
+
+#include "paxledger/client_state.hpp"
+
+namespace paxledger {
+namespace {
+
+kv::Keys keys_of(const op::Keys& keys) {
+  return {keys.start, keys.stop ? std::optional<std::string_view>(*keys.stop) : std::nullopt};
+}
+
+// An empty prefix often comes from a variable that is not set.
+void warn_if_unbounded(const kv::Keys& removed) {
+  static std::atomic_flag has_warned;
+  if (!removed.from.empty() || !removed.to || !removed.to->empty()) return;
+  if (has_warned.test_and_set()) return;
+  std::fputs(
+      "paxledger: warning: an empty prefix matches all keys; to delete all, use "
+      "op::remove(op::all())\n",
+      stderr);
+}
+
+}  // namespace
+
+op::Keys op::prefix(const std::string& prefix) {
+  return {prefix, kv::KeyRange::of_prefix(prefix).to};
+}
+
+std::optional<Duration> duration_of(std::optional<Seconds> timeout) {
+  if (!timeout) return std::nullopt;
+  // chrono's <= is true for a NaN, that of the numbers is not.
+  if (timeout->count() >= 0 && timeout->count() <= 86400) {
+    return std::chrono::duration_cast<Duration>(*timeout);
+  }
+  throw BadRequest("timeout must be 0 to 86400 seconds, not " + std::to_string(timeout->count()));
+}
+
+client::CallOptions call_of(const CallOptions& options) {
+  if (options.guard.empty() && options.receipt.empty()) return {duration_of(options.timeout)};
+  throw BadRequest("this call takes neither a guard nor a receipt");
+}
+
+kv::Consistency mode_of(Consistency consistency, bool verify) {
+  if (consistency == Consistency::linearizable) return kv::Consistency::linearizable;
+  if (verify) throw BadRequest("a verified read is linearizable; leave out consistency or verify");
+  return consistency == Consistency::local ? kv::Consistency::local : kv::Consistency::ledger;
+}
+
+std::uint64_t milliseconds_of(std::chrono::duration<double> ttl) {
+  const double milliseconds = std::round(ttl.count() * 1000);
+  const bool fits = milliseconds >= 0 && milliseconds < 1e18;
+  const std::uint64_t whole = fits ? static_cast<std::uint64_t>(milliseconds) : 0;
+  if (kv::check_ttl(whole)) return whole;
+  throw BadRequest("ttl must be 0.1 seconds to 365 days, not " + std::to_string(ttl.count()) +
+                   " seconds");
+}
+
+void check_name(std::string_view what, std::string_view name) {
+  if (auto checked = recipes::check_name(what, name); !checked)
+    throw BadRequest(checked.error().message);
+}
+
+kv::KeyRange range_of(const op::Keys& keys) {
+  if (!keys.stop && keys.start.empty()) throw BadRequest("invalid key: must not be empty");
+  return keys_of(keys).range();
+}
+
+kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value,
+                 const op::Options& options) {
+  const auto& [previous, reverse, keys_only, count, limit, lease, ttl, numbered] = options;
+  if (lease != 0 && ttl) throw BadRequest("a put takes a lease or a ttl, not both");
+  if (kind == op::Operation::Kind::remove) warn_if_unbounded(keys);
+  kv::Step step{
+      static_cast<kv::Step::Kind>(kind), keys, value, previous, reverse, keys_only, count};
+  step.limit = limit.value_or(kv::kNoLimit);
+  step.lease = LeaseId(lease);
+  step.ttl_ms = ttl ? milliseconds_of(*ttl) : 0;
+  step.numbered = numbered;
+  return step;
+}
+
+std::string encode(const op::Branches& branches) {
+  kv::TransactionWriter writer;
+  for (const auto& [target, relation, keys, number, value] : branches.when) {
+    writer.when({static_cast<kv::Condition::Target>(target),
+                 static_cast<kv::Condition::Relation>(relation), keys_of(keys), number, value});
+  }
+  for (const auto* const steps : {&branches.then, &branches.otherwise}) {
+    for (const auto& [kind, keys, value, options, nested] : *steps) {
+      const std::string inner = kind == op::Operation::Kind::commit ? encode(nested) : "";
+      const kv::Step step = step_of(kind, keys_of(keys), inner.empty() ? value : inner, options);
+      steps == &branches.then ? writer.then(step) : writer.otherwise(step);
+    }
+  }
+  return writer.encode();
+}
+
+Entry entry_of(const kv::Entry& entry, Height height) {
+  const auto& [key, value, created, revision, version, lease] = entry;
+  return {std::string(key), std::string(value), revision.value(), height.value(), created.value(),
+          version,          lease.value()};
+}
+
+Entry entry_of(const kv::ScanItem& item, Height height) {
+  const auto& [key, value, revision, created, version, lease] = item;
+  return entry_of(kv::Entry{key.view(), value.view(), created, revision, version, lease}, height);
+}
+
+std::vector<std::optional<std::string>> values_of(const client::Entries& found) {
+  std::vector<std::optional<std::string>> values(found.items.size());
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    if (const auto& item = found.items[i]) values[i] = item->value.view();
+  }
+  return values;
+}
+
+op::Result result_of(const kv::StepResult& step, Height height) {
+  op::Result result{{}, step.count, step.more, step.succeeded, {}};
+  for (const auto& entry : step.decode_entries()) result.entries.push_back(entry_of(entry, height));
+  for (const auto& each : step.results) result.results.push_back(result_of(each, height));
+  return result;
+}
+
+std::chrono::system_clock::time_point time_of(Timestamp time) {
+  return std::chrono::system_clock::time_point(std::chrono::microseconds(time.microseconds()));
+}
+
+}  // namespace paxledger

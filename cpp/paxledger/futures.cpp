@@ -1,0 +1,129 @@
+// The calls of one request, as futures and as blocking calls.
+#include "paxledger/client_state.hpp"
+
+namespace paxledger {
+namespace {
+
+// The future has what `convert` makes of the end of a call, or what it throws.
+template <class End, class Start, class Convert>
+auto promised(Start start, Convert convert) {
+  const auto promise = std::make_shared<std::promise<std::invoke_result_t<Convert, End>>>();
+  auto future = promise->get_future();
+  start([promise, convert](const End& end) {
+    try {
+      promise->set_value(convert(end));
+    } catch (...) {
+      promise->set_exception(std::current_exception());
+    }
+  });
+  return future;
+}
+
+template <class Convert>
+auto promise_write(ClientState& state, const kv::Step& step, const WriteOptions& options,
+                   Convert convert) {
+  const auto terms = state.terms(options.guard, options.receipt);
+  const auto start = [&](auto done) {
+    client::write_key(state.core(), step, std::optional<Revision>(options.if_revision), terms,
+                      {duration_of(options.timeout)}, done);
+  };
+  const bool removes = step.kind == kv::Step::Kind::remove;
+  const std::string context = context_of(removes ? "remove" : "put", step.keys.from);
+  return promised<client::ReceiptOutcome>(start, [=](const client::ReceiptOutcome& end) {
+    if (!removes || end.put.code != ErrorCode::not_found) check(end, context, terms.verifier.get());
+    return convert(end.put);
+  });
+}
+
+template <class Convert>
+auto promise_read(ClientState& state, std::string_view key, const ReadOptions& options,
+                  bool is_entry, Convert convert) {
+  const auto verifier = options.verify ? state.usable().verifier : nullptr;
+  client::Moment moment{std::optional<Revision>(options.revision), {}};
+  if (options.at) {
+    const auto since = options.at->time_since_epoch() / std::chrono::microseconds(1);
+    moment.time = Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0)));
+  }
+  const auto start = [&](auto done) {
+    client::read_key(
+        state.core(),
+        {key, mode_of(options.consistency, options.verify), moment, verifier, is_entry},
+        state.call_to(options.timeout, options.node), done);
+  };
+  const std::string context = context_of("get", key);
+  return promised<client::Outcome>(start, [=](const client::Outcome& read) {
+    if (is_entry || read.code != ErrorCode::not_found) check(read, context, verifier.get());
+    return convert(read);
+  });
+}
+
+}  // namespace
+
+std::future<std::uint64_t> Futures::put(std::string_view key, std::string_view value,
+                                        const WriteOptions& options) {
+  const kv::Step step =
+      step_of(op::Operation::Kind::put, {key}, value, {.lease = options.lease, .ttl = options.ttl});
+  return promise_write(*state_, step, options,
+                       [](const auto& put) { return put.revision.value(); });
+}
+
+std::future<bool> Futures::remove(std::string_view key, const WriteOptions& options) {
+  // To the cluster, 0 means no condition.
+  if (options.if_revision == 0U) {
+    throw BadRequest(context_of("remove", key) + "if_revision must be at least 1");
+  }
+  const kv::Step step{kv::Step::Kind::remove, {key}};
+  return promise_write(*state_, step, options, [](const auto& remove) { return remove.ok(); });
+}
+
+std::future<std::optional<std::string>> Futures::get(std::string_view key,
+                                                     const ReadOptions& options) {
+  return promise_read(*state_, key, options, false, [](const client::Outcome& read) {
+    return read.ok() ? std::optional<std::string>(read.value.view()) : std::nullopt;
+  });
+}
+
+std::future<Entry> Futures::entry(std::string_view key, const ReadOptions& options) {
+  return promise_read(*state_, key, options, true, [name = std::string(key)](const auto& read) {
+    const kv::Entry found{name,          read.value.view(), read.created,
+                          read.revision, read.version,      read.lease};
+    return entry_of(found, read.height);
+  });
+}
+
+std::future<Commit> Futures::commit(const op::Branches& transaction, const CallOptions& options) {
+  const std::string bytes = encode(transaction);
+  const auto terms = state_->terms(options.guard, options.receipt);
+  const auto start = [&](auto done) {
+    client::commit(state_->core(), bytes, terms, {duration_of(options.timeout)}, done);
+  };
+  return promised<client::ReceiptOutcome>(start, [=](const client::ReceiptOutcome& end) {
+    check(end, "commit: ", terms.verifier.get());
+    op::Result result =
+        result_of(value_or_throw(kv::decode_results(bytes, end.put.value.view())), end.put.height);
+    return Commit{result.succeeded, end.put.revision.value(), std::move(result.results)};
+  });
+}
+
+std::uint64_t Client::put(std::string_view key, std::string_view value,
+                          const WriteOptions& options) {
+  return futures().put(key, value, options).get();
+}
+
+bool Client::remove(std::string_view key, const WriteOptions& options) {
+  return futures().remove(key, options).get();
+}
+
+std::optional<std::string> Client::get(std::string_view key, const ReadOptions& options) {
+  return futures().get(key, options).get();
+}
+
+Entry Client::entry(std::string_view key, const ReadOptions& options) {
+  return futures().entry(key, options).get();
+}
+
+Commit Client::commit(const op::Branches& transaction, const CallOptions& options) {
+  return futures().commit(transaction, options).get();
+}
+
+}  // namespace paxledger

@@ -1,0 +1,154 @@
+// The calls for leases, and for locks, which are leases with a key.
+#include "client/coordination/overview.hpp"
+#include "paxledger/client_state.hpp"
+
+namespace paxledger {
+
+struct Lease::State {
+  explicit State(ClientState& its_owner)
+      : owner(its_owner.shared_from_this()), hold(std::make_shared<client::Hold>(owner->core())) {}
+  ~State() {
+    if (id != 0 && !hold.is_forked()) client::await([this](auto done) { hold->release(done); });
+  }
+
+  std::shared_ptr<ClientState> owner;
+  Own<client::Hold> hold;
+  std::uint64_t id = 0;
+};
+
+std::optional<Lock> ClientState::hold(const std::string& context, const StartHold& start) {
+  auto state = std::make_shared<Lease::State>(*this);
+  const client::Outcome outcome = client::await([&](auto done) { start(*state->hold, done); });
+  if (outcome.code == ErrorCode::not_found) return std::nullopt;
+  check(outcome, context);
+  state->id = state->hold->claim().lease.value();
+  return Lock(std::move(state));
+}
+
+client::Hold& ClientState::hold_of(const Lease& lease) {
+  if (!lease.state_) throw ClosedError("the lease or the lock was moved from");
+  return *lease.state_->hold;
+}
+
+ClientState& ClientState::owner_of(const Lease& lease) {
+  return *lease.state_->owner;
+}
+
+std::uint64_t Lease::id() const {
+  return state_->id;
+}
+
+Seconds Lease::remaining() const {
+  return ClientState::hold_of(*this).left();
+}
+
+bool Lease::wait_lost(std::optional<Seconds> timeout) const {
+  client::Hold& hold = ClientState::hold_of(*this);
+  return client::block_until([&] { return hold.ending().has_value(); },
+                             [&](auto ended) { hold.when_ended(ended); }, duration_of(timeout));
+}
+
+void Lease::revoke() {
+  run("revoke: ", [this](auto done) { ClientState::hold_of(*this).release(done); });
+}
+
+Lease Client::lease(Seconds ttl, const CallOptions& options) {
+  const auto start = [&](client::Hold& hold, const auto& done) {
+    hold.grant(milliseconds_of(ttl), call_of(options), done);
+  };
+  return ClientState::lease_of(state()->hold("lease: ", start).value());
+}
+
+std::uint64_t Client::grant(Seconds ttl, const CallOptions& options) {
+  const auto outcome = run("grant: ", [&](auto done) {
+    state()->core().execute(kv::GrantLease(milliseconds_of(ttl)), call_of(options), done);
+  });
+  return kv::decode_lease_ids(outcome.value.view()).at(0).value();
+}
+
+void Client::renew(std::uint64_t lease, const CallOptions& options) {
+  run("renew: ", [&](auto done) { state()->core().renew(LeaseId(lease), call_of(options), done); });
+}
+
+bool Client::revoke(std::uint64_t lease, const CallOptions& options) {
+  const auto end = state()->core().execute(kv::RevokeLease(LeaseId(lease)), call_of(options)).get();
+  if (end.code != ErrorCode::not_found) check(end, "revoke: ");
+  return end.ok();
+}
+
+std::vector<LeaseStatus> Client::leases(const CallOptions& options) {
+  auto page = fetch<kv::LeasePage>(
+      "leases: ", [&](auto done) { client::list_leases(state()->core(), call_of(options), done); });
+  std::vector<LeaseStatus> all;
+  all.reserve(page.leases.size());
+  for (kv::LeaseInfo& lease : page.leases) {
+    all.push_back({lease.id.value(), std::chrono::milliseconds(lease.ttl_ms),
+                   std::chrono::milliseconds(lease.left_ms), std::move(lease.owner),
+                   lease.key_count, std::move(lease.keys)});
+  }
+  return all;
+}
+
+// --- locks --------------------------------------------------------------------------------------
+
+namespace {
+
+std::optional<Lock> acquire(ClientState& state, std::string_view name,
+                            std::optional<std::string_view> value, const LockOptions& options) {
+  check_name("lock", name);
+  return state.hold(context_of("lock", name), [&](client::Hold& hold, const auto& done) {
+    client::acquire(hold, name, value, milliseconds_of(options.ttl), duration_of(options.timeout),
+                    done);
+  });
+}
+
+Lock in_time(std::optional<Lock> lock, std::string_view name) {
+  if (!lock) throw Timeout(context_of("lock", name) + "not acquired in time", false);
+  return std::move(*lock);
+}
+
+}  // namespace
+
+std::uint64_t Lock::token() const {
+  return ClientState::hold_of(*this).claim().token.value();
+}
+
+std::string Lock::key() const {
+  return ClientState::hold_of(*this).claim().key;
+}
+
+void Lock::check() const {
+  if (!held()) throw LockLost(client::guard_of(state_->hold->claim()).lost.message);
+}
+
+Lock Client::lock(std::string_view name, const LockOptions& options) {
+  return in_time(acquire(*state(), name, std::nullopt, options), name);
+}
+
+std::optional<Lock> Client::try_lock(std::string_view name, LockOptions options) {
+  if (!options.timeout) options.timeout = Seconds(0);
+  return acquire(*state(), name, std::nullopt, options);
+}
+
+Election Client::election(std::string_view name) {
+  check_name("lock", name);
+  return {state(), name};
+}
+
+Lock Election::lead(std::string_view value, const LockOptions& options) const {
+  return in_time(acquire(*client_, name_, value, options), name_);
+}
+
+std::optional<std::string> Election::leader() const {
+  const auto read =
+      client::await([this](auto done) { client::read_leader(client_->core(), name_, {}, done); });
+  if (read.code == ErrorCode::not_found) return std::nullopt;
+  check(read, context_of("leader", name_));
+  return std::string(read.value.view());
+}
+
+Watch Election::observe() const {
+  return client_->watch(client::leaders_of(name_), {}, true);
+}
+
+}  // namespace paxledger

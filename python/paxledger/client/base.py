@@ -1,0 +1,239 @@
+"""What `Client` and `AsyncClient` share beyond single requests."""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Iterable, Mapping
+from functools import partial
+
+from paxledger.chain import Block
+from paxledger.client.operations import Operations
+from paxledger.codecs import Codec
+from paxledger.errors import BadRequest
+from paxledger.keys.block_reader import BlockReader, ChainPage
+from paxledger.keys.entries import Change, Entry
+from paxledger.keys.pages import HistoryCursor, Pages, changes_of
+from paxledger.transport.arguments import Key, key_bytes, key_range, limit_of, mode_of, revision_of
+from paxledger.transport.calls import Caller, Outcome
+from paxledger.transport.connection import Connection
+from paxledger.transport.styles import streams
+from paxledger.transport.waits import Items, Stream, Wait
+
+_log = logging.getLogger("paxledger")
+
+
+class BaseClient(Operations):
+    """A connection of its own, and the reads that come in pages."""
+
+    def __init__(
+        self,
+        address: str | os.PathLike[str] | Iterable[str] | Mapping[int, str],
+        *,
+        codec: str | Codec = "bytes",
+        timeout: float = 5.0,
+        cluster: str | None = None,
+        pending_max: int = 1024,
+        keys: str | os.PathLike[str] | None = None,
+        trust_file: str | os.PathLike[str] | None = None,
+    ) -> None:
+        """Create a client. It connects when it is first used.
+
+        Args:
+            address: One or more nodes, such as `"127.0.0.1:7101"`, separated by commas or in a
+                list; or a cluster.yaml or a user's credentials file.
+            codec: How values become bytes; see `paxledger.codecs`.
+            timeout: Seconds for each operation.
+            cluster: The cluster's name; nodes of another cluster then refuse.
+            pending_max: Requests that may be pending at once; others wait for their turn.
+            keys: A cluster.pub, with the keys that must have signed verified reads and receipts.
+                By default the client trusts the keys that the nodes name on first use.
+            trust_file: Where to remember keys and newest checkpoint for later clients.
+
+        Raises:
+            BadRequest: An address or an option is invalid.
+            ConfigurationError: The cluster.yaml is invalid.
+        """
+        super().__init__(
+            Connection(
+                address,
+                cluster=cluster,
+                timeout=timeout,
+                pending_max=pending_max,
+                keys=keys,
+                trust_file=trust_file,
+            ),
+            codec,
+        )
+
+    @property
+    def _client(self) -> Caller:
+        return self
+
+    @streams
+    def scan(
+        self,
+        prefix: Key = "",
+        *,
+        start: Key | None = None,
+        stop: Key | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        keys_only: bool = False,
+        revision: int | None = None,
+        verify: bool = False,
+        consistency: str = "linearizable",
+        node: int | None = None,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Stream[Entry]:
+        """Yield all entries whose keys begin with `prefix`, in the order of the keys' bytes.
+
+        All entries are of one state, however slowly they are consumed: the client fetches further
+        pages in the background, and keeps what exceeds 16 MiB in a temporary file.
+
+        Args:
+            prefix: Of the keys, which are returned as `bytes` if it is `bytes`, else as `str`.
+            start: Only keys from this one on.
+            stop: Only keys below this one.
+            reverse: The last key first.
+            limit: At most so many entries.
+            keys_only: Fetch no values.
+            revision: The state at this revision. It must be recent: a node keeps the changes of
+                ten minutes, but at most 32 MiB of old entries. Else it raises Pruned.
+            verify: Demand a proof that the entries are right and that none is missing. Such a
+                scan fetches all before it yields, and takes neither `reverse` nor `revision`.
+            consistency: `"linearizable"` or `"local"`; see `get`.
+            node: See `get`.
+            codec: See `get`.
+            timeout: Seconds for each page.
+
+        Example:
+            >>> _ = db.put("a/1", "x")
+            >>> [(entry.key, entry.value) for entry in db.scan("a/")]
+            [('a/1', b'x')]
+        """
+        if consistency == "ledger":
+            raise BadRequest("a scan is 'linearizable' or 'local', not 'ledger'")
+        reader = None if keys_only else self._choose(codec)
+        like = next((each for each in (prefix, start, stop) if each), prefix)
+
+        def finish(outcome: Outcome) -> Pages:
+            self._connection.spools.add(outcome.value)
+            return Pages(outcome.value, outcome.revision, outcome.height, like, reader)
+
+        keys = key_bytes(prefix), key_range(None, start, stop), mode_of(consistency, verify)
+        query = *keys, limit_of(limit), bool(keys_only), bool(reverse), revision_of(revision)
+        send = partial(self._core.scan, *query, bool(verify))
+        pages = yield self._call("scan", prefix, send, finish, timeout, node)
+        while True:
+            if not pages.spool.is_ready():
+                yield Wait(partial(pages.spool.when_ready, False))
+            if (page := pages.spool.pop()) is None:
+                return
+            yield Items(pages.entries(page))
+
+    @streams
+    def history(
+        self,
+        key: Key | None = None,
+        *,
+        prefix: Key | None = None,
+        revision: int | None = None,
+        after: int = 0,
+        limit: int | None = None,
+        node: int | None = None,
+        codec: str | Codec | None = None,
+        timeout: float | None = None,
+    ) -> Stream[Change]:
+        """Yield the puts and deletes of a key that took effect, the newest first.
+
+        Args:
+            key: It need not exist any more.
+            prefix: Instead: of all keys that begin with this.
+            revision: Only changes up to this revision.
+            after: Only changes above this revision.
+            limit: At most so many.
+            node: See `get`.
+            codec: See `get`.
+            timeout: Seconds for each page.
+
+        Raises:
+            Pruned: After the last change that is kept, if older ones could be missing.
+
+        Example:
+            >>> _ = db.put("timeout", "30"), db.put("timeout", "5")
+            >>> [change.value for change in db.history("timeout")]
+            [b'5', b'30']
+        """
+        cursor = HistoryCursor(key, prefix, revision, after, limit)
+        send = partial(self._core.history, cursor.core)
+        finish = partial(changes_of, cursor.named, self._choose(codec))
+        while cursor.core.has_more():
+            yield Items((yield self._call("history", cursor.named, send, finish, timeout, node)))
+
+    @streams
+    def chain(
+        self,
+        first: int | None = None,
+        last: int | None = None,
+        *,
+        node: int | None = None,
+        timeout: float | None = None,
+    ) -> Stream[Block]:
+        """Yield the blocks of the chain, each verified by itself and against the one before.
+
+        It has every write that was acknowledged before. If no majority can confirm that, it is the
+        chain that a node has; without `node`, a warning is logged then.
+
+        Args:
+            first: The first height; by default the oldest block that is not pruned.
+            last: The last height; by default the head of the chain when reading begins.
+            node: See `get`.
+            timeout: Seconds for each page of blocks.
+
+        Raises:
+            CorruptionError: A block is damaged, or does not link to the one before.
+            Pruned: The node no longer has a block.
+
+        Example:
+            >>> _ = db.put("k", "v")
+            >>> heights = [block.height for block in db.chain()]
+            >>> heights == list(range(1, len(heights) + 1))
+            True
+        """
+
+        def finish(outcome: Outcome) -> list[Block]:
+            if outcome.message and node is None:
+                _log.warning("the chain may lack the newest writes: %s", outcome.message)
+            return reader.take(ChainPage(*outcome.value))
+
+        reader = BlockReader(first, last, self._connection.genesis)
+        while not reader.done:
+            send = partial(self._core.chain, reader.next, reader.fresh)
+            call = self._call("chain", f"from height {reader.next}", send, finish, timeout, node)
+            yield Items((yield call))
+
+    @property
+    def endpoints(self) -> list[str]:
+        """The addresses of the nodes.
+
+        Example:
+            >>> db.endpoints[0].startswith("tcp://")
+            True
+        """
+        return list(self._connection.endpoints)
+
+    @property
+    def closed(self) -> bool:
+        """Whether `close` was called.
+
+        Example:
+            >>> db.closed
+            False
+        """
+        return self._connection.closed
+
+    def __repr__(self) -> str:
+        state = "closed" if self.closed else "open"
+        return f"<paxledger.{type(self).__name__} of {', '.join(self.endpoints)}: {state}>"

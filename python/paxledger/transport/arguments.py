@@ -1,0 +1,144 @@
+"""Checks and converts the arguments that all operations share."""
+
+from __future__ import annotations
+
+import os
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+from typing import Any
+
+from paxledger import _core
+from paxledger._paths import typed_path
+from paxledger.codecs import Codec, name_of
+from paxledger.errors import BadRequest, CodecError, Error, NotFound, UnsupportedType
+from paxledger.transport.connection import seconds, whole
+
+Key = str | bytes
+
+U64_MAX = (1 << 64) - 1
+# datetime.UTC does not exist in Python 3.10.
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)  # noqa: UP017
+_MODES = {mode.name: int(mode) for mode in _core.ReadMode}
+_SHOWN_MAX = 64  # characters of a key in a message
+
+
+def key_bytes(key: Key) -> bytes:
+    """Return a key as it is stored. Lone surrogates stand for bytes, as in os.fsencode."""
+    if isinstance(key, str):
+        try:
+            return str.encode(key, "utf-8", "surrogateescape")
+        except UnicodeEncodeError as failure:
+            raise BadRequest(f"key {named(key)} is not valid UTF-8: {failure.reason}") from None
+    if isinstance(key, (bytes, bytearray, memoryview)):
+        return bytes(key)
+    raise TypeError(f"a key must be str or bytes, not {type(key).__qualname__}; use str(key)")
+
+
+def key_like(named: Key, data: bytes) -> Key:
+    """Return a stored key as the type of the key that the caller named."""
+    return data.decode("utf-8", "surrogateescape") if isinstance(named, str) else data
+
+
+def key_range(prefix: Key | None, start: Key | None, stop: Key | None) -> tuple[bytes, bytes]:
+    """Return the bounds of the keys with a prefix, from `start` and below `stop`; b"": no end."""
+    first = b"" if prefix is None else key_bytes(prefix)
+    stem = first.rstrip(b"\xff")
+    end = stem and stem[:-1] + bytes([stem[-1] + 1])
+    if start is not None:
+        first = max(first, key_bytes(start))
+    if stop is not None:
+        last = key_bytes(stop) or b"\0"  # no key is below either
+        end = min(end, last) if end else last
+    return first, end
+
+
+def revision_of(revision: int | None) -> int | None:
+    """Check the argument `revision`."""
+    return None if revision is None else whole(revision, "revision", 0, U64_MAX)
+
+
+def named(key: Key) -> str:
+    """Return a key as messages show it."""
+    return repr(key) if len(key) <= _SHOWN_MAX else f"{key[:_SHOWN_MAX]!r}… ({len(key)} long)"
+
+
+def missing(key: Key) -> NotFound:
+    """Return the error for a key that does not exist."""
+    return NotFound(f"key {named(key)} does not exist")
+
+
+def encode_value(codec: Codec, key: Key, value: Any) -> bytes:
+    """Return what the codec makes of a value. Raises CodecError."""
+    try:
+        data = codec.encode(value)
+    except (Error, MemoryError):
+        raise
+    except Exception as failure:
+        kind = UnsupportedType if isinstance(failure, TypeError) else CodecError
+        raise kind(
+            f"codec {name_of(codec)!r} cannot encode the value of {named(key)}: {failure}"
+        ) from failure
+    if not isinstance(data, bytes):
+        raise UnsupportedType(
+            f"encode() of codec {name_of(codec)!r} returned {type(data).__qualname__}, not bytes"
+        )
+    return data
+
+
+def decode_value(codec: Codec, key: Key, data: bytes) -> Any:
+    """Return what the codec makes of stored bytes. Raises CodecError."""
+    try:
+        return codec.decode(data)
+    except MemoryError:
+        raise
+    except Exception as failure:
+        raise CodecError(
+            f"value of {named(key)} is not valid {name_of(codec)}: {failure}; it begins with "
+            f"{data[:32]!r}, and codec='bytes' reads anything"
+        ) from failure
+
+
+def timeout_of(timeout: float | None) -> float:
+    """Return the argument `timeout` for the C++ client."""
+    return -1.0 if timeout is None else seconds(timeout, "timeout")
+
+
+def mode_of(consistency: str, verify: bool = False) -> int:
+    """Return the argument `consistency` for the C++ client."""
+    mode = _MODES.get(consistency) if isinstance(consistency, str) else None
+    if mode is None:
+        if not isinstance(consistency, str):
+            raise TypeError(f"consistency must be a str, not {type(consistency).__qualname__}")
+        words = ", ".join(map(repr, _MODES))
+        raise BadRequest(f"unknown consistency {consistency!r}; choose from {words}")
+    if verify and consistency != "linearizable":
+        raise BadRequest(f"a verified read is 'linearizable', not {consistency!r}")
+    return mode
+
+
+def limit_of(limit: int | None) -> int:
+    """Return the argument `limit` for the C++ client."""
+    return U64_MAX if limit is None else whole(limit, "limit", 1, U64_MAX)
+
+
+def receipt_of(receipt: str | os.PathLike[str] | None) -> Path | None:
+    """Return the argument `receipt` for the C++ client."""
+    return None if receipt is None else typed_path(receipt, "receipt").absolute()
+
+
+def one_key(key: Key) -> tuple[bytes, bytes]:
+    """Return the bounds of a range that has only this key."""
+    if not (stored := key_bytes(key)):
+        raise BadRequest("invalid key: must not be empty")
+    return stored, stored + b"\0"
+
+
+def time_of(at: datetime | None) -> int | None:
+    """A time without a zone is local, as everywhere in Python."""
+    if at is None:
+        return None
+    if not isinstance(at, datetime):
+        raise TypeError(f"at must be a datetime, not {type(at).__qualname__}")
+    if at.year < EPOCH.year:
+        return 0
+    return max(0, ((at if at.tzinfo else at.astimezone()) - EPOCH) // timedelta(microseconds=1))
