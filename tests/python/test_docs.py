@@ -283,6 +283,24 @@ def test_programs_and_targets_that_a_page_names_exist(page: Path) -> None:
         assert not source or any(ROOT.glob(line.rstrip("/"))), f"{page_name(page)}: {line}"
 
 
+def test_the_messages_of_the_troubleshooting_page_are_in_the_programs() -> None:
+    page = (ROOT / "docs/guide/troubleshooting.md").read_text(encoding="utf-8")
+    cells = [row.split("|")[1] for row in page.splitlines() if row.startswith("| `")]
+    messages = re.findall(r"`([^`]+)`", "".join(cells))
+    assert messages
+    texts = []
+    for file in ROOT.glob("cpp/**/*.[ch]pp"):
+        joined = re.sub(r'"\n\s*"', "", file.read_text(encoding="utf-8"))
+        # Comments are matched too, so that a quotation in one does not count.
+        texts.append("".join(re.findall(r'//.*|("(?:\\.|[^"\\\n])*")', joined)))
+
+    def exists(message: str) -> bool:
+        pattern = re.compile(".{1,8}".join(map(re.escape, message.split("…"))))
+        return any(map(pattern.search, texts))
+
+    assert [message for message in messages if not exists(message)] == []
+
+
 @pytest.mark.parametrize("module", [paxledger, paxledger.lab, paxledger.sim])
 def test_every_public_name_has_a_docstring(module: ModuleType) -> None:
     """Ruff does not see members that a public class inherits from a private module."""
