@@ -1,19 +1,7 @@
 // The implementation of Replica.
 //
 // step() passes one input to its handler on(), then advance() does everything that has become
-// possible. Each file has the handlers of its subject:
-//   replica.cpp              steps, timers, status, output
-//   replica_ballots.cpp      elections, phase 1, phase 2
-//   replica_history.cpp      applying, catching up, divergence, repair
-//   replica_members.cpp      membership changes
-//   replica_requests.cpp     commands and reads of clients and peers
-//   replica_answers.cpp      values, pages and proofs for reads
-//   replica_views.cpp        transactions without writes, also at recent revisions
-//   replica_watches.cpp      the polls of watches
-//   replica_leases.cpp       the expiry and the list of leases
-//   replica_checkpoints.cpp  checkpoints and snapshots
-//   replica_versions.cpp     the cluster version, outdated directories
-//   replica_fingerprint.cpp  hash_into()
+// possible. Each section below names the file that has the handlers of its subject.
 #pragma once
 
 #include <deque>
@@ -196,15 +184,10 @@ class Replica::Impl {
   [[nodiscard]] std::optional<Slot> find_change(
       const std::map<Slot, paxos::AcceptedValue>& values) const;
 
-  // --- requests (replica_requests.cpp) ---
+  // --- commands (replica_requests.cpp) ---
   void on(CommandsReceived& input);
-  void on(ReadsRequested& input);
   void on(NodeId from, const paxos::Forward& message);
   void on(NodeId from, const paxos::ForwardReply& message);
-  void on(NodeId from, const paxos::ReadIndexRequest& message);
-  void on(NodeId from, const paxos::ReadIndexReply& message);
-  void on(NodeId from, const paxos::ReadProbe& message);
-  void on(NodeId from, const paxos::ReadProbeAck& message);
   // Answers a command at once if it must be refused or its result is known. Else adds it to
   // requests_, and queues or forwards it.
   void answer_or_add(Origin origin, SharedBytes command, Instant expires);
@@ -220,11 +203,6 @@ class Replica::Impl {
   void answer_late(const Requests::Request& request);
   void resolve(const CommandKey& key, const kv::CommandResult& result);
   void answer(const Origin& origin, const kv::CommandResult& result, std::string message);
-  void refuse_read(const Reader& reader, ErrorCode code, std::string message);
-  void drive_reads();
-  // Whether the next round for reads waits for more reads; if not, it begins now.
-  [[nodiscard]] bool reads_wait();
-  void confirm_reads(Slot index);
   void expire();
   // Gives up its role, and refuses all that waits.
   void stop_serving(const std::string& reason);
@@ -232,7 +210,24 @@ class Replica::Impl {
   // When to answer at the latest, so that the answer arrives before `deadline`.
   [[nodiscard]] Instant expiry(Instant deadline) const;
 
-  // --- answers to reads (replica_answers.cpp) ---
+  // --- reads (replica_reads.cpp) ---
+  void on(ReadsRequested& input);
+  void on(NodeId from, const paxos::ReadIndexRequest& message);
+  void on(NodeId from, const paxos::ReadIndexReply& message);
+  void on(NodeId from, const paxos::ReadProbe& message);
+  void on(NodeId from, const paxos::ReadProbeAck& message);
+  void refuse_read(const Reader& reader, ErrorCode code, std::string message);
+  void drive_reads();
+  // Whether the next round for reads waits for more reads; if not, it begins now.
+  [[nodiscard]] bool reads_wait();
+  void confirm_reads(Slot index);
+  // Returns whether it can be answered without a majority.
+  [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline);
+  // Those that new blocks have woken. A leader lets its followers answer theirs.
+  void answer_watches();
+  void confirm_quiet_polls();
+
+  // --- answers to reads (answers.cpp) ---
   // At once, or through backlog_.
   void answer_read(const ClientRead& read);
   void postpone(const ClientRead& read, bool has_checkpoint);
@@ -245,26 +240,17 @@ class Replica::Impl {
   void answer_waiting_proofs();
   // Those that expire by `until`.
   void refuse_waiting_proofs(Instant until, ErrorCode code, std::string_view message);
-
-  // --- views (replica_views.cpp) ---
   void answer_read(const ClientRead& read, const View& view);
   // Continues `rewinding_` within the budget of backlog_. Returns whether it has arrived.
   [[nodiscard]] bool rewind_to(std::uint64_t position);
   void stop_rewinding();
   // Returns whether the client may ask for another page.
   bool answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision);
-
-  // --- watches (replica_watches.cpp) ---
-  // Returns whether it can be answered without a majority.
-  [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline);
+  void answer_read(const ClientRead& read, const kv::LeaseQuery& query);
   void answer_read(const ClientRead& read, const Poll& poll);
-  // Those that new blocks have woken. A leader lets its followers answer theirs.
-  void answer_watches();
-  void confirm_quiet_polls();
 
   // --- leases (replica_leases.cpp) ---
   void propose_for_leases();
-  void answer_read(const ClientRead& read, const kv::LeaseQuery& query);
 
   // --- checkpoints and snapshots (replica_checkpoints.cpp) ---
   void on(StateHashed& input);

@@ -1,4 +1,4 @@
-// What a leader proposes for leases, and the list of leases (docs/decisions/0042).
+// What a leader proposes for leases (docs/decisions/0042).
 #include <algorithm>
 
 #include "engine/replica_impl.hpp"
@@ -37,16 +37,6 @@ void Replica::Impl::propose_for_leases() {
       idle >= idle_time_max(next.leader_time_us - idle, leases.first_deadline().value() - last)) {
     propose_batch({});
   }
-}
-
-void Replica::Impl::answer_read(const ClientRead& read, const kv::LeaseQuery& query) {
-  constexpr std::uint64_t kWorkPerItem = 10;
-  std::uint64_t work = 0;
-  const kv::StateMachine& store = applied_.store();
-  const kv::LeasePage page = kv::list_leases(store.tree(), store.leases(), query, work);
-  backlog_.charge(kWorkPerItem * (1 + work), now_);
-  answer(read.request, {ErrorCode::ok, store.revision(), SharedBytes(kv::encode_lease_page(page))},
-         {});
 }
 
 }  // namespace paxledger::engine

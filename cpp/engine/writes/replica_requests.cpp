@@ -1,4 +1,4 @@
-// Commands and reads: of this node's clients, and forwarded by peers.
+// Commands: of this node's clients, and forwarded by peers.
 
 #include <algorithm>
 #include <utility>
@@ -43,8 +43,6 @@ Instant Replica::Impl::expiry(Instant deadline) const {
 std::optional<kv::CommandResult> Replica::Impl::known_result(const kv::Command& command) const {
   return applied_.store().known_result(command.session, command.sequence);
 }
-
-// --- commands --------------------------------------------------------------------------------
 
 void Replica::Impl::on(CommandsReceived& input) {
   wall_ = input.wall;
@@ -241,128 +239,6 @@ void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result
   if (message.empty()) message = has_reason ? result.value.view() : explain(result.code);
   out_->replies.push_back(
       {std::get<RequestKey>(origin), result, applied_.height(), std::move(message)});
-}
-
-// --- reads -----------------------------------------------------------------------------------
-
-void Replica::Impl::on(ReadsRequested& input) {
-  // The state at an applied revision is the same at every node, so no majority must confirm it.
-  const auto is_of_the_past = [this](const ClientRead& read) {
-    const auto* const view = std::get_if<View>(&read.what);
-    return view != nullptr && view->revision && *view->revision <= applied_.store().revision();
-  };
-  for (auto& read : input.reads) {
-    auto* const poll = std::get_if<Poll>(&read.what);
-    if (poll != nullptr && begin_poll(*poll, read.deadline))
-      read.consistency = kv::Consistency::local;
-    const Instant expires = expiry(read.deadline);
-    Reader reader{std::move(read), expires};
-    const auto& wanted = std::get<ClientRead>(reader.who);
-    if (is_incomplete()) {
-      refuse_read(reader, ErrorCode::repairing, repair_reason());
-    } else if (wanted.consistency == kv::Consistency::local || is_of_the_past(wanted)) {
-      answer_read(wanted);
-    } else if (reads_.is_full()) {
-      refuse_read(reader, ErrorCode::overloaded, "too many reads wait at this node");
-    } else {
-      reads_.add(std::move(reader));
-    }
-  }
-}
-
-void Replica::Impl::refuse_read(const Reader& reader, ErrorCode code, std::string message) {
-  if (const auto* remote = std::get_if<RemoteOrigin>(&reader.who)) {
-    send(remote->node, paxos::ReadIndexReply{remote->id, false, {}});
-    return;
-  }
-  out_->replies.push_back({std::get<ClientRead>(reader.who).request,
-                           kv::CommandResult{code, {}, {}}, applied_.height(), std::move(message)});
-}
-
-// All waiting reads share one round of messages, so a round waits for more reads, as a batch
-// does.
-bool Replica::Impl::reads_wait() {
-  const Instant begins_at = read_wait_.leaves_at(reads_.waiting(), 0, false, now_);
-  if (begins_at > now_) {
-    round_begins_at_ = begins_at;
-    return true;
-  }
-  read_wait_.on_proposed(now_);
-  return false;
-}
-
-void Replica::Impl::drive_reads() {
-  answer_backlog();
-  round_begins_at_ = Instant::never();
-  if (reads_.round() && reads_.round()->is_probe != leader_.has_value()) reads_.abandon_round();
-  if (reads_.waiting() == 0) read_wait_.on_empty(reads_.round().has_value());
-  if (!reads_.can_begin()) return;
-  if (leader_) {
-    // Until the barrier is applied, this node may lack writes that earlier leaders answered. Once a
-    // membership change is proposed, others may decide without this node.
-    if (applied_slot() < leader_->barrier() || leader_->is_ending()) return;
-    if (reads_wait()) return;
-    auto& round = reads_.begin_probe(applied_slot(), now_);
-    const std::uint64_t id = round.id;
-    send_to_voters(paxos::ReadProbe{leader_->ballot(), id});
-    if (reads_.on_ack(id, settings_.self, membership())) {
-      confirm_reads(round.index);
-    }
-    return;
-  }
-  if (!election_.hears_healthy_leader(now_) || now_ < ask_again_at_ || reads_wait()) return;
-  const auto& round = reads_.begin_question(election_.leader(), now_);
-  send(round.asked, paxos::ReadIndexRequest{round.id});
-}
-
-void Replica::Impl::confirm_reads(Slot index) {
-  read_wait_.on_answered(reads_.round()->readers.size(), now_);
-  for (const auto& origin : reads_.finish_round(index)) {
-    // The heartbeat tells the peer at once that the index is applied.
-    if (leader_) send(origin.node, own_heartbeat());
-    send(origin.node, paxos::ReadIndexReply{origin.id, true, index});
-  }
-}
-
-void Replica::Impl::on(NodeId from, const paxos::ReadIndexRequest& message) {
-  if (!leader_ || reads_.is_full()) {
-    send(from, paxos::ReadIndexReply{message.id, false, {}});
-    return;
-  }
-  reads_.add({RemoteOrigin{from, message.id}, now_ + settings_.timing.election_timeout});
-}
-
-void Replica::Impl::on(NodeId from, const paxos::ReadIndexReply& message) {
-  const auto& round = reads_.round();
-  if (!round || round->is_probe || round->id != message.id || round->asked != from) return;
-  if (message.confirmed) {
-    confirm_reads(message.index);
-  } else {
-    reads_.abandon_round();
-    ask_again_at_ = now_ + settings_.timing.heartbeat_interval / 2;
-  }
-}
-
-void Replica::Impl::on(NodeId from, const paxos::ReadProbe& message) {
-  if (message.ballot.node != from || refuses(from, message.ballot)) return;
-  if (!votes_on(message.ballot)) return;
-  const bool is_news = message.ballot > acceptor_.promised();
-  acceptor_.promise(message.ballot);
-  step_down_for(message.ballot);
-  if (is_news) {
-    // A node that caught up by blocks alone may not have promised the leader's ballot yet.
-    persist(paxos::PromiseRecord{message.ballot});
-    send_once_durable(from, paxos::ReadProbeAck{message.ballot, message.probe});
-    return;
-  }
-  send(from, paxos::ReadProbeAck{message.ballot, message.probe});
-}
-
-void Replica::Impl::on(NodeId from, const paxos::ReadProbeAck& message) {
-  if (!leader_ || message.ballot != leader_->ballot()) return;
-  if (reads_.on_ack(message.probe, from, membership())) {
-    confirm_reads(reads_.round()->index);
-  }
 }
 
 // --- endings ---------------------------------------------------------------------------------
