@@ -65,7 +65,7 @@ bool Replica::non_voting() const {
   return impl_->non_voting();
 }
 paxos::Ballot Replica::promised() const {
-  return impl_->promised();
+  return impl_->acceptor().promised();
 }
 const paxos::Membership& Replica::membership() const {
   return impl_->membership();
@@ -88,7 +88,7 @@ const std::map<NodeId, paxos::Sighting>& Replica::sightings() const {
 }
 
 paxos::DurableState Replica::durable() const {
-  return impl_->durable();
+  return {.promised = promised(), .accepted = impl_->acceptor().accepted()};
 }
 Fingerprint Replica::fingerprint(Instant now, std::optional<TimeClasses> classes) const {
   StateHasher hasher(now, classes);
@@ -133,7 +133,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
   acceptor_.begin_epoch(membership().epoch());
   election_.on_round(acceptor_.promised().round);
   if (membership() != first_) election_.begin_epoch(membership(), now);
-  find_peers();
+  find_voters();
   // The snapshot of a peer is a copy of its whole history, and no second vote for it.
   if (applied_.is_unconfirmed()) {
     history_votes_.on_copied(Height(1));
@@ -167,14 +167,14 @@ void Replica::Impl::step(Input input, Instant now, Output& out) {
     advance();
   } else if (auto* received = std::get_if<CommandsReceived>(&input)) {
     for (const auto& command : received->commands) {
-      answer(command.request, {ErrorCode::repairing, {}, {}}, "this node's history diverged");
+      refuse(command.request, ErrorCode::repairing, "this node's history diverged");
     }
   } else if (auto* reads = std::get_if<ReadsRequested>(&input)) {
-    for (auto& read : reads->reads) {
-      refuse_read({std::move(read), {}}, ErrorCode::repairing, "this node's history diverged");
+    for (const auto& read : reads->reads) {
+      this_step().refuse(read, ErrorCode::repairing, "this node's history diverged");
     }
   } else if (auto* wanted = std::get_if<VotersWanted>(&input)) {
-    answer(wanted->request, {ErrorCode::repairing, {}, {}}, "this node's history diverged");
+    refuse(wanted->request, ErrorCode::repairing, "this node's history diverged");
   }
   out_ = nullptr;
 }
@@ -185,7 +185,7 @@ void Replica::Impl::on(Received& input) {
   election_.on_heard(sender, now_);
   if (!is_valid(input.message, input.from, election_.highest_round())) {
     if (invalid_senders_.insert(input.from).second) {
-      notice(Notice::Level::error, "node " + std::to_string(input.from.value()) + " sent a " +
+      notice(Notice::Level::error, node_name(input.from) + " sent a " +
                                        paxos::name_of(input.message) +
                                        " with invalid values; ignoring such messages");
     }
@@ -221,14 +221,6 @@ void Replica::Impl::on(Persisted& input) {
   }
 }
 
-void Replica::Impl::on(DiskChanged& input) {
-  log_.on_disk_changed(input, now_);
-}
-
-void Replica::Impl::on(LinkBusy& input) {
-  links_.on_busy(input, now_);
-}
-
 std::size_t Replica::Impl::full_disks() const {
   std::size_t full = log_.disk().full ? 1 : 0;
   for (const NodeId voter : voters_) {
@@ -252,7 +244,11 @@ void Replica::Impl::on(TimerFired& input) {
   if (leader_ && !election_.is_followed_by_quorum(now_, !is_non_voting())) {
     step_down("no majority hears it");
   }
-  watch_disk();
+  // A leader with a backpressured log proposes nothing, so a node with a faster disk must lead.
+  if (leader_ && log_.is_backpressured_for(settings_.timing.election_timeout, now_)) {
+    step_down("its disk does not keep up");
+  }
+  if (log_.disk().full && leader_ && full_disks() == 0) step_down("its disk is full");
   if (now_ >= heartbeat_at_) {
     watch_versions();
     send_to_peers(own_heartbeat());
@@ -266,7 +262,9 @@ void Replica::Impl::on(TimerFired& input) {
     if (backlog_.size() == 0) stop_rewinding();
   }
   watch_election();
-  confirm_quiet_polls();
+  for (ClientRead& quiet : watches_.take_due(now_, applied_.store().revision())) {
+    route_read(std::move(quiet), true);
+  }
   expire();
   if (now_ >= retry_at_ && is_busy()) {
     retry_at_ = now_ + settings_.timing.heartbeat_interval / 2;
@@ -294,14 +292,6 @@ void Replica::Impl::resend_unanswered() {
   catch_up(repair_ || !is_member());
 }
 
-// While the log is backpressured a leader proposes nothing, so a node with a faster disk must lead.
-void Replica::Impl::watch_disk() {
-  if (leader_ && log_.is_backpressured_for(settings_.timing.election_timeout, now_)) {
-    step_down("its disk does not keep up");
-  }
-  if (log_.disk().full && leader_ && full_disks() == 0) step_down("its disk is full");
-}
-
 void Replica::Impl::advance() {
   apply_chosen();
   apply_learned();
@@ -315,9 +305,9 @@ void Replica::Impl::advance() {
   propose_queued();
   drive_reads();
   apply_chosen();  // in a cluster of one, a value is chosen as soon as its log is durable
-  for (auto& read : reads_.take_ready(applied_slot())) {
+  for (const auto& read : reads_.take_ready(applied_slot())) {
     if (is_disputed()) {
-      refuse_read({std::move(read), {}}, ErrorCode::repairing, repair_reason());
+      this_step().refuse(read, ErrorCode::repairing, repair_reason());
     } else {
       answer_read(read);
     }
@@ -395,13 +385,6 @@ std::vector<QueuedItem> Replica::Impl::queue(std::size_t count_max) const {
   return items;
 }
 
-paxos::DurableState Replica::Impl::durable() const {
-  paxos::DurableState state;
-  state.promised = acceptor_.promised();
-  state.accepted = acceptor_.accepted();
-  return state;
-}
-
 void Replica::Impl::check_invariants() const {
   invariant(!(leader_ && candidate_), "a node is not leader and candidate at once");
   if (leader_) {
@@ -433,7 +416,7 @@ void Replica::Impl::send(NodeId to, paxos::Message message) {
 }
 
 void Replica::Impl::send_to_peers(const paxos::Message& message) {
-  for (const NodeId peer : peers_) send(peer, message);
+  for (const auto& [node, peer] : election_.peers()) send(node, message);
 }
 
 void Replica::Impl::send_to_voters(const paxos::Message& message) {
@@ -454,10 +437,6 @@ Ticket Replica::Impl::persist(paxos::DurableRecord record) {
 void Replica::Impl::send_once_durable(NodeId to, paxos::Message message) {
   invariant(!out_->persist.records.empty(), "a promise is sent with the record that stores it");
   if (links_.admit(to, message, now_)) out_->persist.send_after.push_back({to, std::move(message)});
-}
-
-void Replica::Impl::notice(Notice::Level level, std::string text) {
-  out_->notices.push_back({level, std::move(text)});
 }
 
 }  // namespace paxledger::engine

@@ -25,7 +25,7 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 }  // namespace
 
 void Replica::Impl::hash_into(StateHasher& hasher) const {
-  const auto& [first, settings, peers, voters, links, acceptor, log, election, candidate, leader,
+  const auto& [first, settings, voters, links, acceptor, log, election, candidate, leader,
                own_promise, own_votes, planned_change, runs_next, postponed_prepare, applied,
                synced, sync_requested, learner, catch_up, repair, history_votes, compared,
                refused_at, diverged, checkpoints, snapshots, transfer, gate, version_proposed,

@@ -26,6 +26,7 @@
 #include "engine/reads/read_backlog.hpp"
 #include "engine/reads/reads.hpp"
 #include "engine/replica.hpp"
+#include "engine/step.hpp"
 #include "engine/watches/watches.hpp"
 #include "engine/writes/admission.hpp"
 #include "engine/writes/batch_wait.hpp"
@@ -50,13 +51,12 @@ class Replica::Impl {
     return leader_ ? Role::leader : candidate_ ? Role::candidate : Role::follower;
   }
   [[nodiscard]] bool non_voting() const { return is_non_voting(); }
-  [[nodiscard]] paxos::Ballot promised() const { return acceptor_.promised(); }
+  [[nodiscard]] const paxos::Acceptor& acceptor() const { return acceptor_; }
   [[nodiscard]] std::vector<QueuedItem> queue(std::size_t count_max) const;
   [[nodiscard]] const paxos::Membership& membership() const {
     return applied_.membership().epoch() == Epoch(0) ? first_ : applied_.membership();
   }
   [[nodiscard]] const AppliedState& applied() const { return applied_; }
-  [[nodiscard]] paxos::DurableState durable() const;
   [[nodiscard]] Retention retention(Instant now) const;
   [[nodiscard]] const Sightings& sightings() const { return sightings_; }
   void check_invariants() const;
@@ -67,11 +67,10 @@ class Replica::Impl {
   void on(Received& input);
   void on(Persisted& input);
   void on(TimerFired& input);
-  void on(DiskChanged& input);
-  void on(LinkBusy& input);
+  void on(DiskChanged& input) { log_.on_disk_changed(input, now_); }
+  void on(LinkBusy& input) { links_.on_busy(input, now_); }
   void advance();
   void resend_unanswered();
-  void watch_disk();
   [[nodiscard]] bool is_busy() const;
 
   // --- elections and ballots (replica_ballots.cpp) ---
@@ -168,8 +167,7 @@ class Replica::Impl {
     return ballot.epoch == membership().epoch() && !is_non_voting();
   }
   void begin_epoch();
-  // Updates peers_ and voters_.
-  void find_peers();
+  void find_voters();
   // What had to wait until this node votes in the epoch that began.
   void vote_in_new_epoch();
   void replace_lost_members();
@@ -203,12 +201,10 @@ class Replica::Impl {
   void answer_late(const Requests::Request& request);
   void resolve(const CommandKey& key, const kv::CommandResult& result);
   void answer(const Origin& origin, const kv::CommandResult& result, std::string message);
+  void refuse(const Origin& origin, ErrorCode code, std::string message);
   void expire();
   // Gives up its role, and refuses all that waits.
   void stop_serving(const std::string& reason);
-  [[nodiscard]] std::optional<kv::CommandResult> known_result(const kv::Command& command) const;
-  // When to answer at the latest, so that the answer arrives before `deadline`.
-  [[nodiscard]] Instant expiry(Instant deadline) const;
 
   // --- reads (replica_reads.cpp) ---
   void on(ReadsRequested& input);
@@ -216,6 +212,7 @@ class Replica::Impl {
   void on(NodeId from, const paxos::ReadIndexReply& message);
   void on(NodeId from, const paxos::ReadProbe& message);
   void on(NodeId from, const paxos::ReadProbeAck& message);
+  void route_read(ClientRead&& read, bool needs_round);
   void refuse_read(const Reader& reader, ErrorCode code, std::string message);
   void drive_reads();
   // Whether the next round for reads waits for more reads; if not, it begins now.
@@ -225,7 +222,6 @@ class Replica::Impl {
   [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline);
   // Those that new blocks have woken. A leader lets its followers answer theirs.
   void answer_watches();
-  void confirm_quiet_polls();
 
   // --- answers to reads (answers.cpp) ---
   // At once, or through backlog_.
@@ -260,10 +256,9 @@ class Replica::Impl {
   void act_on(Checkpoints::Finding finding);
   void want_checkpoint(Height at_least);
   void tell_leader_of_checkpoint();
-
   void propose_checkpoint();
 
-  void on(SnapshotsChanged& input);
+  void on(SnapshotsChanged& input) { snapshots_.on_changed(input); }
   void on(SnapshotLoaded& input);
   void on(SnapshotStored& input);
   void on(NodeId from, const paxos::FetchSnapshot& message);
@@ -290,7 +285,10 @@ class Replica::Impl {
   // Returns the ticket under which the record becomes durable.
   Ticket persist(paxos::DurableRecord record);
   void send_once_durable(NodeId to, paxos::Message message);
-  void notice(Notice::Level level, std::string text);
+  [[nodiscard]] Step this_step() const {
+    return {settings_, membership(), election_, applied_, checkpoints_, now_, *out_};
+  }
+  void notice(Notice::Level level, std::string text) { this_step().notice(level, std::move(text)); }
   // How many nodes have a full disk, if the others are not a majority; else 0.
   [[nodiscard]] std::size_t full_disks() const;
   [[nodiscard]] std::string describe_full_disks() const;
@@ -304,7 +302,6 @@ class Replica::Impl {
 
   paxos::Membership first_;  // counts until the log names the voters
   Settings settings_;
-  std::vector<NodeId> peers_;   // all other nodes
   std::vector<NodeId> voters_;  // the peers that vote in this epoch
   Links links_;
 

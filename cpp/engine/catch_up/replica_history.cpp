@@ -76,9 +76,8 @@ void Replica::Impl::compare_reached_heads() {
 
 void Replica::Impl::on_compared(NodeId from, Height at, bool is_new_conflict) {
   if (is_new_conflict) {
-    notice(Notice::Level::error, "node " + std::to_string(from.value()) +
-                                     " has another block at height " + std::to_string(at.value()) +
-                                     " or below");
+    notice(Notice::Level::error, node_name(from) + " has another block at height " +
+                                     std::to_string(at.value()) + " or below");
   }
   if (diverged_ || !history_votes_.is_outvoted()) return;
   const Height conflict = *history_votes_.first_conflict();
@@ -150,8 +149,8 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
       run.push_back(std::move(*block));
       continue;
     }
-    notice(Notice::Level::error, "refused block " + std::to_string(at.value()) + " from node " +
-                                     std::to_string(from.value()) + ": " + block.error().message);
+    notice(Notice::Level::error, "refused block " + std::to_string(at.value()) + " from " +
+                                     node_name(from) + ": " + block.error().message);
     all_fit = false;
   }
   if (run.empty()) return false;
@@ -166,8 +165,8 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
       const Height confirmed = election_.peers().at(from).last.confirmed;
       const bool is_new_conflict = history_votes_.contradict(from, at, confirmed);
       if (is_new_conflict) {  // the node asks again and again while the dispute lasts
-        notice(Notice::Level::error, "block " + std::to_string(at.next().value()) + " from node " +
-                                         std::to_string(from.value()) +
+        notice(Notice::Level::error, "block " + std::to_string(at.next().value()) + " from " +
+                                         node_name(from) +
                                          " does not link: " + applied.error().message);
       }
       on_compared(from, at, is_new_conflict);
@@ -204,7 +203,7 @@ bool Replica::Impl::may_apply(NodeId from, const std::vector<ledger::Block>& run
   }
   if (!contradicted || confirming >= history_votes_.quorum()) return true;
   if (std::exchange(refused_at_, Height(first)) != Height(first)) {
-    notice(Notice::Level::error, "refused blocks from node " + std::to_string(from.value()) +
+    notice(Notice::Level::error, "refused blocks from " + node_name(from) +
                                      ": its history is in doubt, and no majority confirms it");
   }
   return false;

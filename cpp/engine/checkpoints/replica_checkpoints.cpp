@@ -59,8 +59,7 @@ void Replica::Impl::on(NodeId /*from*/, const paxos::CheckpointWanted& message) 
 
 void Replica::Impl::on(NodeId from, const paxos::CheckpointVote& message) {
   if (!checkpoints_.on_vote(from, message, applied_)) return;
-  notice(Notice::Level::error, "node " + std::to_string(from.value()) +
-                                   " has another state than this node at height " +
+  notice(Notice::Level::error, node_name(from) + " has another state than this node at height " +
                                    std::to_string(applied_.checkpoint_height().value()));
 }
 
@@ -84,10 +83,6 @@ void Replica::Impl::write_snapshot() {
   if (snapshots_.is_writing() || is_disputed()) return;
   if (!checkpoints_.has_tree()) return want_checkpoint(checkpoints_.verified_height().next());
   snapshots_.write(*checkpoints_.verified(), *out_);
-}
-
-void Replica::Impl::on(SnapshotsChanged& input) {
-  snapshots_.on_changed(input);
 }
 
 Retention Replica::Impl::retention(Instant now) const {

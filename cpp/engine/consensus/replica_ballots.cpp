@@ -144,8 +144,8 @@ void Replica::Impl::follow(Ballot ballot) {
   step_down_for(ballot);
   runs_next_ = false;
   if (!election_.on_leader(ballot, now_)) return;
-  notice(Notice::Level::info, "follows node " + std::to_string(ballot.node.value()) +
-                                  " with ballot " + to_string(ballot));
+  notice(Notice::Level::info,
+         "follows " + node_name(ballot.node) + " with ballot " + to_string(ballot));
   reads_.abandon_round();
   ask_again_at_ = now_;
   requests_.on_new_leader();
@@ -188,8 +188,8 @@ void Replica::Impl::on(NodeId from, const paxos::Promise& message) {
   if (!candidate_ || message.ballot != candidate_->ballot()) return;
   for (const auto& accepted : message.accepted) {
     if (const auto batch = decode_batch(accepted.value); !batch) {
-      notice(Notice::Level::error, "refused the promise of node " + std::to_string(from.value()) +
-                                       ", slot " + std::to_string(accepted.slot.value()) + ": " +
+      notice(Notice::Level::error, "refused the promise of " + node_name(from) + ", slot " +
+                                       std::to_string(accepted.slot.value()) + ": " +
                                        batch.error().message);
       return;
     }
@@ -308,8 +308,8 @@ void Replica::Impl::accept_from(NodeId leader, const paxos::Accept& message) {
   if (is_more && acceptor_.accepted_bytes() > 4 * limits.window_bytes) return;
   if (log_.is_backpressured()) return;
   if (const auto batch = decode_batch(message.value); !batch) {
-    notice(Notice::Level::error, "refused a value from node " + std::to_string(leader.value()) +
-                                     ": " + batch.error().message);
+    notice(Notice::Level::error,
+           "refused a value from " + node_name(leader) + ": " + batch.error().message);
     return;
   }
   acceptor_.accept(message.ballot, message.slot, message.value);
@@ -328,7 +328,7 @@ void Replica::Impl::on(NodeId from, const paxos::Nack& message) {
   // majority is there, too few nodes follow this one, and it notices.
   if (message.promised.epoch > membership().epoch()) return;
   if (leader_ && leader_->ballot() < message.promised) {
-    step_down("node " + std::to_string(from.value()) + " promised " + to_string(message.promised));
+    step_down(node_name(from) + " promised " + to_string(message.promised));
   }
   if (candidate_ && candidate_->ballot() < message.promised) abandon_candidacy();
 }

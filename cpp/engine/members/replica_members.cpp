@@ -28,7 +28,7 @@ void Replica::Impl::begin_epoch() {
   reads_.abandon_round();
   acceptor_.begin_epoch(membership().epoch());
   election_.begin_epoch(membership(), now_);
-  find_peers();
+  find_voters();
   runs_next_ = led && is_member();
   if (led && !is_member()) ask_to_take_over(*led);
   std::string voters;
@@ -39,11 +39,9 @@ void Replica::Impl::begin_epoch() {
                                   " begins; the voters are " + voters);
 }
 
-void Replica::Impl::find_peers() {
-  peers_.clear();
+void Replica::Impl::find_voters() {
   voters_.clear();
   for (const auto& [node, peer] : election_.peers()) {
-    peers_.push_back(node);
     if (membership().contains(node)) voters_.push_back(node);
   }
 }
@@ -51,7 +49,7 @@ void Replica::Impl::find_peers() {
 void Replica::Impl::on(NodesChanged& input) {
   election_.set_peers(input.nodes);
   history_votes_.set_nodes(input.nodes);
-  find_peers();
+  find_voters();
 }
 
 void Replica::Impl::vote_in_new_epoch() {
@@ -101,7 +99,7 @@ Result<paxos::Member> Replica::Impl::next_voter(NodeId node) const {
     const bool is_same = !incarnation || *incarnation == voter.incarnation;
     if (voter.node == node && is_same) return voter;
   }
-  const std::string name = "node " + std::to_string(node.value());
+  const std::string name = node_name(node);
   if (!election_.peers().contains(node)) {
     return Error{ErrorCode::bad_request, name + " is not in the configuration of the leader"};
   }
@@ -149,7 +147,7 @@ void Replica::Impl::on(VotersWanted& input) {
   if (next.voters() == membership().voters()) {
     return answer(input.request, {ErrorCode::ok, {}, {}}, {});
   }
-  planned_change_ = PlannedChange{std::move(next), input.request, expiry(input.deadline)};
+  planned_change_ = PlannedChange{std::move(next), input.request, expiry(input.deadline, now_)};
 }
 
 void Replica::Impl::answer_change(ErrorCode code, std::string message) {
@@ -175,8 +173,7 @@ void Replica::Impl::propose_change() {
   // V4. The version may have risen since the change was planned.
   const NodeId unfit = gate_.unfit_voter(membership(), planned_change_->next, version());
   if (unfit != kNobody) {
-    answer_change(ErrorCode::no_quorum, "node " + std::to_string(unfit.value()) +
-                                            " is not ready for cluster version " +
+    answer_change(ErrorCode::no_quorum, node_name(unfit) + " is not ready for cluster version " +
                                             std::to_string(version().value()) + " yet");
     return planned_change_.reset();
   }
@@ -222,7 +219,7 @@ void Replica::Impl::on(NodeId from, const paxos::TakeOver& message) {
       candidate_) {
     return;
   }
-  notice(Notice::Level::info, "node " + std::to_string(from.value()) + " asks it to take over");
+  notice(Notice::Level::info, node_name(from) + " asks it to take over");
   election_.on_leader_gone(now_);
   runs_next_ = true;
 }

@@ -17,7 +17,7 @@ void Replica::Impl::hear_standing(paxos::Member from, const paxos::Heartbeat& he
   if (sightings_.hear(from.node, heartbeat.seen, membership())) {
     out_->outdated = true;
     notice(Notice::Level::warning,
-           "its data directory is older than what node " + std::to_string(from.node.value()) +
+           "its data directory is older than what " + node_name(from.node) +
                " has seen of it: it was restored or copied, and may have forgotten votes");
   }
   watch_versions();
@@ -74,7 +74,7 @@ bool Replica::Impl::refuse_for_version(const Origin& origin, const kv::Command& 
   Error refusal = gate_.refusal(need, version(), election_, now_);
   // The peer that forwarded it has applied the version.
   if (std::holds_alternative<RemoteOrigin>(origin)) refusal.code = ErrorCode::no_quorum;
-  answer(origin, {refusal.code, {}, {}}, std::move(refusal.message));
+  refuse(origin, refusal.code, std::move(refusal.message));
   return true;
 }
 

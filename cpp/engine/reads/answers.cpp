@@ -44,9 +44,9 @@ void Replica::Impl::answer_read(const ClientRead& read) {
 
 void Replica::Impl::postpone(const ClientRead& read, bool has_checkpoint) {
   if (backlog_.size() >= settings_.limits.pending_requests_max) {
-    return refuse_read({read, {}}, ErrorCode::overloaded, "too many reads wait at this node");
+    return this_step().refuse(read, ErrorCode::overloaded, "too many reads wait at this node");
   }
-  backlog_.add({read, expiry(read.deadline), has_checkpoint});
+  backlog_.add({read, expiry(read.deadline, now_), has_checkpoint});
 }
 
 // A later state is as good as the one that the read could have had.
@@ -54,7 +54,7 @@ void Replica::Impl::answer_backlog() {
   while (const auto next = backlog_.next(now_)) {
     const ClientRead& read = next->read;
     if (is_disputed()) {
-      refuse_read({read, {}}, ErrorCode::repairing, repair_reason());
+      this_step().refuse(read, ErrorCode::repairing, repair_reason());
     } else if (next->has_checkpoint && checkpoints_.has_tree()) {
       answer_proof(read, *checkpoints_.verified());
     } else {
@@ -70,7 +70,7 @@ void Replica::Impl::answer_read(const ClientRead& read, const Lookup& lookup) {
 void Replica::Impl::answer_read(const ClientRead& read, const Scan& scan) {
   const StateCopy newest{{{.height = applied_.height()}, {}}, applied_.store().tree()};
   const StateCopy* const state = scan.at == Height(0) ? &newest : paged_states_.find(scan.at);
-  if (state == nullptr) return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(scan.at));
+  if (state == nullptr) return this_step().refuse(read, ErrorCode::pruned, no_longer_kept(scan.at));
   kv::ScanPage page = kv::scan(state->tree, scan.prefix.view(), scan.after.view(), scan.count_max,
                                std::min(scan.bytes_max, kPageBytesMax));
   backlog_.charge(kWorkPerRead + page.steps + kWorkPerItem * page.items.size(), now_);
@@ -87,18 +87,18 @@ void Replica::Impl::answer_read(const ClientRead& read, const Prove& prove) {
     const StateCopy* const state =
         is_newest ? &*checkpoints_.verified() : paged_states_.find(prove.at);
     if (state != nullptr && state->is_signed()) return answer_proof(read, *state);
-    return refuse_read({read, {}}, ErrorCode::pruned, no_longer_kept(prove.at));
+    return this_step().refuse(read, ErrorCode::pruned, no_longer_kept(prove.at));
   }
   const Height needed = checkpoint_needed(prove);
   if (checkpoints_.verified_height() >= needed) return answer_proof(read, *checkpoints_.verified());
   if (full_disks() > 0) {
-    return refuse_read({read, {}}, ErrorCode::overloaded,
-                       "a proof needs a new checkpoint, but " + describe_full_disks());
+    return this_step().refuse(read, ErrorCode::overloaded,
+                              "a proof needs a new checkpoint, but " + describe_full_disks());
   }
   if (waiting_proofs_.size() >= settings_.limits.pending_requests_max) {
-    return refuse_read({read, {}}, ErrorCode::overloaded, "too many reads wait for a checkpoint");
+    return this_step().refuse(read, ErrorCode::overloaded, "too many reads wait for a checkpoint");
   }
-  waiting_proofs_.emplace(expiry(read.deadline), WaitingProof{read, needed});
+  waiting_proofs_.emplace(expiry(read.deadline, now_), WaitingProof{read, needed});
   want_checkpoint(needed);
 }
 
@@ -147,13 +147,13 @@ void Replica::Impl::answer_proof(const ClientRead& read, const StateCopy& state)
     backlog_.charge(2 * state.tree.seek(prove.range.from).steps(), now_);
   }
   if (!has_prefix) {
-    return refuse_read({read, {}}, ErrorCode::unauthorized,
-                       "no key begins with \"" + printable(prove.prefix) +
-                           "\", and the proof of that would show a key of another user");
+    return this_step().refuse(read, ErrorCode::unauthorized,
+                              "no key begins with \"" + printable(prove.prefix) +
+                                  "\", and the proof of that would show a key of another user");
   }
   auto consistency = prove_consistency(state, prove.known);
   if (!consistency) {
-    return refuse_read({read, {}}, consistency.error().code, consistency.error().message);
+    return this_step().refuse(read, consistency.error().code, consistency.error().message);
   }
   const kv::KeyRange page =
       kv::first_page(state.tree, prove.range, std::min(prove.bytes_max, kPageBytesMax));
@@ -172,13 +172,14 @@ void Replica::Impl::answer_read(const ClientRead& read, const View& view) {
   const Revision newest = applied_.store().revision();
   const Revision revision = view.revision.value_or(newest);
   if (revision > newest) {
-    return refuse_read({read, {}}, ErrorCode::bad_request,
-                       "revision " + std::to_string(revision.value()) +
-                           " is in the future; the newest is " + std::to_string(newest.value()));
+    return this_step().refuse(read, ErrorCode::bad_request,
+                              "revision " + std::to_string(revision.value()) +
+                                  " is in the future; the newest is " +
+                                  std::to_string(newest.value()));
   }
   if (revision < newest) {
     const auto own = kv::Origin::of(applied_.store().tree()).check(revision);
-    if (!own) return refuse_read({read, {}}, own.error().code, own.error().message);
+    if (!own) return this_step().refuse(read, own.error().code, own.error().message);
   }
   if (const StateCopy* const kept = view.revision ? paged_states_.find(revision) : nullptr) {
     const bool more = answer_view(read, kept->tree, revision);
@@ -196,13 +197,13 @@ void Replica::Impl::answer_read(const ClientRead& read, const View& view) {
   }
   const kv::RecentChanges& recent = applied_.recent_changes();
   if (revision < recent.oldest()) {
-    return refuse_read({read, {}}, ErrorCode::pruned,
-                       "revision " + std::to_string(revision.value()) +
-                           " is too old to scan; this node can go back to " +
-                           std::to_string(recent.oldest().value()));
+    return this_step().refuse(read, ErrorCode::pruned,
+                              "revision " + std::to_string(revision.value()) +
+                                  " is too old to scan; this node can go back to " +
+                                  std::to_string(recent.oldest().value()));
   }
   const std::uint64_t position = recent.position_of(revision);
-  if (!rewind_to(position)) return backlog_.put_back({read, expiry(read.deadline)});
+  if (!rewind_to(position)) return backlog_.put_back({read, expiry(read.deadline, now_)});
   kv::Tree tree = std::move(std::exchange(rewinding_, std::nullopt)->tree);
   if (answer_view(read, tree, revision) || recent.end() - position > kCheapUndosMax) {
     keep(std::move(tree));
@@ -247,12 +248,13 @@ void Replica::Impl::answer_read(const ClientRead& read, const Poll& poll) {
   if (!poll.query.from) return reply({{}, present});
   const Revision first = poll.query.from->revision;
   if (first > present.revision) {
-    return refuse_read({read, {}}, ErrorCode::bad_request,
-                       "revision " + std::to_string(first.value() - 1) +
-                           " is in the future; the newest is " + std::to_string(newest.value()));
+    return this_step().refuse(read, ErrorCode::bad_request,
+                              "revision " + std::to_string(first.value() - 1) +
+                                  " is in the future; the newest is " +
+                                  std::to_string(newest.value()));
   }
   if (auto own = kv::Origin::of(applied_.store().tree()).check_watch(*poll.query.from); !own) {
-    return refuse_read({read, {}}, own.error().code, own.error().message);
+    return this_step().refuse(read, own.error().code, own.error().message);
   }
   if (first <= applied_.recent_changes().oldest()) {
     // The client must hear first how far its place has moved.

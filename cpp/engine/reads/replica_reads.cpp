@@ -20,18 +20,21 @@ void Replica::Impl::on(ReadsRequested& input) {
     auto* const poll = std::get_if<Poll>(&read.what);
     if (poll != nullptr && begin_poll(*poll, read.deadline))
       read.consistency = kv::Consistency::local;
-    const Instant expires = expiry(read.deadline);
-    Reader reader{std::move(read), expires};
-    const auto& wanted = std::get<ClientRead>(reader.who);
-    if (is_incomplete()) {
-      refuse_read(reader, ErrorCode::repairing, repair_reason());
-    } else if (wanted.consistency == kv::Consistency::local || is_of_the_past(wanted)) {
-      answer_read(wanted);
-    } else if (reads_.is_full()) {
-      refuse_read(reader, ErrorCode::overloaded, "too many reads wait at this node");
-    } else {
-      reads_.add(std::move(reader));
-    }
+    const bool needs_round = read.consistency != kv::Consistency::local && !is_of_the_past(read);
+    route_read(std::move(read), needs_round);
+  }
+}
+
+void Replica::Impl::route_read(ClientRead&& read, bool needs_round) {
+  if (is_incomplete()) {
+    this_step().refuse(read, ErrorCode::repairing, repair_reason());
+  } else if (!needs_round) {
+    answer_read(read);
+  } else if (reads_.is_full()) {
+    this_step().refuse(read, ErrorCode::overloaded, "too many reads wait at this node");
+  } else {
+    const Instant expires = expiry(read.deadline, now_);
+    reads_.add({std::move(read), expires});
   }
 }
 
@@ -40,8 +43,7 @@ void Replica::Impl::refuse_read(const Reader& reader, ErrorCode code, std::strin
     send(remote->node, paxos::ReadIndexReply{remote->id, false, {}});
     return;
   }
-  out_->replies.push_back({std::get<ClientRead>(reader.who).request,
-                           kv::CommandResult{code, {}, {}}, applied_.height(), std::move(message)});
+  this_step().refuse(std::get<ClientRead>(reader.who), code, std::move(message));
 }
 
 // All waiting reads share one round of messages, so a round waits for more reads, as a batch
@@ -90,11 +92,9 @@ void Replica::Impl::confirm_reads(Slot index) {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ReadIndexRequest& message) {
-  if (!leader_ || reads_.is_full()) {
-    send(from, paxos::ReadIndexReply{message.id, false, {}});
-    return;
-  }
-  reads_.add({RemoteOrigin{from, message.id}, now_ + settings_.timing.election_timeout});
+  Reader reader{RemoteOrigin{from, message.id}, now_ + settings_.timing.election_timeout};
+  if (!leader_ || reads_.is_full()) return refuse_read(reader, ErrorCode::no_quorum, {});
+  reads_.add(std::move(reader));
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ReadIndexReply& message) {
@@ -114,13 +114,11 @@ void Replica::Impl::on(NodeId from, const paxos::ReadProbe& message) {
   const bool is_news = message.ballot > acceptor_.promised();
   acceptor_.promise(message.ballot);
   step_down_for(message.ballot);
-  if (is_news) {
-    // A node that caught up by blocks alone may not have promised the leader's ballot yet.
-    persist(paxos::PromiseRecord{message.ballot});
-    send_once_durable(from, paxos::ReadProbeAck{message.ballot, message.probe});
-    return;
-  }
-  send(from, paxos::ReadProbeAck{message.ballot, message.probe});
+  const paxos::ReadProbeAck ack{message.ballot, message.probe};
+  if (!is_news) return send(from, ack);
+  // A node that caught up by blocks alone may not have promised the leader's ballot yet.
+  persist(paxos::PromiseRecord{message.ballot});
+  send_once_durable(from, ack);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ReadProbeAck& message) {
@@ -140,31 +138,11 @@ bool Replica::Impl::begin_poll(Poll& poll, Instant deadline) {
 }
 
 void Replica::Impl::answer_watches() {
-  for (ClientRead& read : watches_.take_woken()) {
-    if (is_incomplete()) {
-      refuse_read({std::move(read), {}}, ErrorCode::repairing, repair_reason());
-    } else {
-      answer_read(read);
-    }
-  }
+  for (ClientRead& read : watches_.take_woken()) route_read(std::move(read), false);
   if (!leader_ || std::exchange(told_applied_, applied_slot()) == applied_slot()) return;
   // Else they would hear of it only with the next Accept or heartbeat.
   for (const auto& [node, peer] : election_.peers()) {
     if (peer.last.is_watched && election_.hears(node, now_)) send(node, own_heartbeat());
-  }
-}
-
-void Replica::Impl::confirm_quiet_polls() {
-  for (ClientRead& read : watches_.take_due(now_, applied_.store().revision())) {
-    const Instant expires = expiry(read.deadline);
-    Reader reader{std::move(read), expires};
-    if (is_incomplete()) {
-      refuse_read(reader, ErrorCode::repairing, repair_reason());
-    } else if (reads_.is_full()) {
-      refuse_read(reader, ErrorCode::overloaded, "too many reads wait at this node");
-    } else {
-      reads_.add(std::move(reader));
-    }
   }
 }
 

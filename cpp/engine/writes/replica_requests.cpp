@@ -35,52 +35,30 @@ std::string explain(ErrorCode code) {
 
 }  // namespace
 
-Instant Replica::Impl::expiry(Instant deadline) const {
-  const Duration left = std::max(deadline - now_, Duration::zero());
-  return deadline - std::min<Duration>(std::chrono::milliseconds(100), left / 5);
-}
-
-std::optional<kv::CommandResult> Replica::Impl::known_result(const kv::Command& command) const {
-  return applied_.store().known_result(command.session, command.sequence);
-}
-
 void Replica::Impl::on(CommandsReceived& input) {
   wall_ = input.wall;
   for (auto& command : input.commands) {
-    answer_or_add(command.request, std::move(command.command), expiry(command.deadline));
+    answer_or_add(command.request, std::move(command.command), expiry(command.deadline, now_));
   }
 }
 
 void Replica::Impl::answer_or_add(Origin origin, SharedBytes bytes, Instant expires) {
   const auto command = kv::parse_command(bytes.view());
-  if (!command) {
-    answer(origin, {command.error().code, {}, {}}, command.error().message);
-    return;
-  }
+  if (!command) return refuse(origin, command.error().code, command.error().message);
   if (kv::sender_of(command->operation) == kv::Sender::leader) {
-    answer(origin, {ErrorCode::bad_request, {}, {}}, "only the leader writes this command");
-    return;
+    return refuse(origin, ErrorCode::bad_request, "only the leader writes this command");
   }
   if (checkpoints_.wrong_at() || applied_.is_unconfirmed()) {
-    answer(origin, {ErrorCode::repairing, {}, {}}, repair_reason());
-    return;
+    return refuse(origin, ErrorCode::repairing, repair_reason());
   }
-  if (const auto result = known_result(*command)) {
-    answer(origin, *result, {});
-    return;
+  if (const auto result = applied_.store().known_result(command->session, command->sequence)) {
+    return answer(origin, *result, {});
   }
   if (refuse_for_version(origin, *command)) return;
-  if (leader_ && is_disputed()) {
-    answer(origin, {ErrorCode::repairing, {}, {}}, repair_reason());
-    return;
-  }
-  if (full_disks() > 0) {
-    answer(origin, {ErrorCode::overloaded, {}, {}}, describe_full_disks());
-    return;
-  }
+  if (leader_ && is_disputed()) return refuse(origin, ErrorCode::repairing, repair_reason());
+  if (full_disks() > 0) return refuse(origin, ErrorCode::overloaded, describe_full_disks());
   if (requests_.is_full() || (leader_ && requests_.queue_is_full())) {
-    answer(origin, {ErrorCode::overloaded, {}, {}}, "too many requests wait at this node");
-    return;
+    return refuse(origin, ErrorCode::overloaded, "too many requests wait at this node");
   }
   queue_or_forward(requests_.add(origin, std::move(bytes), *command, expires));
 }
@@ -108,12 +86,10 @@ void Replica::Impl::forward_waiting() {
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Forward& message) {
-  if (!leader_) {
-    send(from, paxos::ForwardReply{message.id, ErrorCode::no_quorum, {}, {}});
-    return;
-  }
-  answer_or_add(RemoteOrigin{from, message.id}, message.command,
-                expiry(now_ + std::chrono::milliseconds(message.budget_ms)));
+  const RemoteOrigin origin{from, message.id};
+  if (!leader_) return refuse(origin, ErrorCode::no_quorum, {});
+  const Instant deadline = now_ + std::chrono::milliseconds(message.budget_ms);
+  answer_or_add(origin, message.command, expiry(deadline, now_));
 }
 
 void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
@@ -214,13 +190,13 @@ void Replica::Impl::refuse_late() {
 
 void Replica::Impl::answer_late(const Requests::Request& request) {
   if (request.is_exposed()) {
-    answer(request.origin, {ErrorCode::timeout, {}, {}},
+    refuse(request.origin, ErrorCode::timeout,
            "the command was proposed or forwarded, but no result came back in time");
   } else if (leader_) {
-    answer(request.origin, {ErrorCode::overloaded, {}, {}},
+    refuse(request.origin, ErrorCode::overloaded,
            "too many commands wait for this one to be applied in time");
   } else {
-    answer(request.origin, {ErrorCode::no_quorum, {}, {}}, "no leader could be reached in time");
+    refuse(request.origin, ErrorCode::no_quorum, "no leader could be reached in time");
   }
 }
 
@@ -243,13 +219,17 @@ void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result
 
 // --- endings ---------------------------------------------------------------------------------
 
+void Replica::Impl::refuse(const Origin& origin, ErrorCode code, std::string message) {
+  answer(origin, {code, {}, {}}, std::move(message));
+}
+
 void Replica::Impl::expire() {
   for (const auto& request : requests_.take_expired(now_)) answer_late(request);
   for (const auto& reader : reads_.take_expired(now_)) {
     refuse_read(reader, ErrorCode::no_quorum, "no majority confirmed the read in time");
   }
-  for (auto& read : backlog_.take_expired(now_)) {
-    refuse_read({std::move(read), {}}, ErrorCode::overloaded, "the node was busy with other reads");
+  for (const auto& read : backlog_.take_expired(now_)) {
+    this_step().refuse(read, ErrorCode::overloaded, "the node was busy with other reads");
   }
   refuse_waiting_proofs(now_, ErrorCode::no_quorum, "no majority signed a checkpoint in time");
   if (planned_change_ && planned_change_->expires <= now_) {
@@ -264,17 +244,17 @@ void Replica::Impl::stop_serving(const std::string& reason) {
   const std::string message = repair_reason();
   refuse_waiting_proofs(Instant::never(), ErrorCode::repairing, message);
   for (const auto& request : requests_.take_expired(Instant::never())) {
-    answer(request.origin,
-           {request.is_exposed() ? ErrorCode::timeout : ErrorCode::repairing, {}, {}}, message);
+    refuse(request.origin, request.is_exposed() ? ErrorCode::timeout : ErrorCode::repairing,
+           message);
   }
   for (const auto& reader : reads_.take_expired(Instant::never())) {
     refuse_read(reader, ErrorCode::repairing, message);
   }
   for (auto& polls : {watches_.take_woken(), watches_.take_due(Instant::never(), {})}) {
-    for (const ClientRead& read : polls) refuse_read({read, {}}, ErrorCode::repairing, message);
+    for (const ClientRead& read : polls) this_step().refuse(read, ErrorCode::repairing, message);
   }
-  for (auto& read : backlog_.take_expired(Instant::never())) {
-    refuse_read({std::move(read), {}}, ErrorCode::repairing, message);
+  for (const auto& read : backlog_.take_expired(Instant::never())) {
+    this_step().refuse(read, ErrorCode::repairing, message);
   }
 }
 
