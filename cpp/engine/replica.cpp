@@ -258,11 +258,10 @@ void Replica::Impl::on(TimerFired& input) {
     tell_leader_of_checkpoint();
     applied_.sweep_leases();
     watch_data_limit();
-    paged_states_.expire(now_, out_->released);
-    if (backlog_.size() == 0) stop_rewinding();
+    answers_.release_unused(this_step());
   }
   watch_election();
-  for (ClientRead& quiet : watches_.take_due(now_, applied_.store().revision())) {
+  for (ClientRead& quiet : answers_.watches().take_due(now_, applied_.store().revision())) {
     route_read(std::move(quiet), true);
   }
   expire();
@@ -305,13 +304,7 @@ void Replica::Impl::advance() {
   propose_queued();
   drive_reads();
   apply_chosen();  // in a cluster of one, a value is chosen as soon as its log is durable
-  for (const auto& read : reads_.take_ready(applied_slot())) {
-    if (is_disputed()) {
-      this_step().refuse(read, ErrorCode::repairing, repair_reason());
-    } else {
-      answer_read(read);
-    }
-  }
+  for (const auto& read : reads_.take_ready(applied_slot())) answer_read(read);
   answer_watches();
 }
 
@@ -321,8 +314,7 @@ Instant Replica::Impl::next_deadline() const {
   if (!leader_ && !candidate_) due = std::min(due, election_.deadline());
   if (is_busy()) due = std::min(due, retry_at_);
   return std::min({due, batch_leaves_at_, round_begins_at_, requests_.next_expiry(),
-                   reads_.next_expiry(), backlog_.next_deadline(), watches_.next_deadline(),
-                   waiting_proofs_.empty() ? Instant::never() : waiting_proofs_.begin()->first,
+                   reads_.next_expiry(), answers_.next_deadline(),
                    planned_change_ ? planned_change_->expires : Instant::never()});
 }
 
@@ -343,7 +335,7 @@ Status Replica::Impl::status(Instant now) const {
   status.keys = applied_.store().key_count();
   status.sessions = applied_.store().session_count();
   status.leases = applied_.store().leases().size();
-  status.watches = watches_.size();
+  status.watches = answers_.watches().size();
   const DataLimit::Limit limit = data_limit_.lowest(voters_);
   status.data_bytes = applied_.store().memory_bytes();
   status.data_bytes_max = limit.bytes;
@@ -352,7 +344,7 @@ Status Replica::Impl::status(Instant now) const {
   status.queued_commands = requests_.queued();
   status.queued_bytes = requests_.queued_bytes();
   status.slots_in_flight = leader_ ? leader_->window().size() : 0;
-  status.pending_requests = requests_.size() + reads_.size() + backlog_.size();
+  status.pending_requests = requests_.size() + reads_.size() + answers_.postponed();
   status.elections_started = election_.started();
   status.leader_changes = election_.leader_changes();
   for (const auto& [node, peer] : election_.peers()) {

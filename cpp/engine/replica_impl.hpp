@@ -22,12 +22,10 @@
 #include "engine/consensus/log_progress.hpp"
 #include "engine/members/sightings.hpp"
 #include "engine/members/version_gate.hpp"
-#include "engine/reads/paged_states.hpp"
-#include "engine/reads/read_backlog.hpp"
+#include "engine/reads/answers.hpp"
 #include "engine/reads/reads.hpp"
 #include "engine/replica.hpp"
 #include "engine/step.hpp"
-#include "engine/watches/watches.hpp"
 #include "engine/writes/admission.hpp"
 #include "engine/writes/batch_wait.hpp"
 #include "engine/writes/data_limit.hpp"
@@ -218,32 +216,10 @@ class Replica::Impl {
   // Whether the next round for reads waits for more reads; if not, it begins now.
   [[nodiscard]] bool reads_wait();
   void confirm_reads(Slot index);
-  // Returns whether it can be answered without a majority.
-  [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline);
   // Those that new blocks have woken. A leader lets its followers answer theirs.
   void answer_watches();
-
-  // --- answers to reads (answers.cpp) ---
-  // At once, or through backlog_.
   void answer_read(const ClientRead& read);
-  void postpone(const ClientRead& read, bool has_checkpoint);
-  void answer_backlog();
-  void answer_read(const ClientRead& read, const Lookup& lookup);
-  void answer_read(const ClientRead& read, const Scan& scan);
-  void answer_read(const ClientRead& read, const Prove& prove);
-  [[nodiscard]] Height checkpoint_needed(const Prove& prove) const;
-  void answer_proof(const ClientRead& read, const StateCopy& state);
-  void answer_waiting_proofs();
-  // Those that expire by `until`.
-  void refuse_waiting_proofs(Instant until, ErrorCode code, std::string_view message);
-  void answer_read(const ClientRead& read, const View& view);
-  // Continues `rewinding_` within the budget of backlog_. Returns whether it has arrived.
-  [[nodiscard]] bool rewind_to(std::uint64_t position);
-  void stop_rewinding();
-  // Returns whether the client may ask for another page.
-  bool answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision);
-  void answer_read(const ClientRead& read, const kv::LeaseQuery& query);
-  void answer_read(const ClientRead& read, const Poll& poll);
+  void await_checkpoint(const ClientRead& read, Height needed);
 
   // --- leases (replica_leases.cpp) ---
   void propose_for_leases();
@@ -363,15 +339,7 @@ class Replica::Impl {
   BatchWait read_wait_;
   Instant round_begins_at_ = Instant::never();  // when a read round that waits for more begins
   Instant ask_again_at_;                        // no ReadIndexRequest before
-  struct WaitingProof {
-    ClientRead read;
-    Height needed;  // the lowest checkpoint that answers it
-  };
-  std::multimap<Instant, WaitingProof> waiting_proofs_;  // by expiry
-  ReadBacklog backlog_;
-  PagedStates paged_states_{settings_.limits.data_bytes_max};
-  std::optional<kv::RecentChanges::Rewinding> rewinding_;  // for the first read of backlog_
-  Watches watches_;
+  Answers answers_{settings_.limits};
   // In this leadership.
   Slot told_applied_;  // the followers have been sent that it is applied
   Slot expiry_proposed_;

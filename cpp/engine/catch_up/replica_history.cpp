@@ -46,7 +46,7 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
     notice(Notice::Level::info, "the cluster has version " + std::to_string(version().value()));
     watch_versions();
   }
-  watches_.wake(applied.record);
+  answers_.watches().wake(applied.record);
   out_->new_blocks.push_back(std::move(applied.block));
   out_->records.push_back(std::move(applied.record));
   std::ranges::move(applied.released, std::back_inserter(out_->released));

@@ -96,8 +96,8 @@ std::vector<paxos::Message> Checkpoints::for_leader(const AppliedState& applied,
   return messages;
 }
 
-void Checkpoints::drop_unused_tree(AppliedState& applied, Instant now, Output& out) {
-  if (!has_tree() || now < keep_tree_until_) return;
+void Checkpoints::drop_unused_tree(AppliedState& applied, Output& out) {
+  if (!has_tree()) return;
   if (applied.history_bytes() - verified_->history_bytes < interval_bytes_ / 16) return;
   applied.drop_logged_tree(verified_->height());
   out.released.push_back(std::exchange(verified_->tree, {}));
@@ -159,8 +159,8 @@ std::optional<SharedBytes> Checkpoints::propose(Slot slot, const AppliedState& a
 
 // Nothing that an exploration does makes a state wrong.
 void Checkpoints::hash_into(StateHasher& hasher) const {
-  hasher.add(hashing_, hashed_height(), verified_, has_tree(), keep_tree_until_, wanted_,
-             announce_key_after_, wrong_at_, proposed_, pause_until_, votes_.size());
+  hasher.add(hashing_, hashed_height(), verified_, has_tree(), wanted_, announce_key_after_,
+             wrong_at_, proposed_, pause_until_, votes_.size());
   for (const auto& [node, vote] : votes_) hasher.add(node, vote.checkpoint.height);
 }
 

@@ -56,9 +56,7 @@ class Checkpoints {
   [[nodiscard]] std::vector<paxos::Message> for_leader(const AppliedState& applied,
                                                        bool may_vote) const;
 
-  // More proofs may follow this one.
-  void on_proof(Instant now) { keep_tree_until_ = now + 25 * timing_.election_timeout; }
-  void drop_unused_tree(AppliedState& applied, Instant now, Output& out);
+  void drop_unused_tree(AppliedState& applied, Output& out);
 
   // --- the leader ---
 
@@ -92,7 +90,6 @@ class Checkpoints {
   std::optional<StateHashed> hashed_;  // the newest result
   std::optional<StateCopy> verified_;
   Height wanted_;
-  Instant keep_tree_until_;
   Instant announce_key_after_;
   std::optional<Height> wrong_at_;
   Instant rebuild_after_;

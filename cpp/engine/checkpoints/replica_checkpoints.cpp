@@ -26,11 +26,12 @@ void Replica::Impl::watch_checkpoints() {
     want_checkpoint(applied_.height());
   }
   if (is_snapshot_due()) write_snapshot();
-  if (!is_snapshot_due()) checkpoints_.drop_unused_tree(applied_, now_, *out_);
+  if (is_snapshot_due() || answers_.expects_proofs(now_)) return;
+  checkpoints_.drop_unused_tree(applied_, *out_);
 }
 
 void Replica::Impl::act_on(Checkpoints::Finding finding) {
-  if (finding == Checkpoints::Finding::verified) answer_waiting_proofs();
+  if (finding == Checkpoints::Finding::verified) answers_.answer_waiting_proofs(this_step());
   if (finding != Checkpoints::Finding::wrong) return;
   notice(Notice::Level::error, repair_reason());
   stop_serving("its state is not that of the majority");

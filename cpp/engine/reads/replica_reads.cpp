@@ -3,7 +3,6 @@
 // A poll is answered from the applied state at once, for changes are the same at every node. But
 // "nothing has changed" is said only after a majority has confirmed that this node is up to date.
 // So a node that is cut off refuses its polls, and their clients go to another one.
-#include <algorithm>
 #include <utility>
 
 #include "engine/replica_impl.hpp"
@@ -11,14 +10,15 @@
 namespace paxledger::engine {
 
 void Replica::Impl::on(ReadsRequested& input) {
+  const Revision newest = applied_.store().revision();
   // The state at an applied revision is the same at every node, so no majority must confirm it.
-  const auto is_of_the_past = [this](const ClientRead& read) {
+  const auto is_of_the_past = [newest](const ClientRead& read) {
     const auto* const view = std::get_if<View>(&read.what);
-    return view != nullptr && view->revision && *view->revision <= applied_.store().revision();
+    return view != nullptr && view->revision && *view->revision <= newest;
   };
   for (auto& read : input.reads) {
     auto* const poll = std::get_if<Poll>(&read.what);
-    if (poll != nullptr && begin_poll(*poll, read.deadline))
+    if (poll != nullptr && answers_.watches().begin_poll(*poll, read.deadline, newest, now_))
       read.consistency = kv::Consistency::local;
     const bool needs_round = read.consistency != kv::Consistency::local && !is_of_the_past(read);
     route_read(std::move(read), needs_round);
@@ -59,7 +59,14 @@ bool Replica::Impl::reads_wait() {
 }
 
 void Replica::Impl::drive_reads() {
-  answer_backlog();
+  while (const auto next = answers_.next_postponed(now_)) {
+    const auto& [read, expires, has_checkpoint] = *next;
+    if (is_disputed()) {
+      this_step().refuse(read, ErrorCode::repairing, repair_reason());
+    } else if (const auto missing = answers_.answer_now(read, has_checkpoint, this_step())) {
+      await_checkpoint(read, *missing);
+    }
+  }
   round_begins_at_ = Instant::never();
   if (reads_.round() && reads_.round()->is_probe != leader_.has_value()) reads_.abandon_round();
   if (reads_.waiting() == 0) read_wait_.on_empty(reads_.round().has_value());
@@ -128,17 +135,21 @@ void Replica::Impl::on(NodeId from, const paxos::ReadProbeAck& message) {
   }
 }
 
-bool Replica::Impl::begin_poll(Poll& poll, Instant deadline) {
-  const Duration left = std::max(deadline - now_, Duration::zero());
-  const Duration for_confirming = std::min<Duration>(std::chrono::seconds(2), left / 3);
-  poll.waits_until = std::min(poll.waits_until, deadline - for_confirming);
-  if (poll.waits_until <= now_ || !poll.query.from) return false;
-  watches_.on_poll(now_);
-  return poll.query.from->revision <= applied_.store().revision().next();
+void Replica::Impl::answer_read(const ClientRead& read) {
+  if (is_disputed()) return this_step().refuse(read, ErrorCode::repairing, repair_reason());
+  if (const auto missing = answers_.answer(read, this_step())) await_checkpoint(read, *missing);
+}
+
+void Replica::Impl::await_checkpoint(const ClientRead& read, Height needed) {
+  if (full_disks() > 0) {
+    return this_step().refuse(read, ErrorCode::overloaded,
+                              "a proof needs a new checkpoint, but " + describe_full_disks());
+  }
+  if (answers_.await_checkpoint(read, needed, this_step())) want_checkpoint(needed);
 }
 
 void Replica::Impl::answer_watches() {
-  for (ClientRead& read : watches_.take_woken()) route_read(std::move(read), false);
+  for (ClientRead& read : answers_.watches().take_woken()) route_read(std::move(read), false);
   if (!leader_ || std::exchange(told_applied_, applied_slot()) == applied_slot()) return;
   // Else they would hear of it only with the next Accept or heartbeat.
   for (const auto& [node, peer] : election_.peers()) {

@@ -1,6 +1,17 @@
 #include "engine/watches/watches.hpp"
 
+#include <algorithm>
+
 namespace paxledger::engine {
+
+bool Watches::begin_poll(Poll& poll, Instant deadline, Revision newest, Instant now) {
+  const Duration left = std::max(deadline - now, Duration::zero());
+  const Duration for_confirming = std::min<Duration>(std::chrono::seconds(2), left / 3);
+  poll.waits_until = std::min(poll.waits_until, deadline - for_confirming);
+  if (poll.waits_until <= now || !poll.query.from) return false;
+  watched_until_ = now + std::chrono::seconds(5);
+  return poll.query.from->revision <= newest.next();
+}
 
 void Watches::add(ClientRead read) {
   const Poll& poll = std::get<Poll>(read.what);

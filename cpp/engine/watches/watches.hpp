@@ -18,6 +18,8 @@ namespace paxledger::engine {
 class Watches {
  public:
   [[nodiscard]] std::size_t size() const { return by_end_.size(); }
+  // Limits the wait of a new poll. Returns whether it can be answered without a majority.
+  [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline, Revision newest, Instant now);
   // Precondition: it is a Poll, and has no changes yet.
   void add(ClientRead read);
   // For each block.
@@ -35,7 +37,6 @@ class Watches {
                                            Revision newest, std::uint64_t& work);
 
   // Whether clients have watched here lately. The leader then tells of each decision at once.
-  void on_poll(Instant now) { watched_until_ = now + std::chrono::seconds(5); }
   [[nodiscard]] bool is_watched(Instant now) const { return size() > 0 || now < watched_until_; }
 
   // No exploration watches.

@@ -228,10 +228,11 @@ void Replica::Impl::expire() {
   for (const auto& reader : reads_.take_expired(now_)) {
     refuse_read(reader, ErrorCode::no_quorum, "no majority confirmed the read in time");
   }
-  for (const auto& read : backlog_.take_expired(now_)) {
+  for (const auto& read : answers_.take_expired(now_)) {
     this_step().refuse(read, ErrorCode::overloaded, "the node was busy with other reads");
   }
-  refuse_waiting_proofs(now_, ErrorCode::no_quorum, "no majority signed a checkpoint in time");
+  answers_.refuse_proofs(now_, ErrorCode::no_quorum, "no majority signed a checkpoint in time",
+                         this_step());
   if (planned_change_ && planned_change_->expires <= now_) {
     answer_change(ErrorCode::timeout,
                   "the new voters have no leader yet; look again at the members");
@@ -242,7 +243,7 @@ void Replica::Impl::stop_serving(const std::string& reason) {
   if (leader_) step_down(reason);
   if (candidate_) abandon_candidacy();
   const std::string message = repair_reason();
-  refuse_waiting_proofs(Instant::never(), ErrorCode::repairing, message);
+  answers_.refuse_proofs(Instant::never(), ErrorCode::repairing, message, this_step());
   for (const auto& request : requests_.take_expired(Instant::never())) {
     refuse(request.origin, request.is_exposed() ? ErrorCode::timeout : ErrorCode::repairing,
            message);
@@ -250,11 +251,10 @@ void Replica::Impl::stop_serving(const std::string& reason) {
   for (const auto& reader : reads_.take_expired(Instant::never())) {
     refuse_read(reader, ErrorCode::repairing, message);
   }
-  for (auto& polls : {watches_.take_woken(), watches_.take_due(Instant::never(), {})}) {
-    for (const ClientRead& read : polls) this_step().refuse(read, ErrorCode::repairing, message);
-  }
-  for (const auto& read : backlog_.take_expired(Instant::never())) {
-    this_step().refuse(read, ErrorCode::repairing, message);
+  Watches& watches = answers_.watches();
+  for (const auto& reads : {watches.take_woken(), watches.take_due(Instant::never(), {}),
+                            answers_.take_expired(Instant::never())}) {
+    for (const ClientRead& read : reads) this_step().refuse(read, ErrorCode::repairing, message);
   }
 }
 
