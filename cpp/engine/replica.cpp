@@ -121,8 +121,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       sightings_(settings, recovered.log_position, std::move(recovered.sightings)),
       requests_(settings.limits, derive(seed, 3).value >> 1),
       batch_wait_(settings.timing.batch_wait_max),
-      reads_(settings.limits, derive(seed, 4).value >> 1),
-      read_wait_(settings.timing.batch_wait_max),
+      reads_(settings, derive(seed, 4).value >> 1),
       heartbeat_at_(now),
       retry_at_(now),
       now_(now) {
@@ -313,8 +312,8 @@ Instant Replica::Impl::next_deadline() const {
   Instant due = heartbeat_at_;
   if (!leader_ && !candidate_) due = std::min(due, election_.deadline());
   if (is_busy()) due = std::min(due, retry_at_);
-  return std::min({due, batch_leaves_at_, round_begins_at_, requests_.next_expiry(),
-                   reads_.next_expiry(), answers_.next_deadline(),
+  return std::min({due, batch_leaves_at_, requests_.next_expiry(), reads_.next_deadline(),
+                   answers_.next_deadline(),
                    planned_change_ ? planned_change_->expires : Instant::never()});
 }
 

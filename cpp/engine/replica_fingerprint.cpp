@@ -30,14 +30,13 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
                synced, sync_requested, learner, catch_up, repair, history_votes, compared,
                refused_at, diverged, checkpoints, snapshots, transfer, gate, version_proposed,
                id_base, sightings, requests, admission, data_limit, batch_wait, batch_leaves_at,
-               reads, read_wait, round_begins_at, ask_again_at, answers, told_applied,
-               expiry_proposed, heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+               reads, answers, told_applied, expiry_proposed, heartbeat_at, retry_at,
+               invalid_senders, wall, now, out] = *this;
   // In an exploration, links are never busy, nothing is watched, and there are no leases.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, candidate, leader, runs_next, applied, synced,
              sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,
-             diverged, requests, reads, read_wait, round_begins_at, ask_again_at, heartbeat_at,
-             retry_at, invalid_senders, wall);
+             diverged, requests, reads, heartbeat_at, retry_at, invalid_senders, wall);
   hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, version_proposed,
              sightings, answers);
   hasher.add(planned_change.has_value());

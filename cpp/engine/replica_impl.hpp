@@ -213,8 +213,6 @@ class Replica::Impl {
   void route_read(ClientRead&& read, bool needs_round);
   void refuse_read(const Reader& reader, ErrorCode code, std::string message);
   void drive_reads();
-  // Whether the next round for reads waits for more reads; if not, it begins now.
-  [[nodiscard]] bool reads_wait();
   void confirm_reads(Slot index);
   // Those that new blocks have woken. A leader lets its followers answer theirs.
   void answer_watches();
@@ -336,9 +334,6 @@ class Replica::Impl {
   BatchWait batch_wait_;
   Instant batch_leaves_at_ = Instant::never();  // when a batch that waits for more is proposed
   Reads reads_;
-  BatchWait read_wait_;
-  Instant round_begins_at_ = Instant::never();  // when a read round that waits for more begins
-  Instant ask_again_at_;                        // no ReadIndexRequest before
   Answers answers_{settings_.limits};
   // In this leadership.
   Slot told_applied_;  // the followers have been sent that it is applied

@@ -146,8 +146,7 @@ void Replica::Impl::follow(Ballot ballot) {
   if (!election_.on_leader(ballot, now_)) return;
   notice(Notice::Level::info,
          "follows " + node_name(ballot.node) + " with ballot " + to_string(ballot));
-  reads_.abandon_round();
-  ask_again_at_ = now_;
+  reads_.ask_again_at(now_);
   requests_.on_new_leader();
   forward_waiting();
 }

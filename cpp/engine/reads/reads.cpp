@@ -57,26 +57,26 @@ void Reads::add(Reader reader) {
   waiting_.push_back(std::move(reader));
 }
 
-Reads::Round& Reads::begin(Instant now) {
-  invariant(can_begin(), "a round of reads begins only if none is running and a reader waits");
-  Round round;
+bool Reads::needs_round(bool leads) {
+  begins_at_ = Instant::never();
+  if (round_ && round_->is_probe != leads) abandon_round();
+  if (waiting_.empty()) wait_.on_empty(round_.has_value());
+  return !round_ && !waiting_.empty();
+}
+
+bool Reads::is_due(Instant now) {
+  const Instant due = wait_.leaves_at(waiting_.size(), 0, false, now);
+  if (due > now) begins_at_ = due;
+  return due <= now;
+}
+
+const Reads::Round& Reads::begin(Round round) {
+  invariant(!round_ && !waiting_.empty(),
+            "a round of reads begins only if none is running and a reader waits");
+  wait_.on_proposed(round.sent_at);
   round.id = next_round_++;
-  round.sent_at = now;
   round.readers.swap(waiting_);
   return round_.emplace(std::move(round));
-}
-
-Reads::Round& Reads::begin_probe(Slot index, Instant now) {
-  Round& round = begin(now);
-  round.is_probe = true;
-  round.index = index;
-  return round;
-}
-
-Reads::Round& Reads::begin_question(NodeId asked, Instant now) {
-  Round& round = begin(now);
-  round.asked = asked;
-  return round;
 }
 
 bool Reads::on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membership) {
@@ -85,7 +85,8 @@ bool Reads::on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membe
   return membership.is_quorum(round_->votes);
 }
 
-std::vector<RemoteOrigin> Reads::finish_round(Slot index) {
+std::vector<RemoteOrigin> Reads::finish_round(Slot index, Instant now) {
+  wait_.on_answered(round_->readers.size(), now);
   std::vector<RemoteOrigin> remote;
   for (auto& reader : round_->readers) {
     if (const auto* origin = std::get_if<RemoteOrigin>(&reader.who)) {
@@ -169,9 +170,9 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
 
 void Reads::hash_into(StateHasher& hasher) const {
   // The limits are those of the settings, and the count is that of what is indexed.
-  const auto& [limits, next_round, waiting, round, indexed, indexed_count, no_expiry_before] =
-      *this;
-  hasher.add(next_round, round.has_value(), indexed.size(), next_expiry());
+  const auto& [limits, next_round, waiting, round, indexed, indexed_count, no_expiry_before, wait,
+               begins_at, ask_at] = *this;
+  hasher.add(next_round, round.has_value(), indexed.size(), next_expiry(), wait, begins_at, ask_at);
   hash_all(hasher, waiting);
   for (const auto& [slot, readers] : indexed) {
     hasher.add(slot);

@@ -1,6 +1,7 @@
 // Linearizable reads without a log entry: the read index (Raft thesis §6.4).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -13,6 +14,7 @@
 #include "base/state_hasher.hpp"
 #include "base/time.hpp"
 #include "engine/io.hpp"
+#include "engine/writes/batch_wait.hpp"
 #include "engine/writes/requests.hpp"
 #include "paxos/membership.hpp"
 
@@ -27,13 +29,14 @@ struct Reader {
 // One round runs at a time: a probe by the leader, or a question to it. It serves all readers that
 // waited when it began; later ones wait for the next round.
 //
-// Invariant: a read uses an index of a round that began after the read arrived. That makes it
-// linearizable.
+// Invariants:
+//  1. A read uses an index of a round that began after the read arrived: so it is linearizable.
+//  2. After each step, a round is a probe if and only if this node leads.
 class Reads {
  public:
   // `first_round` is random, so that a late reply to a round of an earlier start matches none here.
-  Reads(const Limits& limits, std::uint64_t first_round)
-      : limits_(limits), next_round_(first_round) {}
+  Reads(const Settings& settings, std::uint64_t first_round)
+      : limits_(settings.limits), next_round_(first_round), wait_(settings.timing.batch_wait_max) {}
 
   [[nodiscard]] bool is_full() const { return size() >= limits_.pending_requests_max; }
   [[nodiscard]] bool empty() const { return size() == 0; }
@@ -53,12 +56,18 @@ class Reads {
     std::vector<Reader> readers;
   };
   [[nodiscard]] const std::optional<Round>& round() const { return round_; }
-  [[nodiscard]] std::size_t waiting() const { return waiting_.size(); }  // for a round
-  [[nodiscard]] bool can_begin() const { return !round_ && !waiting_.empty(); }
-
-  // Precondition: can_begin().
-  Round& begin_probe(Slot index, Instant now);
-  Round& begin_question(NodeId asked, Instant now);
+  // Call it in every step. Abandons a round that began in another role.
+  [[nodiscard]] bool needs_round(bool leads);
+  // All waiting reads share one round of messages, so a round waits for more reads, as a batch
+  // does. If one of these returns true, begin it. Precondition: needs_round().
+  [[nodiscard]] bool is_due(Instant now);
+  [[nodiscard]] bool may_ask(Instant now) { return now >= ask_again_at_ && is_due(now); }
+  const Round& begin_probe(Slot index, Instant now) {
+    return begin({.is_probe = true, .index = index, .sent_at = now});
+  }
+  const Round& begin_question(NodeId asked, Instant now) {
+    return begin({.asked = asked, .sent_at = now});
+  }
 
   // Counts an acknowledgement of the probe; true once a quorum confirmed.
   bool on_ack(std::uint64_t id, NodeId from, const paxos::Membership& membership);
@@ -66,9 +75,13 @@ class Reads {
 
   // The round succeeded: its reads run once `index` is applied. Returns the peers, which need only
   // the index.
-  std::vector<RemoteOrigin> finish_round(Slot index);
+  std::vector<RemoteOrigin> finish_round(Slot index, Instant now);
   // The round failed; its readers wait for another one.
   void abandon_round();
+  void ask_again_at(Instant when) {
+    abandon_round();
+    ask_again_at_ = when;
+  }
 
   // Readers whose index is applied.
   std::vector<ClientRead> take_ready(Slot applied);
@@ -78,13 +91,14 @@ class Reads {
     return empty() ? Instant::never() : no_expiry_before_;
   }
   std::vector<Reader> take_expired(Instant now);
+  [[nodiscard]] Instant next_deadline() const { return std::min(begins_at_, next_expiry()); }
 
   void describe(std::vector<QueuedItem>& items, std::size_t count_max) const;
 
   void hash_into(StateHasher& hasher) const;
 
  private:
-  Round& begin(Instant now);
+  const Round& begin(Round round);
 
   Limits limits_;
   std::uint64_t next_round_;
@@ -93,6 +107,9 @@ class Reads {
   std::map<Slot, std::vector<Reader>> indexed_;  // by the slot whose application they wait for
   std::size_t indexed_count_ = 0;
   Instant no_expiry_before_ = Instant::never();
+  BatchWait wait_;
+  Instant begins_at_ = Instant::never();  // of a round that waits for more reads
+  Instant ask_again_at_;                  // no question before
 };
 
 }  // namespace paxledger::engine

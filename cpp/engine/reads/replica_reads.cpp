@@ -46,18 +46,6 @@ void Replica::Impl::refuse_read(const Reader& reader, ErrorCode code, std::strin
   this_step().refuse(std::get<ClientRead>(reader.who), code, std::move(message));
 }
 
-// All waiting reads share one round of messages, so a round waits for more reads, as a batch
-// does.
-bool Replica::Impl::reads_wait() {
-  const Instant begins_at = read_wait_.leaves_at(reads_.waiting(), 0, false, now_);
-  if (begins_at > now_) {
-    round_begins_at_ = begins_at;
-    return true;
-  }
-  read_wait_.on_proposed(now_);
-  return false;
-}
-
 void Replica::Impl::drive_reads() {
   while (const auto next = answers_.next_postponed(now_)) {
     const auto& [read, expires, has_checkpoint] = *next;
@@ -67,31 +55,24 @@ void Replica::Impl::drive_reads() {
       await_checkpoint(read, *missing);
     }
   }
-  round_begins_at_ = Instant::never();
-  if (reads_.round() && reads_.round()->is_probe != leader_.has_value()) reads_.abandon_round();
-  if (reads_.waiting() == 0) read_wait_.on_empty(reads_.round().has_value());
-  if (!reads_.can_begin()) return;
+  if (!reads_.needs_round(leader_.has_value())) return;
   if (leader_) {
     // Until the barrier is applied, this node may lack writes that earlier leaders answered. Once a
     // membership change is proposed, others may decide without this node.
     if (applied_slot() < leader_->barrier() || leader_->is_ending()) return;
-    if (reads_wait()) return;
-    auto& round = reads_.begin_probe(applied_slot(), now_);
-    const std::uint64_t id = round.id;
-    send_to_voters(paxos::ReadProbe{leader_->ballot(), id});
-    if (reads_.on_ack(id, settings_.self, membership())) {
-      confirm_reads(round.index);
-    }
+    if (!reads_.is_due(now_)) return;
+    const auto& round = reads_.begin_probe(applied_slot(), now_);
+    send_to_voters(paxos::ReadProbe{leader_->ballot(), round.id});
+    if (reads_.on_ack(round.id, settings_.self, membership())) confirm_reads(round.index);
     return;
   }
-  if (!election_.hears_healthy_leader(now_) || now_ < ask_again_at_ || reads_wait()) return;
+  if (!election_.hears_healthy_leader(now_) || !reads_.may_ask(now_)) return;
   const auto& round = reads_.begin_question(election_.leader(), now_);
   send(round.asked, paxos::ReadIndexRequest{round.id});
 }
 
 void Replica::Impl::confirm_reads(Slot index) {
-  read_wait_.on_answered(reads_.round()->readers.size(), now_);
-  for (const auto& origin : reads_.finish_round(index)) {
+  for (const auto& origin : reads_.finish_round(index, now_)) {
     // The heartbeat tells the peer at once that the index is applied.
     if (leader_) send(origin.node, own_heartbeat());
     send(origin.node, paxos::ReadIndexReply{origin.id, true, index});
@@ -110,8 +91,7 @@ void Replica::Impl::on(NodeId from, const paxos::ReadIndexReply& message) {
   if (message.confirmed) {
     confirm_reads(message.index);
   } else {
-    reads_.abandon_round();
-    ask_again_at_ = now_ + settings_.timing.heartbeat_interval / 2;
+    reads_.ask_again_at(now_ + settings_.timing.heartbeat_interval / 2);
   }
 }
 
@@ -130,9 +110,7 @@ void Replica::Impl::on(NodeId from, const paxos::ReadProbe& message) {
 
 void Replica::Impl::on(NodeId from, const paxos::ReadProbeAck& message) {
   if (!leader_ || message.ballot != leader_->ballot()) return;
-  if (reads_.on_ack(message.probe, from, membership())) {
-    confirm_reads(reads_.round()->index);
-  }
+  if (reads_.on_ack(message.probe, from, membership())) confirm_reads(reads_.round()->index);
 }
 
 void Replica::Impl::answer_read(const ClientRead& read) {
