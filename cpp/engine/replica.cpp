@@ -120,7 +120,6 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
       id_base_(kv::RaiseIds::kBaseMin + derive(seed, 5).value % kv::RaiseIds::kBases),
       sightings_(settings, recovered.log_position, std::move(recovered.sightings)),
       requests_(settings.limits, derive(seed, 3).value >> 1),
-      batch_wait_(settings.timing.batch_wait_max),
       reads_(settings, derive(seed, 4).value >> 1),
       heartbeat_at_(now),
       retry_at_(now),
@@ -204,14 +203,9 @@ void Replica::Impl::on(Received& input) {
 void Replica::Impl::on(Persisted& input) {
   wall_ = input.wall;
   log_.on_durable(input.ticket, now_);
-  // Count this node's own votes only now that they are durable: until then, a power failure could
-  // undo them.
-  while (leader_ && !own_votes_.empty() && log_.is_durable(own_votes_.front().ticket)) {
-    leader_->on_accepted(settings_.self, own_votes_.front().slot, membership(), now_);
-    own_votes_.pop_front();
-  }
-  if (candidate_ && own_promise_ && log_.is_durable(*own_promise_)) {
-    own_promise_.reset();
+  if (leader_) leader_->count_own_votes(log_, membership(), now_);
+  if (candidate_ && candidate_->own_promise && log_.is_durable(*candidate_->own_promise)) {
+    candidate_->own_promise.reset();
     candidate_->progressed_at = now_;
     // Not split into parts: no other node asks for the next one.
     candidate_->on_promise(
@@ -300,7 +294,7 @@ void Replica::Impl::advance() {
   vote_in_new_epoch();
   lead_if_elected();
   end_change();
-  propose_queued();
+  if (leader_) propose_queued();
   drive_reads();
   apply_chosen();  // in a cluster of one, a value is chosen as soon as its log is durable
   for (const auto& read : reads_.take_ready(applied_slot())) answer_read(read);
@@ -311,9 +305,9 @@ Instant Replica::Impl::next_deadline() const {
   if (diverged_) return Instant::never();
   Instant due = heartbeat_at_;
   if (!leader_ && !candidate_) due = std::min(due, election_.deadline());
+  if (leader_) due = std::min(due, leader_->batch_leaves_at);
   if (is_busy()) due = std::min(due, retry_at_);
-  return std::min({due, batch_leaves_at_, requests_.next_expiry(), reads_.next_deadline(),
-                   answers_.next_deadline(),
+  return std::min({due, requests_.next_expiry(), reads_.next_deadline(), answers_.next_deadline(),
                    planned_change_ ? planned_change_->expires : Instant::never()});
 }
 

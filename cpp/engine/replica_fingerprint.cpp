@@ -26,19 +26,17 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 
 void Replica::Impl::hash_into(StateHasher& hasher) const {
   const auto& [first, settings, voters, links, acceptor, log, election, candidate, leader,
-               own_promise, own_votes, planned_change, runs_next, postponed_prepare, applied,
-               synced, sync_requested, learner, catch_up, repair, history_votes, compared,
-               refused_at, diverged, checkpoints, snapshots, transfer, gate, version_proposed,
-               id_base, sightings, requests, admission, data_limit, batch_wait, batch_leaves_at,
-               reads, answers, told_applied, expiry_proposed, heartbeat_at, retry_at,
-               invalid_senders, wall, now, out] = *this;
-  // In an exploration, links are never busy, nothing is watched, and there are no leases.
+               planned_change, runs_next, postponed_prepare, applied, synced, sync_requested,
+               learner, catch_up, repair, history_votes, compared, refused_at, diverged,
+               checkpoints, snapshots, transfer, gate, id_base, sightings, requests, admission,
+               data_limit, reads, answers, told_applied, heartbeat_at, retry_at, invalid_senders,
+               wall, now, out] = *this;
+  // In an exploration, links are never busy, and nothing is watched.
   engine::hash_into(hasher, settings);
-  hasher.add(first, acceptor, log, election, candidate, leader, runs_next, applied, synced,
-             sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,
-             diverged, requests, reads, heartbeat_at, retry_at, invalid_senders, wall);
-  hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, version_proposed,
-             sightings, answers);
+  hasher.add(first, acceptor, log, election, role(), runs_next, applied, synced, sync_requested,
+             learner, catch_up, repair, history_votes, compared, refused_at, diverged, requests,
+             reads, heartbeat_at, retry_at, invalid_senders, wall);
+  hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, sightings, answers);
   hasher.add(planned_change.has_value());
   if (planned_change) {
     const auto& [next, request, expires] = *planned_change;
@@ -49,11 +47,8 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
     const auto& [ballot, first_slot] = postponed_prepare->second;
     hasher.add(ballot, first_slot);
   }
-  if (leader) hasher.add(batch_wait, batch_leaves_at);
-  // Tickets count by their distance only.
-  if (own_promise) hasher.add(log.distance(*own_promise));
-  hasher.add(own_votes.size());
-  for (const auto& [ticket, slot] : own_votes) hasher.add(log.distance(ticket), slot);
+  if (candidate) candidate->hash_into(hasher, log);
+  if (leader) leader->hash_into(hasher, log);
 }
 
 }  // namespace paxledger::engine

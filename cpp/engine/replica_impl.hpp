@@ -4,7 +4,6 @@
 // possible. Each section below names the file that has the handlers of its subject.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -20,6 +19,7 @@
 #include "engine/checkpoints/snapshot_transfer.hpp"
 #include "engine/consensus/links.hpp"
 #include "engine/consensus/log_progress.hpp"
+#include "engine/consensus/roles.hpp"
 #include "engine/members/sightings.hpp"
 #include "engine/members/version_gate.hpp"
 #include "engine/reads/answers.hpp"
@@ -27,13 +27,10 @@
 #include "engine/replica.hpp"
 #include "engine/step.hpp"
 #include "engine/writes/admission.hpp"
-#include "engine/writes/batch_wait.hpp"
 #include "engine/writes/data_limit.hpp"
 #include "engine/writes/requests.hpp"
 #include "paxos/acceptor.hpp"
-#include "paxos/candidate.hpp"
 #include "paxos/election.hpp"
-#include "paxos/leader.hpp"
 #include "paxos/learner.hpp"
 
 namespace paxledger::engine {
@@ -90,12 +87,10 @@ class Replica::Impl {
   void campaign(paxos::Ballot ballot);
   void abandon_candidacy();
   void lead_if_elected();
-  void lead();
   void step_down(const std::string& reason);
   void end_leadership();
   void follow(paxos::Ballot ballot);
   void step_down_for(paxos::Ballot ballot);
-  [[nodiscard]] ledger::Proposal next_proposal() const;
   void propose_batch(const std::vector<SharedBytes>& commands);
   void propose(paxos::Value value);
   void propose_recovered();
@@ -285,15 +280,8 @@ class Replica::Impl {
 
   // The role: candidate_, leader_, or neither for a follower.
   paxos::Election election_;
-  std::optional<paxos::Candidate> candidate_;
-  std::optional<paxos::Leader> leader_;
-  // Votes of this node for itself. They count once the log has written them.
-  struct OwnVote {
-    Ticket ticket;
-    Slot slot;
-  };
-  std::optional<Ticket> own_promise_;  // as candidate
-  std::deque<OwnVote> own_votes_;      // as leader
+  std::optional<Candidacy> candidate_;
+  std::optional<Leadership> leader_;
 
   // A membership change that waits until nothing is in flight; then, until the new voters have a
   // leader.
@@ -323,7 +311,6 @@ class Replica::Impl {
   SnapshotTransfer transfer_;
 
   VersionGate gate_;
-  Slot version_proposed_;  // in this leadership
   std::uint64_t id_base_;  // that this node would propose
   Sightings sightings_;
 
@@ -331,13 +318,9 @@ class Replica::Impl {
   Requests requests_;
   Admission admission_;
   DataLimit data_limit_{settings_.self, settings_.limits.data_bytes_max};
-  BatchWait batch_wait_;
-  Instant batch_leaves_at_ = Instant::never();  // when a batch that waits for more is proposed
   Reads reads_;
   Answers answers_{settings_.limits};
-  // In this leadership.
   Slot told_applied_;  // the followers have been sent that it is applied
-  Slot expiry_proposed_;
 
   Instant heartbeat_at_;
   Instant retry_at_;

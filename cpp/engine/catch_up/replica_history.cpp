@@ -18,7 +18,7 @@ void Replica::Impl::apply_chosen() {
     invariant(chosen->slot == applied_slot().next(), "slots are applied in order");
     auto batch = decode_batch(chosen->value);
     invariant(batch.ok(), "a chosen value is a batch: acceptors check before they accept");
-    batch_wait_.on_answered(batch->commands.size(), now_);
+    leader_->batch_wait.on_answered(batch->commands.size(), now_);
     on_applied(applied_.apply_batch(*batch));
   }
 }
@@ -52,7 +52,7 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
   std::ranges::move(applied.released, std::back_inserter(out_->released));
   if (membership().epoch() > election_.epoch()) begin_epoch();
   // Reads at the followers may wait for this block.
-  if (leader_ && applied_slot() == checkpoints_.proposed()) send_to_peers(own_heartbeat());
+  if (leader_ && applied_slot() == leader_->checkpoint_proposed) send_to_peers(own_heartbeat());
   act_on(checkpoints_.compare(applied_, *out_));
 }
 

@@ -140,27 +140,25 @@ std::optional<ledger::SignedCheckpoint> Checkpoints::count_votes(
   return std::nullopt;
 }
 
-std::optional<SharedBytes> Checkpoints::propose(Slot slot, const AppliedState& applied,
+std::optional<SharedBytes> Checkpoints::propose(const AppliedState& applied,
                                                 const paxos::Membership& membership,
                                                 const paxos::Election& election, Instant now) {
   if (applied.open_checkpoint()) {
     const auto record = count_votes(applied.checkpoint_height(), membership, election, now);
     if (!record) return std::nullopt;
-    proposed_ = slot;
     return kv::leader_command(kv::LogCheckpoint{ledger::encode_checkpoint(*record)});
   }
   const bool is_due =
       wanted_ > applied.checkpoint_height() || applied.is_checkpoint_due(interval_bytes_);
   if (!is_due || now < pause_until_) return std::nullopt;
   pause_until_ = now + timing_.heartbeat_interval;
-  proposed_ = slot;
   return kv::leader_command(kv::BeginCheckpoint{});
 }
 
 // Nothing that an exploration does makes a state wrong.
 void Checkpoints::hash_into(StateHasher& hasher) const {
   hasher.add(hashing_, hashed_height(), verified_, has_tree(), wanted_, announce_key_after_,
-             wrong_at_, proposed_, pause_until_, votes_.size());
+             wrong_at_, pause_until_, votes_.size());
   for (const auto& [node, vote] : votes_) hasher.add(node, vote.checkpoint.height);
 }
 

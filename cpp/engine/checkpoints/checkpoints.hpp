@@ -63,13 +63,10 @@ class Checkpoints {
   // Returns whether the vote is new, and has other digests than this node.
   [[nodiscard]] bool on_vote(NodeId from, const paxos::CheckpointVote& message,
                              const AppliedState& applied);
-  // The command to propose at `slot`, if one is due.
-  [[nodiscard]] std::optional<SharedBytes> propose(Slot slot, const AppliedState& applied,
+  // The command to propose, if one is due.
+  [[nodiscard]] std::optional<SharedBytes> propose(const AppliedState& applied,
                                                    const paxos::Membership& membership,
                                                    const paxos::Election& election, Instant now);
-  // The slot of the last such command.
-  [[nodiscard]] Slot proposed() const { return proposed_; }
-  void on_leadership_lost() { proposed_ = Slot(0); }
 
   void hash_into(StateHasher& hasher) const;
 
@@ -95,8 +92,7 @@ class Checkpoints {
   Instant rebuild_after_;
 
   std::map<NodeId, StateHashed> votes_;  // the newest of each node
-  Slot proposed_;
-  Instant pause_until_;  // for more votes, and before the next checkpoint
+  Instant pause_until_;                  // for more votes, and before the next checkpoint
 };
 
 }  // namespace paxledger::engine

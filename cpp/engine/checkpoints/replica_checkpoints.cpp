@@ -66,10 +66,10 @@ void Replica::Impl::on(NodeId from, const paxos::CheckpointVote& message) {
 
 // Precondition: this node leads.
 void Replica::Impl::propose_checkpoint() {
-  if (applied_slot() < std::max(leader_->barrier(), checkpoints_.proposed())) return;
+  if (applied_slot() < std::max(leader_->barrier(), leader_->checkpoint_proposed)) return;
   if (!window_has_room() || is_disputed()) return;
-  const Slot slot = leader_->next_slot();
-  if (auto command = checkpoints_.propose(slot, applied_, membership(), election_, now_)) {
+  if (auto command = checkpoints_.propose(applied_, membership(), election_, now_)) {
+    leader_->checkpoint_proposed = leader_->next_slot();
     propose_batch({std::move(*command)});
   }
 }

@@ -99,9 +99,9 @@ void Replica::Impl::campaign(Ballot ballot) {
   notice(Notice::Level::info, "runs for leader with ballot " + to_string(ballot));
   acceptor_.promise(ballot);
   election_.on_round(ballot.round);
-  candidate_.emplace(ballot, applied_slot().next(), now_);
   // Store the ballot before it is used: after a restart, this node must not use it a second time.
-  own_promise_ = persist(paxos::PromiseRecord{ballot});
+  const Ticket promise = persist(paxos::PromiseRecord{ballot});
+  candidate_ = Candidacy{{ballot, applied_slot().next(), now_}, promise};
   for (const NodeId voter : voters_) {
     send_once_durable(voter, paxos::Prepare{ballot, candidate_->first()});
   }
@@ -109,7 +109,6 @@ void Replica::Impl::campaign(Ballot ballot) {
 
 void Replica::Impl::abandon_candidacy() {
   candidate_.reset();
-  own_promise_.reset();
   election_.on_leader_gone(now_);
 }
 
@@ -125,9 +124,6 @@ void Replica::Impl::end_leadership() {
     answer_change(ErrorCode::timeout, "the leader changed; look again at the members");
     planned_change_.reset();
   }
-  own_votes_.clear();
-  checkpoints_.on_leadership_lost();
-  version_proposed_ = Slot(0);
   election_.on_leader_gone(now_);
   requests_.on_leadership_lost();
   reads_.abandon_round();
@@ -199,7 +195,8 @@ void Replica::Impl::on(NodeId from, const paxos::Promise& message) {
 }
 
 void Replica::Impl::resend_prepares() {
-  if (own_promise_ || now_ - candidate_->sent_at < settings_.timing.resend_interval) return;
+  if (candidate_->own_promise) return;
+  if (now_ - candidate_->sent_at < settings_.timing.resend_interval) return;
   candidate_->sent_at = now_;
   // Those who have promised would run themselves while a long promise of another voter arrives.
   const bool asks_all = !candidate_->has_quorum(membership()) && candidate_receives();
@@ -215,21 +212,15 @@ void Replica::Impl::lead_if_elected() {
     catch_up(true);
     return;
   }
-  lead();
-}
-
-void Replica::Impl::lead() {
-  paxos::Candidate won = std::move(*candidate_);
+  Candidacy won = std::move(*candidate_);
   candidate_.reset();
-  own_promise_.reset();
   auto recovered = won.take_values();
   const auto change = find_change(recovered);
-  leader_.emplace(won.ballot(), applied_slot().next(), std::move(recovered), change);
+  leader_ = Leadership{{won.ballot(), applied_slot().next(), std::move(recovered), change},
+                       BatchWait(settings_.timing.batch_wait_max)};
   election_.on_leader(won.ballot(), now_);
   notice(Notice::Level::info, "leads with ballot " + to_string(won.ballot()));
 
-  batch_wait_ = BatchWait(settings_.timing.batch_wait_max);
-  expiry_proposed_ = Slot(0);
   propose_recovered();
   send_to_peers(own_heartbeat());
   reads_.abandon_round();
@@ -239,7 +230,7 @@ void Replica::Impl::lead() {
 // Proposes the values again that phase 1 found, since they may have been chosen. After a power
 // failure there may be more than fit into the window: then the rest follows later.
 void Replica::Impl::propose_recovered() {
-  while (leader_ && !leader_->is_past_barrier() && window_has_room()) {
+  while (!leader_->is_past_barrier() && window_has_room()) {
     if (auto value = leader_->take_recovered()) {
       propose(std::move(*value));
     } else if (leader_->next_slot() == Slot(1)) {
@@ -257,19 +248,13 @@ bool Replica::Impl::window_has_room() const {
          leader_->window_bytes() < settings_.limits.window_bytes && !log_.is_backpressured();
 }
 
-ledger::Proposal Replica::Impl::next_proposal() const {
-  const Ballot ballot = leader_->ballot();
-  const auto led_for = std::chrono::duration_cast<std::chrono::microseconds>(leader_->led_for);
-  return {wall_, ballot.round, ballot.node, static_cast<std::uint64_t>(led_for.count())};
-}
-
 void Replica::Impl::propose_batch(const std::vector<SharedBytes>& commands) {
-  propose(encode_batch(next_proposal(), settings_.work_bits, commands));
+  propose(encode_batch(leader_->next_proposal(wall_), settings_.work_bits, commands));
 }
 
 void Replica::Impl::propose(paxos::Value value) {
   const Slot slot = leader_->propose(value, now_);
-  batch_wait_.on_proposed(now_);
+  leader_->batch_wait.on_proposed(now_);
   const Ballot ballot = leader_->ballot();
   // Send first, so that all nodes write to their logs at the same time. The vote of this node
   // counts once its own log is durable.
@@ -278,7 +263,7 @@ void Replica::Impl::propose(paxos::Value value) {
   const bool accepted = acceptor_.accept(ballot, slot, value);
   invariant(accepted, "a leader accepts what it proposes");
   const Ticket ticket = persist(paxos::AcceptRecord{ballot, slot, std::move(value)});
-  own_votes_.push_back({ticket, slot});
+  leader_->own_votes.emplace_back(ticket, slot);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Accept& message) {

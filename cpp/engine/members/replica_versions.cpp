@@ -41,7 +41,7 @@ void Replica::Impl::on(DirectoryRaised& input) {
 // Also the settings that come with a version. Precondition: this node leads, and plans no change of
 // the voters.
 void Replica::Impl::propose_version() {
-  if (applied_slot() < std::max(leader_->barrier(), version_proposed_)) return;
+  if (applied_slot() < std::max(leader_->barrier(), leader_->version_proposed)) return;
   const bool is_newest = version() >= settings_.program_version;
   const Version next =
       is_newest ? version() : std::max(version(), gate_.agreed(membership(), election_));
@@ -56,7 +56,7 @@ void Replica::Impl::propose_version() {
   const std::uint64_t results = data_limit_.lowest(voters_).for_results();
   if (results != applied_.store().kept_values().limit()) add(kv::LimitResults{results});
   if (commands.empty() || !window_has_room() || is_disputed()) return;
-  version_proposed_ = leader_->next_slot();
+  leader_->version_proposed = leader_->next_slot();
   propose_batch(commands);
 }
 

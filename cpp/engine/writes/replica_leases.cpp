@@ -20,14 +20,15 @@ std::uint64_t idle_time_max(std::uint64_t led_until_last_block, std::uint64_t un
 // Precondition: this node leads, and plans no change of the voters.
 void Replica::Impl::propose_for_leases() {
   const kv::Leases& leases = applied_.store().leases();
-  if (leases.empty() || applied_slot() < std::max(leader_->barrier(), expiry_proposed_)) return;
+  if (leases.empty()) return;
+  if (applied_slot() < std::max(leader_->barrier(), leader_->expiry_proposed)) return;
   if (!window_has_room() || is_disputed()) return;
-  const ledger::Proposal next = next_proposal();
+  const ledger::Proposal next = leader_->next_proposal(wall_);
   const ClusterTime now = applied_.time_of(next);
   std::vector<LeaseId> due = leases.due(now);
   if (due.empty() && version() >= Version(3)) due = leases.orphans();
   if (!due.empty()) {
-    expiry_proposed_ = leader_->next_slot();
+    leader_->expiry_proposed = leader_->next_slot();
     return propose_batch({kv::leader_command(kv::ExpireLeases{kv::encode_lease_ids(due)})});
   }
   const std::uint64_t last = applied_.store().time().value();

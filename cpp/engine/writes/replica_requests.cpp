@@ -115,16 +115,17 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
   resolve(request->key, result);
 }
 
+// Precondition: this node leads.
 void Replica::Impl::propose_queued() {
-  batch_leaves_at_ = Instant::never();
+  leader_->batch_leaves_at = Instant::never();
   propose_recovered();
   if (full_disks() > 0) return;  // the remaining space is for elections
-  if (leader_ && planned_change_) return propose_change();
-  if (leader_) propose_checkpoint();
-  if (leader_) propose_version();
-  if (leader_) propose_for_leases();
-  if (leader_ && requests_.queued() == 0) batch_wait_.on_empty(!leader_->window().empty());
-  while (leader_ && leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
+  if (planned_change_) return propose_change();
+  propose_checkpoint();
+  propose_version();
+  propose_for_leases();
+  if (requests_.queued() == 0) leader_->batch_wait.on_empty(!leader_->window().empty());
+  while (leader_->is_past_barrier() && requests_.queued() > 0 && !is_disputed()) {
     const auto& limits = settings_.limits;
     const auto& window = leader_->window();
     if (!window_has_room() || awaits_id_base()) return;
@@ -136,10 +137,10 @@ void Replica::Impl::propose_queued() {
                       requests_.queue_is_full();
     if (!log_.is_idle() && !window.empty() && !full) return;
     if (!full) {
-      const Instant leaves_at = batch_wait_.leaves_at(requests_.queued(), requests_.queued_bytes(),
-                                                      !window.empty(), now_);
+      const Instant leaves_at = leader_->batch_wait.leaves_at(
+          requests_.queued(), requests_.queued_bytes(), !window.empty(), now_);
       if (leaves_at > now_) {
-        batch_leaves_at_ = leaves_at;
+        leader_->batch_leaves_at = leaves_at;
         return;
       }
     }
