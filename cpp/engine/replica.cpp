@@ -247,7 +247,7 @@ void Replica::Impl::on(TimerFired& input) {
     send_to_peers(own_heartbeat());
     heartbeat_at_ = now_ + settings_.timing.heartbeat_interval;
     catch_up(false);
-    replace_lost_members();
+    if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());
     tell_leader_of_checkpoint();
     applied_.sweep_leases();
     watch_data_limit();
@@ -308,7 +308,7 @@ Instant Replica::Impl::next_deadline() const {
   if (leader_) due = std::min(due, leader_->batch_leaves_at);
   if (is_busy()) due = std::min(due, retry_at_);
   return std::min({due, requests_.next_expiry(), reads_.next_deadline(), answers_.next_deadline(),
-                   planned_change_ ? planned_change_->expires : Instant::never()});
+                   change_.expires()});
 }
 
 Status Replica::Impl::status(Instant now) const {

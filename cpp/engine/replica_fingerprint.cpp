@@ -25,23 +25,17 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 }  // namespace
 
 void Replica::Impl::hash_into(StateHasher& hasher) const {
-  const auto& [first, settings, voters, links, acceptor, log, election, candidate, leader,
-               planned_change, runs_next, postponed_prepare, applied, synced, sync_requested,
-               learner, catch_up, repair, history_votes, compared, refused_at, diverged,
-               checkpoints, snapshots, transfer, gate, id_base, sightings, requests, admission,
-               data_limit, reads, answers, told_applied, heartbeat_at, retry_at, invalid_senders,
-               wall, now, out] = *this;
+  const auto& [first, settings, voters, links, acceptor, log, election, candidate, leader, change,
+               runs_next, postponed_prepare, applied, synced, sync_requested, learner, catch_up,
+               repair, history_votes, compared, refused_at, diverged, checkpoints, snapshots,
+               transfer, gate, id_base, sightings, requests, admission, data_limit, reads, answers,
+               told_applied, heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
   // In an exploration, links are never busy, and nothing is watched.
   engine::hash_into(hasher, settings);
-  hasher.add(first, acceptor, log, election, role(), runs_next, applied, synced, sync_requested,
-             learner, catch_up, repair, history_votes, compared, refused_at, diverged, requests,
-             reads, heartbeat_at, retry_at, invalid_senders, wall);
+  hasher.add(first, acceptor, log, election, role(), change, runs_next, applied, synced,
+             sync_requested, learner, catch_up, repair, history_votes, compared, refused_at,
+             diverged, requests, reads, heartbeat_at, retry_at, invalid_senders, wall);
   hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, sightings, answers);
-  hasher.add(planned_change.has_value());
-  if (planned_change) {
-    const auto& [next, request, expires] = *planned_change;
-    hasher.add(next, request, expires);
-  }
   hasher.add(postponed_prepare.has_value());
   if (postponed_prepare) {
     const auto& [ballot, first_slot] = postponed_prepare->second;

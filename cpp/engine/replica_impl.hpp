@@ -20,6 +20,7 @@
 #include "engine/consensus/links.hpp"
 #include "engine/consensus/log_progress.hpp"
 #include "engine/consensus/roles.hpp"
+#include "engine/members/planned_change.hpp"
 #include "engine/members/sightings.hpp"
 #include "engine/members/version_gate.hpp"
 #include "engine/reads/answers.hpp"
@@ -98,8 +99,6 @@ class Replica::Impl {
   bool refuses(NodeId from, paxos::Ballot ballot);
   [[nodiscard]] bool window_has_room() const;
   void accept_from(NodeId leader, const paxos::Accept& message);
-  // A voter accepts slots up to this far above the one that it applied last.
-  [[nodiscard]] std::uint64_t accepts_ahead() const { return 8 * settings_.limits.window_slots; }
   void resend_accepts();
   void resend_prepares();
   [[nodiscard]] paxos::Promise promise_report(paxos::Ballot ballot, Slot first) const;
@@ -163,13 +162,8 @@ class Replica::Impl {
   void find_voters();
   // What had to wait until this node votes in the epoch that began.
   void vote_in_new_epoch();
-  void replace_lost_members();
-  // This node as a voter of the next epoch. Errors: bad_request, if it is not ready for that.
-  [[nodiscard]] Result<paxos::Member> next_voter(NodeId node) const;
-  [[nodiscard]] bool is_following(NodeId peer) const;
-  [[nodiscard]] bool is_nearly_complete(NodeId peer) const;
+  [[nodiscard]] bool is_changing_voters() const { return leader_->is_ending() || change_.next(); }
   void propose_change();
-  void answer_change(ErrorCode code, std::string message);
   void end_change();
   void ask_to_take_over(paxos::Ballot ballot);
   [[nodiscard]] std::optional<Slot> find_change(
@@ -283,14 +277,7 @@ class Replica::Impl {
   std::optional<Candidacy> candidate_;
   std::optional<Leadership> leader_;
 
-  // A membership change that waits until nothing is in flight; then, until the new voters have a
-  // leader.
-  struct PlannedChange {
-    paxos::Membership next;
-    std::optional<RequestKey> request;  // of an operator who waits for it
-    Instant expires = Instant::never();
-  };
-  std::optional<PlannedChange> planned_change_;
+  PlannedChange change_;
   bool runs_next_ = false;  // for leader, as soon as it votes
   std::optional<std::pair<NodeId, paxos::Prepare>> postponed_prepare_;
 

@@ -36,6 +36,11 @@ struct Step {
   return deadline - std::min<Duration>(std::chrono::milliseconds(100), left / 5);
 }
 
+// A voter accepts slots up to this far above the one that it applied last.
+[[nodiscard]] inline std::uint64_t accepts_ahead(const Settings& settings) {
+  return 8 * settings.limits.window_slots;
+}
+
 [[nodiscard]] inline std::string node_name(NodeId node) {
   return "node " + std::to_string(node.value());
 }

@@ -109,7 +109,7 @@ bool Replica::Impl::awaits_accept() const {
     return held.second.ballot != acceptor_.promised() || held.first.value() == next++;
   });
   return links_.is_receiving(election_.leader(), now_) && !is_non_voting() && has_no_gap &&
-         learner_.highest().value() < applied_slot().value() + accepts_ahead();
+         learner_.highest().value() < applied_slot().value() + accepts_ahead(settings_);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {

@@ -120,9 +120,8 @@ void Replica::Impl::step_down(const std::string& reason) {
 
 void Replica::Impl::end_leadership() {
   leader_.reset();
-  if (planned_change_ && planned_change_->next.epoch() > membership().epoch()) {
-    answer_change(ErrorCode::timeout, "the leader changed; look again at the members");
-    planned_change_.reset();
+  if (change_.next() && change_.next()->epoch() > membership().epoch()) {
+    change_.end(ErrorCode::timeout, "the leader changed; look again at the members", this_step());
   }
   election_.on_leader_gone(now_);
   requests_.on_leadership_lost();
@@ -287,7 +286,7 @@ void Replica::Impl::accept_from(NodeId leader, const paxos::Accept& message) {
   // Bound the memory: drop slots far ahead, and everything while the disk is behind. The leader
   // sends them again, or this node fetches the blocks. Always take the next slot, and replacements.
   const auto& limits = settings_.limits;
-  if (message.slot.value() > applied_slot().value() + accepts_ahead()) return;
+  if (message.slot.value() > applied_slot().value() + accepts_ahead(settings_)) return;
   const bool is_more = held == nullptr && message.slot != applied_slot().next();
   if (is_more && acceptor_.accepted_bytes() > 4 * limits.window_bytes) return;
   if (log_.is_backpressured()) return;

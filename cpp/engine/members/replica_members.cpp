@@ -68,118 +68,38 @@ void Replica::Impl::vote_in_new_epoch() {
 
 // --- planning a change -----------------------------------------------------------------------
 
-// A node that lost its disk comes back as a new incarnation, and takes the place of the old one.
-void Replica::Impl::replace_lost_members() {
-  if (!leader_ || leader_->is_ending() || planned_change_) return;
-  std::vector<paxos::Member> voters = membership().voters();
-  for (auto& [node, incarnation] : voters) {
-    const auto heard = election_.incarnation_of(node, now_);
-    if (!heard || !is_following(node) || !is_nearly_complete(node)) continue;
-    if (gate_.directory_of({node, *heard}) >= version()) incarnation = *heard;
-  }
-  if (voters == membership().voters()) return;
-  planned_change_ = PlannedChange{{membership().epoch().next(), std::move(voters)}, {}};
-}
-
-// It hears this leader, which in turn hears it. Links may fail in one direction only.
-bool Replica::Impl::is_following(NodeId peer) const {
-  const paxos::Heartbeat& last = election_.peers().at(peer).last;
-  return last.hears_leader && last.leader == settings_.self;
-}
-
-// It has so many blocks that it can accept what the leader proposes next.
-bool Replica::Impl::is_nearly_complete(NodeId peer) const {
-  const Height height = election_.peers().at(peer).last.head.height;
-  return height.value() + accepts_ahead() >= applied_.height().value();
-}
-
-Result<paxos::Member> Replica::Impl::next_voter(NodeId node) const {
-  const auto incarnation = election_.incarnation_of(node, now_);
-  for (const auto& voter : membership().voters()) {
-    const bool is_same = !incarnation || *incarnation == voter.incarnation;
-    if (voter.node == node && is_same) return voter;
-  }
-  const std::string name = node_name(node);
-  if (!election_.peers().contains(node)) {
-    return Error{ErrorCode::bad_request, name + " is not in the configuration of the leader"};
-  }
-  if (!incarnation || !is_following(node)) {
-    return Error{ErrorCode::no_quorum, name + " cannot be reached yet; start it, or wait a moment"};
-  }
-  if (!is_nearly_complete(node)) {
-    const Height height = election_.peers().at(node).last.head.height;
-    return Error{ErrorCode::no_quorum, name + " has fetched " + std::to_string(height.value()) +
-                                           " of " + std::to_string(applied_.height().value()) +
-                                           " blocks; wait until it has all"};
-  }
-  return paxos::Member{node, *incarnation};
-}
-
 void Replica::Impl::on(VotersWanted& input) {
-  const auto refuse = [&](ErrorCode code, std::string message) {
-    answer(input.request, {code, {}, {}}, std::move(message));
-  };
-  if (!leader_) return refuse(ErrorCode::no_quorum, "only the leader changes the voters");
-  if (leader_->is_ending() || planned_change_) {
-    return refuse(ErrorCode::overloaded, "another change of the voters is in progress");
+  if (!leader_) {
+    refuse(input.request, ErrorCode::no_quorum, "only the leader changes the voters");
+  } else if (is_changing_voters()) {
+    refuse(input.request, ErrorCode::overloaded, "another change of the voters is in progress");
+  } else {
+    change_.plan(input, this_step());
   }
-  if (input.epoch != membership().epoch()) {
-    return refuse(ErrorCode::compare_failed,
-                  "the voters were changed meanwhile; look again at them");
-  }
-  const std::set<NodeId> wanted(input.nodes.begin(), input.nodes.end());
-  if (wanted.empty()) return refuse(ErrorCode::bad_request, "a cluster needs a voter");
-  std::vector<paxos::Member> voters;
-  std::size_t reachable = 0;
-  for (const NodeId node : wanted) {
-    auto voter = next_voter(node);
-    if (!voter) return refuse(voter.error().code, voter.error().message);
-    voters.push_back(*voter);
-    const bool is_heard = election_.incarnation_of(node, now_) == voter->incarnation;
-    reachable += node == settings_.self || is_heard ? 1 : 0;
-  }
-  paxos::Membership next(membership().epoch().next(), std::move(voters));
-  if (reachable < next.quorum_size()) {
-    return refuse(ErrorCode::no_quorum, "only " + std::to_string(reachable) + " of these " +
-                                            std::to_string(wanted.size()) +
-                                            " nodes can be reached: they would have no majority");
-  }
-  if (next.voters() == membership().voters()) {
-    return answer(input.request, {ErrorCode::ok, {}, {}}, {});
-  }
-  planned_change_ = PlannedChange{std::move(next), input.request, expiry(input.deadline, now_)};
-}
-
-void Replica::Impl::answer_change(ErrorCode code, std::string message) {
-  if (!planned_change_ || !planned_change_->request) return;
-  const RequestKey request = *std::exchange(planned_change_->request, std::nullopt);
-  planned_change_->expires = Instant::never();
-  answer(request, {code, {}, {}}, std::move(message));
 }
 
 // Once the new voters have a leader, they need the old ones no more.
 void Replica::Impl::end_change() {
-  if (!planned_change_ || planned_change_->next.epoch() > membership().epoch() ||
+  if (!change_.next() || change_.next()->epoch() > membership().epoch() ||
       election_.leader_ballot().epoch != membership().epoch()) {
     return;
   }
-  answer_change(ErrorCode::ok, {});
-  planned_change_.reset();
+  change_.end(ErrorCode::ok, {}, this_step());
 }
 
 // Precondition: this node leads, and a change is planned.
 void Replica::Impl::propose_change() {
   if (!leader_->window().empty() || !leader_->is_past_barrier() || !window_has_room()) return;
   // V4. The version may have risen since the change was planned.
-  const NodeId unfit = gate_.unfit_voter(membership(), planned_change_->next, version());
+  const NodeId unfit = gate_.unfit_voter(membership(), *change_.next(), version());
   if (unfit != kNobody) {
-    answer_change(ErrorCode::no_quorum, node_name(unfit) + " is not ready for cluster version " +
-                                            std::to_string(version().value()) + " yet");
-    return planned_change_.reset();
+    const std::string why = node_name(unfit) + " is not ready for cluster version " +
+                            std::to_string(version().value()) + " yet";
+    return change_.end(ErrorCode::no_quorum, why, this_step());
   }
   reads_.abandon_round();
   leader_->end_with_next();
-  propose_batch({encode_change(planned_change_->next)});
+  propose_batch({encode_change(*change_.next())});
 }
 
 // The first membership change among values that phase 1 found.

@@ -120,7 +120,7 @@ void Replica::Impl::propose_queued() {
   leader_->batch_leaves_at = Instant::never();
   propose_recovered();
   if (full_disks() > 0) return;  // the remaining space is for elections
-  if (planned_change_) return propose_change();
+  if (change_.next()) return propose_change();
   propose_checkpoint();
   propose_version();
   propose_for_leases();
@@ -234,9 +234,9 @@ void Replica::Impl::expire() {
   }
   answers_.refuse_proofs(now_, ErrorCode::no_quorum, "no majority signed a checkpoint in time",
                          this_step());
-  if (planned_change_ && planned_change_->expires <= now_) {
-    answer_change(ErrorCode::timeout,
-                  "the new voters have no leader yet; look again at the members");
+  if (change_.expires() <= now_) {
+    change_.answer(ErrorCode::timeout,
+                   "the new voters have no leader yet; look again at the members", this_step());
   }
 }
 
