@@ -109,7 +109,7 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
                 {settings.timing.heartbeat_interval, settings.timing.election_timeout},
                 derive(seed, 1), now),
       applied_(std::move(recovered.applied)),
-      synced_(applied_.height()),
+      blocks_(applied_.height(), recovered),
       catch_up_(settings.timing.heartbeat_interval, 2 * settings.timing.resend_interval,
                 derive(seed, 2), now),
       history_votes_(first_.voters().size()),
@@ -137,18 +137,6 @@ Replica::Impl::Impl(paxos::Membership first, Settings settings, Recovered recove
     history_votes_.on_copied(Height(1));
     history_votes_.on_copied(applied_.height());
   }
-
-  // Do not vote where an earlier vote may be lost: a second vote for another value could replace a
-  // chosen one. Trimmed acceptances are in blocks; if these blocks are missing, the node does not
-  // vote there until it has fetched them. For blocks above, the log still has the acceptances, so
-  // they are missing for reads only.
-  Repair repair;
-  if (recovered.log_complete_above > applied_slot()) {
-    repair.vote_bound = recovered.log_complete_above;
-  }
-  repair.blocks_through = recovered.repair_through;
-  repair.damage = std::move(recovered.damage);
-  if (!repair.is_done(synced_)) repair_ = std::move(repair);
 }
 
 void Replica::Impl::step(Input input, Instant now, Output& out) {
@@ -265,8 +253,8 @@ void Replica::Impl::on(TimerFired& input) {
 }
 
 bool Replica::Impl::is_busy() const {
-  return !requests_.empty() || !reads_.empty() || candidate_ || repair_ || !is_member() ||
-         catch_up_.fetch() || (leader_ && !leader_->window().empty());
+  return !requests_.empty() || !reads_.empty() || candidate_ || blocks_.is_repairing() ||
+         !is_member() || catch_up_.fetch() || (leader_ && !leader_->window().empty());
 }
 
 void Replica::Impl::resend_unanswered() {
@@ -281,7 +269,7 @@ void Replica::Impl::resend_unanswered() {
       reads_.abandon_round();
     }
   }
-  catch_up(repair_ || !is_member());
+  catch_up(blocks_.is_repairing() || !is_member());
 }
 
 void Replica::Impl::advance() {
@@ -322,7 +310,7 @@ Status Replica::Impl::status(Instant now) const {
   status.non_voting = is_non_voting();
   status.repairing = is_incomplete() || diverged_;
   status.repair_reason = repair_reason();
-  if (repair_) status.repair_through = repair_->needed();
+  status.repair_through = blocks_.needed();
   status.hears_quorum = election_.hears_quorum(now, !is_non_voting());
   status.revision = applied_.store().revision();
   status.keys = applied_.store().key_count();

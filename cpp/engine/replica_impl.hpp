@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "engine/catch_up/block_sync.hpp"
 #include "engine/catch_up/catch_up.hpp"
 #include "engine/catch_up/history_votes.hpp"
-#include "engine/catch_up/repair.hpp"
 #include "engine/checkpoints/checkpoints.hpp"
 #include "engine/checkpoints/snapshot_schedule.hpp"
 #include "engine/checkpoints/snapshot_transfer.hpp"
@@ -105,7 +105,7 @@ class Replica::Impl {
 
   // --- history (replica_history.cpp) ---
   void on(BlocksLoaded& input);
-  void on(BlocksSynced& input);
+  void on(BlocksSynced& input) { blocks_.on_synced(input.through, applied_.height()); }
   void on(NodeId from, const paxos::FetchBlocks& message);
   void on(NodeId from, const paxos::Blocks& message);
   void apply_chosen();
@@ -129,12 +129,10 @@ class Replica::Impl {
     return election_.peers().at(peer).last.disputed && !history_votes_.first_conflict();
   }
   void watch_repair();
-  // Asks the caller to make the blocks up to `height` durable, if they are not.
-  void sync_through(Height height);
   [[nodiscard]] bool is_disputed() const { return history_votes_.is_disputed(applied_.height()); }
   // Whether this node may lack parts of the history, or has a wrong one.
   [[nodiscard]] bool is_incomplete() const {
-    return !is_member() || repair_ || is_disputed() || checkpoints_.wrong_at() ||
+    return !is_member() || blocks_.is_repairing() || is_disputed() || checkpoints_.wrong_at() ||
            applied_.is_unconfirmed();
   }
   [[nodiscard]] std::string repair_reason() const;
@@ -150,9 +148,9 @@ class Replica::Impl {
   // A voter votes only once the block that made it one is on its disk. The nodes of the epoch
   // before may be gone by then.
   [[nodiscard]] bool is_non_voting() const {
-    return !is_member() || synced_ < applied_.epoch_began() || checkpoints_.wrong_at() ||
+    return !is_member() || blocks_.synced() < applied_.epoch_began() || checkpoints_.wrong_at() ||
            acceptor_.promised().epoch > membership().epoch() ||  // it lost blocks
-           !sightings_.may_vote() || (repair_ && !repair_->may_vote(applied_.height()));
+           !sightings_.may_vote() || !blocks_.may_vote(applied_.height());
   }
   // Votes count between nodes of one epoch only.
   [[nodiscard]] bool votes_on(const paxos::Ballot& ballot) const {
@@ -283,11 +281,9 @@ class Replica::Impl {
 
   // The history.
   AppliedState applied_;
-  Height synced_;          // blocks up to here are on disk
-  Height sync_requested_;  // and will be up to here
+  BlockSync blocks_;
   paxos::Learner learner_;
   CatchUp catch_up_;
-  std::optional<Repair> repair_;
   HistoryVotes history_votes_;
   Height compared_;    // heads of peers up to here were compared with this node's blocks
   Height refused_at_;  // first of the blocks that may_apply() refused last

@@ -218,7 +218,7 @@ std::string Replica::Impl::repair_reason() const {
            std::to_string(checkpoints_.wrong_at()->value()) +
            "; serves nothing until it has rebuilt it";
   }
-  if (repair_) return repair_->describe(applied_.height());
+  if (blocks_.is_repairing()) return blocks_.describe(applied_.height());
   if (!is_member()) {
     return membership().contains(settings_.self)
                ? "new, or lost its disk; fetches the history, then votes"
@@ -234,30 +234,10 @@ std::string Replica::Impl::repair_reason() const {
 }
 
 void Replica::Impl::watch_repair() {
-  if (is_member()) sync_through(applied_.epoch_began());
+  if (is_member()) blocks_.sync_through(applied_.epoch_began(), applied_, *out_);
   // If a power failure took the disputed blocks, this node could copy forged ones in their place.
-  if (is_disputed()) sync_through(*history_votes_.first_conflict());
-  if (!repair_) return;
-  // Wait for the disk: a peer may later restore its history from a node that finished its repair.
-  if (repair_->is_done(synced_)) {
-    notice(Notice::Level::info, "the history is complete and on disk up to height " +
-                                    std::to_string(synced_.value()) +
-                                    "; votes and serves reads again");
-    repair_.reset();
-  } else if (repair_->has_blocks(applied_.height())) {
-    sync_through(repair_->needed());
-  }
-}
-
-void Replica::Impl::sync_through(Height height) {
-  if (std::max(synced_, sync_requested_) >= height) return;
-  sync_requested_ = applied_.height();
-  out_->sync_blocks = true;
-}
-
-void Replica::Impl::on(BlocksSynced& input) {
-  invariant(input.through <= applied_.height(), "only blocks that were handed out become durable");
-  synced_ = std::max(synced_, input.through);
+  if (is_disputed()) blocks_.sync_through(*history_votes_.first_conflict(), applied_, *out_);
+  if (blocks_.is_repairing()) blocks_.continue_repair(this_step());
 }
 
 }  // namespace paxledger::engine

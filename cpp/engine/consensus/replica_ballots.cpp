@@ -21,7 +21,7 @@ paxos::Heartbeat Replica::Impl::own_heartbeat() const {
   heartbeat.disk_full = log_.disk().full;
   heartbeat.snapshot = snapshots_.newest();
   heartbeat.head = applied_.head();
-  heartbeat.repairing = !is_member() || (repair_ && !repair_->has_blocks(applied_.height()));
+  heartbeat.repairing = !is_member() || !blocks_.has_blocks(applied_.height());
   if (!heartbeat.repairing) heartbeat.confirmed = history_votes_.confirmed(applied_.height());
   heartbeat.disputed = is_disputed();
   heartbeat.versions = gate_.own(version());
