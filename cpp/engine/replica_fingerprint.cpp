@@ -27,14 +27,14 @@ void hash_into(StateHasher& hasher, const Settings& settings) {
 void Replica::Impl::hash_into(StateHasher& hasher) const {
   const auto& [first, settings, voters, links, acceptor, log, election, candidate, leader, change,
                runs_next, postponed_prepare, applied, blocks, learner, catch_up, history_votes,
-               compared, refused_at, diverged, checkpoints, snapshots, transfer, gate, id_base,
-               sightings, requests, admission, data_limit, reads, answers, told_applied,
-               heartbeat_at, retry_at, invalid_senders, wall, now, out] = *this;
+               diverged, checkpoints, snapshots, transfer, gate, id_base, sightings, requests,
+               admission, data_limit, reads, answers, told_applied, heartbeat_at, retry_at,
+               invalid_senders, wall, now, out] = *this;
   // In an exploration, links are never busy, and nothing is watched.
   engine::hash_into(hasher, settings);
   hasher.add(first, acceptor, log, election, role(), change, runs_next, applied, blocks, learner,
-             catch_up, history_votes, compared, refused_at, diverged, requests, reads, heartbeat_at,
-             retry_at, invalid_senders, wall);
+             catch_up, history_votes, diverged, requests, reads, heartbeat_at, retry_at,
+             invalid_senders, wall);
   hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, sightings, answers);
   hasher.add(postponed_prepare.has_value());
   if (postponed_prepare) {

@@ -121,13 +121,6 @@ class Replica::Impl {
   [[nodiscard]] bool awaits_accept() const;
   // Returns whether all blocks were valid, and some were new.
   bool apply_fetched(NodeId from, const paxos::Blocks& message);
-  // Whether `run`, blocks of `message`, may become part of this node's history.
-  [[nodiscard]] bool may_apply(NodeId from, const std::vector<ledger::Block>& run,
-                               const paxos::Blocks& message);
-  // The history of `peer` is disputed, and this node's own blocks belong to both versions.
-  [[nodiscard]] bool fits_both_versions(NodeId peer) const {
-    return election_.peers().at(peer).last.disputed && !history_votes_.first_conflict();
-  }
   void watch_repair();
   [[nodiscard]] bool is_disputed() const { return history_votes_.is_disputed(applied_.height()); }
   // Whether this node may lack parts of the history, or has a wrong one.
@@ -285,8 +278,6 @@ class Replica::Impl {
   paxos::Learner learner_;
   CatchUp catch_up_;
   HistoryVotes history_votes_;
-  Height compared_;    // heads of peers up to here were compared with this node's blocks
-  Height refused_at_;  // first of the blocks that may_apply() refused last
   // Set once a majority has another history: the reason, with which all requests are refused.
   std::optional<std::string> diverged_;
   Checkpoints checkpoints_;

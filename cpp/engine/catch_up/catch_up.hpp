@@ -35,7 +35,7 @@ class CatchUp {
   [[nodiscard]] const std::optional<Fetch>& fetch() const { return fetch_; }
 
   // Whether blocks of peers may be applied: every peer has reported its head, or had the time to.
-  // Blocks are compared with these heads before they are applied (Replica::Impl::may_apply()).
+  // Blocks are compared with these heads before they are applied (HistoryVotes::may_apply()).
   [[nodiscard]] bool may_begin(const paxos::Election& election, Instant now) const;
 
   // The peer to send FetchBlocks to, if one is ahead and this node made no progress for a while.

@@ -82,9 +82,40 @@ bool HistoryVotes::is_disputed(Height own) const {
   return static_cast<std::size_t>(others) + self < quorum();
 }
 
+// Peers may have different histories above this node's own blocks, which then fit both versions. In
+// that case it applies only blocks that a majority of all nodes confirms. Otherwise it could copy a
+// forged history and help to outvote the honest node.
+bool HistoryVotes::may_apply(NodeId from, const std::vector<ledger::Block>& run,
+                             const paxos::Blocks& message, const Step& step) {
+  const paxos::Head& newest = message.head;
+  const std::uint64_t first = step.applied.height().value() + 1;
+  // Whether a peer has, or may have, other blocks than these.
+  bool contradicted = message.disputed && !first_conflict();
+  std::size_t confirming = 0;  // peers that confirm these blocks
+  for (const auto& [node, peer] : step.election.peers()) {
+    const auto& head = peer.last.head;
+    if (!step.election.hears(node, step.now) || contradicts(node)) continue;
+    contradicted = contradicted || fits_both_versions(peer.last) ||
+                   (head.height == newest.height && head.hash != newest.hash);
+    const bool is_within = head.height.value() >= first && head.height.value() - first < run.size();
+    const bool is_same = is_within && run[head.height.value() - first].hash == head.hash;
+    if (node == from || is_same) {
+      if (peer.last.confirmed == head.height) ++confirming;
+    } else if (is_within) {
+      contradicted = true;
+    }
+  }
+  if (!contradicted || confirming >= quorum()) return true;
+  if (std::exchange(refused_at_, Height(first)) != Height(first)) {
+    step.notice(Notice::Level::error, "refused blocks from " + node_name(from) +
+                                          ": its history is in doubt, and no majority confirms it");
+  }
+  return false;
+}
+
 void HistoryVotes::hash_into(StateHasher& hasher) const {
-  const auto& [nodes, equal, differing, copies] = *this;
-  hasher.add(nodes, equal.size());
+  const auto& [nodes, equal, differing, copies, reached, refused_at] = *this;
+  hasher.add(nodes, reached, refused_at, equal.size());
   for (const auto& [peer, report] : equal) hasher.add(peer, report.at, report.confirmed);
   hasher.add(differing.size());
   for (const auto& [peer, report] : differing) hasher.add(peer, report.at, report.confirmed);

@@ -9,6 +9,7 @@
 #include "base/digest.hpp"
 #include "base/ids.hpp"
 #include "base/state_hasher.hpp"
+#include "engine/step.hpp"
 #include "paxos/messages.hpp"
 
 namespace paxledger::engine {
@@ -27,7 +28,11 @@ namespace paxledger::engine {
 // While node 2 is down, neither node 1 nor node 3 has a majority. The history is then disputed:
 // both refuse reads and commands until node 2 returns or an operator removes the wrong node. If
 // node 2 returns without the disputed blocks, it applies them only if a majority confirms them
-// (may_apply() in replica_history.cpp).
+// (may_apply()).
+//
+// Invariants:
+//  1. A peer counts for this history or against it, never both.
+//  2. confirmed() stays below fetched blocks until confirm_copies() accepts them.
 class HistoryVotes {
  public:
   explicit HistoryVotes(std::size_t nodes) : nodes_(nodes) {}
@@ -40,6 +45,8 @@ class HistoryVotes {
   // The height up to which this node confirms its history. `own`: its newest block.
   [[nodiscard]] Height confirmed(Height own) const { return copies_ ? copies_->below : own; }
 
+  // Returns the height of the last call. The caller compares the heads of peers between the two.
+  [[nodiscard]] Height reach(Height own) { return std::exchange(reached_, own); }
   // `peer` reported a head at a height that this node has reached. `own`: the hash of this node's
   // block there, if it is still in memory. Returns whether this is a new difference.
   bool compare(NodeId peer, const paxos::Heartbeat& report, std::optional<Digest> own);
@@ -54,6 +61,14 @@ class HistoryVotes {
   [[nodiscard]] bool is_outvoted() const;
   // A peer has another history, and no majority confirms this one: refuse reads and commands.
   [[nodiscard]] bool is_disputed(Height own) const;
+
+  // The history of a peer is disputed, and this node's own blocks belong to both versions.
+  [[nodiscard]] bool fits_both_versions(const paxos::Heartbeat& peer) const {
+    return peer.disputed && !first_conflict();
+  }
+  // Whether `run`, blocks of `message`, may become part of this node's history.
+  [[nodiscard]] bool may_apply(NodeId from, const std::vector<ledger::Block>& run,
+                               const paxos::Blocks& message, const Step& step);
 
   void hash_into(StateHasher& hasher) const;
 
@@ -73,6 +88,8 @@ class HistoryVotes {
   std::map<NodeId, Report> equal_;
   std::map<NodeId, Report> differing_;
   std::optional<Copies> copies_;
+  Height reached_;
+  Height refused_at_;  // first of the blocks that may_apply() refused last
 };
 
 }  // namespace paxledger::engine

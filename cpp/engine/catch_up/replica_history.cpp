@@ -66,11 +66,11 @@ void Replica::Impl::compare_head(NodeId from, const paxos::Heartbeat& heartbeat)
 
 // Compares heads that were ahead of this node when they were reported.
 void Replica::Impl::compare_reached_heads() {
-  const Height before = std::exchange(compared_, applied_.height());
-  if (before == compared_) return;
+  const Height before = history_votes_.reach(applied_.height());
+  if (before == applied_.height()) return;
   for (const auto& [node, peer] : election_.peers()) {
     const Height height = peer.last.head.height;
-    if (height > before && height <= compared_) compare_head(node, peer.last);
+    if (height > before && height <= applied_.height()) compare_head(node, peer.last);
   }
 }
 
@@ -96,7 +96,8 @@ void Replica::Impl::catch_up(bool urgent) {
   if (!urgent && awaits_accept()) return;
   if (const auto peer = catch_up_.pick(election_, links_, applied_.height(), now_, urgent)) {
     // One block shows whether this node's own blocks belong to the peer's history.
-    const std::size_t bytes = fits_both_versions(*peer) ? 0 : settings_.limits.catch_up_bytes;
+    const bool is_test = history_votes_.fits_both_versions(election_.peers().at(*peer).last);
+    const std::size_t bytes = is_test ? 0 : settings_.limits.catch_up_bytes;
     send(*peer, paxos::FetchBlocks{applied_.height().next(), static_cast<std::uint32_t>(bytes)});
   }
 }
@@ -156,7 +157,7 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
   if (run.empty()) return false;
   // A block that does not link is never applied. It shows a conflict, also during a dispute.
   const bool links = run.front().header.previous == applied_.head().hash;
-  if (links && !may_apply(from, run, message)) return false;
+  if (links && !history_votes_.may_apply(from, run, message, this_step())) return false;
   for (const auto& block : run) {
     // Do not trust the peer: its blocks must link to this node's own head.
     auto applied = applied_.apply_block(block);
@@ -176,37 +177,6 @@ bool Replica::Impl::apply_fetched(NodeId from, const paxos::Blocks& message) {
     on_applied(std::move(*applied));
   }
   return all_fit;
-}
-
-// Peers may have different histories above this node's own blocks, which then fit both versions. In
-// that case it applies only blocks that a majority of all nodes confirms. Otherwise it could copy a
-// forged history and help to outvote the honest node (history_votes.hpp has an example).
-bool Replica::Impl::may_apply(NodeId from, const std::vector<ledger::Block>& run,
-                              const paxos::Blocks& message) {
-  const paxos::Head& newest = message.head;
-  const std::uint64_t first = applied_.height().value() + 1;
-  // Whether a peer has, or may have, other blocks than these.
-  bool contradicted = message.disputed && !history_votes_.first_conflict();
-  std::size_t confirming = 0;  // peers that confirm these blocks
-  for (const auto& [node, peer] : election_.peers()) {
-    const auto& head = peer.last.head;
-    if (!election_.hears(node, now_) || history_votes_.contradicts(node)) continue;
-    contradicted = contradicted || fits_both_versions(node) ||
-                   (head.height == newest.height && head.hash != newest.hash);
-    const bool is_within = head.height.value() >= first && head.height.value() - first < run.size();
-    const bool is_same = is_within && run[head.height.value() - first].hash == head.hash;
-    if (node == from || is_same) {
-      if (peer.last.confirmed == head.height) ++confirming;
-    } else if (is_within) {
-      contradicted = true;
-    }
-  }
-  if (!contradicted || confirming >= history_votes_.quorum()) return true;
-  if (std::exchange(refused_at_, Height(first)) != Height(first)) {
-    notice(Notice::Level::error, "refused blocks from " + node_name(from) +
-                                     ": its history is in doubt, and no majority confirms it");
-  }
-  return false;
 }
 
 // --- repair ----------------------------------------------------------------------------------

@@ -108,8 +108,9 @@ void Replica::Impl::on(SnapshotLoaded& input) {
 
 void Replica::Impl::on(NodeId from, const paxos::SnapshotPiece& piece) {
   if (leader_ || piece.height <= applied_.height() || !catch_up_.may_begin(election_, now_)) return;
-  if (fits_both_versions(from) || history_votes_.contradicts(from)) return;
-  if (!gate_.may_store_snapshot(election_.peers().at(from).last, piece.height)) return;
+  const paxos::Heartbeat& sender = election_.peers().at(from).last;
+  if (history_votes_.fits_both_versions(sender) || history_votes_.contradicts(from)) return;
+  if (!gate_.may_store_snapshot(sender, piece.height)) return;
   transfer_.on_piece(from, piece, now_, *out_);
 }
 
