@@ -238,7 +238,7 @@ void Replica::Impl::on(TimerFired& input) {
     if (leader_ && !is_changing_voters()) change_.replace_lost_members(gate_, this_step());
     tell_leader_of_checkpoint();
     applied_.sweep_leases();
-    watch_data_limit();
+    data_limit_.report(voters_, this_step());
     answers_.release_unused(this_step());
   }
   watch_election();

@@ -174,7 +174,6 @@ class Replica::Impl {
   // Refuses the commands that do not fit into the memory. Empty if the next one must wait.
   [[nodiscard]] std::vector<SharedBytes> cut_batch();
   void refuse_growth(const Origin& origin, bool is_only_copy);
-  void watch_data_limit();
   void refuse_late();
   void answer_late(const Requests::Request& request);
   void resolve(const CommandKey& key, const kv::CommandResult& result);

@@ -36,8 +36,12 @@ void DataLimit::hear(NodeId from, std::uint64_t bytes) {
   if (bytes != 0) peers_[from] = bytes;
 }
 
-bool DataLimit::set_reached(bool is_reached) {
-  return std::exchange(is_reached_, is_reached) != is_reached;
+void DataLimit::report(const std::vector<NodeId>& voters, const Step& step) {
+  const Limit limit = lowest(voters);
+  const bool is_reached = limit.is_reached_by(step.applied.store().memory_bytes());
+  if (std::exchange(is_reached_, is_reached) == is_reached) return;
+  step.notice(is_reached ? Notice::Level::warning : Notice::Level::info,
+              is_reached ? limit.explain() : "the data is below its limit again");
 }
 
 void DataLimit::hash_into(StateHasher& hasher) const {

@@ -3,12 +3,11 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/state_hasher.hpp"
-#include "paxos/messages.hpp"
+#include "engine/step.hpp"
 
 namespace paxledger::engine {
 
@@ -35,8 +34,8 @@ class DataLimit {
 
   void hear(NodeId from, std::uint64_t bytes);
 
-  // Returns whether this differs from the last call.
-  bool set_reached(bool is_reached);
+  // Writes a notice when the data has reached the limit, or is below it again.
+  void report(const std::vector<NodeId>& voters, const Step& step);
 
   void hash_into(StateHasher& hasher) const;
 

@@ -172,14 +172,6 @@ void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
          data_limit_.lowest(voters_).explain());
 }
 
-void Replica::Impl::watch_data_limit() {
-  const DataLimit::Limit limit = data_limit_.lowest(voters_);
-  const bool is_reached = limit.is_reached_by(applied_.store().memory_bytes());
-  if (!data_limit_.set_reached(is_reached)) return;
-  notice(is_reached ? Notice::Level::warning : Notice::Level::info,
-         is_reached ? limit.explain() : "the data is below its limit again");
-}
-
 // Refuse commands that would be applied after their clients gave up: they have had no effect yet,
 // and would delay commands that can still be answered in time.
 void Replica::Impl::refuse_late() {
