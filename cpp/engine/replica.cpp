@@ -274,7 +274,6 @@ void Replica::Impl::resend_unanswered() {
 
 void Replica::Impl::advance() {
   apply_chosen();
-  apply_learned();
   compare_reached_heads();
   if (diverged_) return;
   watch_repair();
@@ -284,7 +283,6 @@ void Replica::Impl::advance() {
   end_change();
   if (leader_) propose_queued();
   drive_reads();
-  apply_chosen();  // in a cluster of one, a value is chosen as soon as its log is durable
   for (const auto& read : reads_.take_ready(applied_slot())) answer_read(read);
   answer_watches();
 }

@@ -109,7 +109,6 @@ class Replica::Impl {
   void on(NodeId from, const paxos::FetchBlocks& message);
   void on(NodeId from, const paxos::Blocks& message);
   void apply_chosen();
-  void apply_learned();
   void on_applied(AppliedState::Applied applied);
   // Precondition: this node has reached the height of the peer's head.
   void compare_head(NodeId from, const paxos::Heartbeat& heartbeat);

@@ -12,23 +12,18 @@ namespace paxledger::engine {
 // --- applying --------------------------------------------------------------------------------
 
 void Replica::Impl::apply_chosen() {
-  while (leader_) {
-    auto chosen = leader_->take_chosen();
-    if (!chosen) return;
-    invariant(chosen->slot == applied_slot().next(), "slots are applied in order");
-    auto batch = decode_batch(chosen->value);
-    invariant(batch.ok(), "a chosen value is a batch: acceptors check before they accept");
-    leader_->batch_wait.on_answered(batch->commands.size(), now_);
-    on_applied(applied_.apply_batch(*batch));
-  }
-}
-
-void Replica::Impl::apply_learned() {
-  while (!leader_) {
-    auto value = learner_.chosen_at(applied_slot().next(), acceptor_);
+  while (true) {
+    std::optional<paxos::Value> value;
+    if (!leader_) {
+      value = learner_.chosen_at(applied_slot().next(), acceptor_);
+    } else if (auto chosen = leader_->take_chosen()) {
+      invariant(chosen->slot == applied_slot().next(), "slots are applied in order");
+      value = std::move(chosen->value);
+    }
     if (!value) return;
     auto batch = decode_batch(*value);
     invariant(batch.ok(), "a chosen value is a batch: acceptors check before they accept");
+    if (leader_) leader_->batch_wait.on_answered(batch->commands.size(), now_);
     on_applied(applied_.apply_batch(*batch));
   }
 }
@@ -132,7 +127,7 @@ void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {
   // A leader applies only values that were chosen under its own ballot.
   const bool progressed = !leader_ && apply_fetched(from, message);
   // First apply what the log has above the fetched blocks, so as not to fetch that as well.
-  if (progressed) apply_learned();
+  if (progressed) apply_chosen();
   const bool ended = catch_up_.on_blocks(from, message.first, applied_.height());
   if ((progressed || ended) && message.head.height > applied_.height()) catch_up(true);
 }
