@@ -82,11 +82,9 @@ const AppliedState& Replica::applied() const {
 Retention Replica::retention(Instant now) const {
   return impl_->retention(now);
 }
-
 const std::map<NodeId, paxos::Sighting>& Replica::sightings() const {
   return impl_->sightings().all();
 }
-
 paxos::DurableState Replica::durable() const {
   return {.promised = promised(), .accepted = impl_->acceptor().accepted()};
 }

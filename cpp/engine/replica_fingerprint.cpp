@@ -37,10 +37,7 @@ void Replica::Impl::hash_into(StateHasher& hasher) const {
              invalid_senders, wall);
   hasher.add(admission, data_limit, checkpoints, snapshots, transfer, gate, sightings, answers);
   hasher.add(postponed_prepare.has_value());
-  if (postponed_prepare) {
-    const auto& [ballot, first_slot] = postponed_prepare->second;
-    hasher.add(ballot, first_slot);
-  }
+  if (postponed_prepare) hasher.add(postponed_prepare->ballot, postponed_prepare->first);
   if (candidate) candidate->hash_into(hasher, log);
   if (leader) leader->hash_into(hasher, log);
 }

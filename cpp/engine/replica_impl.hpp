@@ -268,7 +268,7 @@ class Replica::Impl {
 
   PlannedChange change_;
   bool runs_next_ = false;  // for leader, as soon as it votes
-  std::optional<std::pair<NodeId, paxos::Prepare>> postponed_prepare_;
+  std::optional<paxos::Prepare> postponed_prepare_;
 
   // The history.
   AppliedState applied_;

@@ -1,6 +1,7 @@
 #include "engine/catch_up/catch_up.hpp"
 
 #include <algorithm>
+#include <vector>
 
 namespace paxledger::engine {
 

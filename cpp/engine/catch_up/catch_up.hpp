@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <vector>
 
 #include "base/ids.hpp"
 #include "base/prng.hpp"

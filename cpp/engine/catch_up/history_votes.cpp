@@ -115,11 +115,7 @@ bool HistoryVotes::may_apply(NodeId from, const std::vector<ledger::Block>& run,
 
 void HistoryVotes::hash_into(StateHasher& hasher) const {
   const auto& [nodes, equal, differing, copies, reached, refused_at] = *this;
-  hasher.add(nodes, reached, refused_at, equal.size());
-  for (const auto& [peer, report] : equal) hasher.add(peer, report.at, report.confirmed);
-  hasher.add(differing.size());
-  for (const auto& [peer, report] : differing) hasher.add(peer, report.at, report.confirmed);
-  hasher.add(copies.has_value());
+  hasher.add(nodes, reached, refused_at, equal, differing, copies.has_value());
   if (copies) hasher.add(copies->below, copies->newest);
 }
 

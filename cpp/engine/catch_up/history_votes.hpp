@@ -76,6 +76,7 @@ class HistoryVotes {
   struct Report {
     Height at;         // in equal_: the highest compared height; in differing_: the lowest
     Height confirmed;  // by the peer
+    void hash_into(StateHasher& hasher) const { hasher.add(at, confirmed); }
   };
   struct Copies {
     Height below;  // the newest block that is not a copy

@@ -163,7 +163,7 @@ bool Replica::Impl::refuses(NodeId from, Ballot ballot) {
 void Replica::Impl::on(NodeId from, const paxos::Prepare& message) {
   if (message.ballot.node != from || refuses(from, message.ballot)) return;
   if (!votes_on(message.ballot)) {
-    postponed_prepare_ = {from, message};
+    postponed_prepare_ = message;
     return;
   }
   acceptor_.promise(message.ballot);

@@ -59,10 +59,10 @@ void Replica::Impl::vote_in_new_epoch() {
       campaign(election_.next_ballot());
     }
   }
-  if (postponed_prepare_ && votes_on(postponed_prepare_->second.ballot)) {
-    const auto [from, prepare] = *std::exchange(postponed_prepare_, std::nullopt);
+  if (postponed_prepare_ && votes_on(postponed_prepare_->ballot)) {
+    const paxos::Prepare prepare = *std::exchange(postponed_prepare_, std::nullopt);
     // Unless another candidate has won meanwhile.
-    if (prepare.ballot >= election_.leader_ballot()) on(from, prepare);
+    if (prepare.ballot >= election_.leader_ballot()) on(prepare.ballot.node, prepare);
   }
 }
 
@@ -125,8 +125,7 @@ void Replica::Impl::ask_to_take_over(Ballot ballot) {
     const auto& last = election_.peers().at(voter).last;
     return std::tuple(election_.hears(voter, now_), !last.non_voting, last.head.height);
   };
-  const auto best = std::max_element(voters_.begin(), voters_.end(),
-                                     [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
+  const auto best = std::ranges::max_element(voters_, {}, rank);
   if (best != voters_.end()) send(*best, paxos::TakeOver{ballot});
 }
 

@@ -13,7 +13,6 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <vector>
 
 #include "base/state_hasher.hpp"
 #include "engine/settings.hpp"

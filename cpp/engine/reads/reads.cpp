@@ -33,24 +33,16 @@ void hash_into(StateHasher& hasher, const Prove& prove) {
   const auto& [range, known, at, bytes_max, prefix] = prove;
   hasher.add(range.from, range.to, known, at, bytes_max, prefix);
 }
-void hash_into(StateHasher& hasher, const ClientRead& read) {
-  const auto& [request, consistency, what, deadline] = read;
-  hasher.add(request, consistency, what.index(), deadline);
-  std::visit([&](const auto& wanted) { hash_into(hasher, wanted); }, what);
-}
-void hash_into(StateHasher& hasher, const RemoteOrigin& origin) {
-  const auto& [node, id] = origin;
-  hasher.add(node, id);
-}
-void hash_all(StateHasher& hasher, const std::vector<Reader>& readers) {
-  hasher.add(readers.size());
-  for (const auto& [who, expires] : readers) {
-    hasher.add(who.index(), expires);
-    std::visit([&](const auto& reader) { hash_into(hasher, reader); }, who);
-  }
-}
 
 }  // namespace
+
+void Reader::hash_into(StateHasher& hasher) const {
+  hasher.add(who.index(), expires);
+  if (const auto* origin = std::get_if<RemoteOrigin>(&who)) return hasher.add(*origin);
+  const auto& [request, consistency, what, deadline] = std::get<ClientRead>(who);
+  hasher.add(request, consistency, what.index(), deadline);
+  std::visit([&](const auto& wanted) { engine::hash_into(hasher, wanted); }, what);
+}
 
 void Reads::add(Reader reader) {
   no_expiry_before_ = std::min(next_expiry(), reader.expires);
@@ -172,16 +164,11 @@ void Reads::hash_into(StateHasher& hasher) const {
   // The limits are those of the settings, and the count is that of what is indexed.
   const auto& [limits, next_round, waiting, round, indexed, indexed_count, no_expiry_before, wait,
                begins_at, ask_at] = *this;
-  hasher.add(next_round, round.has_value(), indexed.size(), next_expiry(), wait, begins_at, ask_at);
-  hash_all(hasher, waiting);
-  for (const auto& [slot, readers] : indexed) {
-    hasher.add(slot);
-    hash_all(hasher, readers);
-  }
+  hasher.add(next_round, round.has_value(), waiting, indexed, next_expiry(), wait, begins_at,
+             ask_at);
   if (!round) return;
   const auto& [id, is_probe, asked, index, sent_at, votes, readers] = *round;
-  hasher.add(id, is_probe, asked, index, sent_at, votes);
-  hash_all(hasher, readers);
+  hasher.add(id, is_probe, asked, index, sent_at, votes, readers);
 }
 
 }  // namespace paxledger::engine

@@ -24,6 +24,7 @@ namespace paxledger::engine {
 struct Reader {
   std::variant<ClientRead, RemoteOrigin> who;
   Instant expires;
+  void hash_into(StateHasher& hasher) const;
 };
 
 // One round runs at a time: a probe by the leader, or a question to it. It serves all readers that

@@ -46,9 +46,7 @@ void DataLimit::report(const std::vector<NodeId>& voters, const Step& step) {
 
 void DataLimit::hash_into(StateHasher& hasher) const {
   const auto& [own, peers, is_reached] = *this;
-  hasher.add(own.bytes, peers.size(), is_reached);
-
-  for (const auto& [node, bytes] : peers) hasher.add(node, bytes);
+  hasher.add(own.bytes, peers, is_reached);
 }
 
 }  // namespace paxledger::engine

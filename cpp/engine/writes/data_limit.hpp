@@ -42,7 +42,6 @@ class DataLimit {
  private:
   Limit own_;
   std::map<NodeId, std::uint64_t> peers_;
-
   bool is_reached_ = false;
 };
 

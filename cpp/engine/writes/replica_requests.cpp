@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/invariant.hpp"
 #include "engine/replica_impl.hpp"
 
 namespace paxledger::engine {

@@ -1,9 +1,8 @@
 #include "engine/writes/requests.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
-
-#include "base/invariant.hpp"
 
 namespace paxledger::engine {
 
@@ -14,12 +13,7 @@ std::uint64_t Requests::add(Origin origin, SharedBytes bytes, const kv::Command&
   bytes_ += bytes.size();
   by_key_.emplace(key, id);
   by_expiry_.emplace(expires, id);
-  Request request;
-  request.origin = origin;
-  request.command = std::move(bytes);
-  request.operation = command.operation;
-  request.key = key;
-  request.expires = expires;
+  Request request{origin, std::move(bytes), command.operation, key, expires};
   requests_.emplace_hint(requests_.end(), id, std::move(request));
   return id;
 }
@@ -168,24 +162,13 @@ Requests::Request Requests::remove(ById::iterator entry) {
 }
 
 void Requests::describe(std::vector<QueuedItem>& items, std::size_t count_max) const {
+  using Shown = QueuedItem::Stage;  // in the order of Stage
+  constexpr std::array kShown{Shown::waiting, Shown::forwarded, Shown::queued, Shown::in_flight};
   for (const auto& [id, request] : requests_) {
     if (items.size() >= count_max) return;
     QueuedItem item;
-    switch (request.stage) {
-      case Stage::waiting:
-        item.stage = QueuedItem::Stage::waiting;
-        break;
-      case Stage::forwarded:
-        item.stage = QueuedItem::Stage::forwarded;
-        break;
-      case Stage::queued:
-        item.stage = QueuedItem::Stage::queued;
-        break;
-      case Stage::proposed:
-        item.stage = QueuedItem::Stage::in_flight;
-        item.slot = request.slot;
-        break;
-    }
+    item.stage = kShown.at(static_cast<std::size_t>(request.stage));
+    if (request.stage == Stage::proposed) item.slot = request.slot;
     item.session = request.key.session;
     item.sequence = request.key.sequence;
     item.what = kv::name_of(request.operation);
@@ -208,11 +191,7 @@ void Requests::hash_into(StateHasher& hasher) const {
     const auto& [origin, command, operation, key, expires, stage, slot, was_proposed, sends] =
         request;
     hasher.add(id, command, key.session, key.sequence, expires, stage, was_proposed, sends);
-    if (const auto* peer = std::get_if<RemoteOrigin>(&origin)) {
-      hasher.add(true, peer->node, peer->id);
-    } else {
-      hasher.add(false, std::get<RequestKey>(origin));
-    }
+    hasher.add(origin);
   }
 }
 

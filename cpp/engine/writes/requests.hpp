@@ -8,7 +8,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -21,7 +20,6 @@
 #include "engine/settings.hpp"
 #include "engine/status.hpp"
 #include "kv/commands/command.hpp"
-#include "paxos/messages.hpp"
 
 namespace paxledger::engine {
 
@@ -30,6 +28,7 @@ struct RemoteOrigin {
   NodeId node;
   std::uint64_t id = 0;
   auto operator<=>(const RemoteOrigin&) const = default;
+  void hash_into(StateHasher& hasher) const { hasher.add(node, id); }
 };
 // Where the result goes: to a client of this node, or to a peer.
 using Origin = std::variant<RequestKey, RemoteOrigin>;
