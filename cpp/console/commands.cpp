@@ -308,11 +308,9 @@ Json describe(std::string_view bytes, const kv::Outcome& outcome, const Context&
       {"text", outcome.text()},
       {"user", printable(context.configuration.user_name(outcome.user))},
       {"is_refused", outcome.code != ErrorCode::ok || outcome.repeated || !outcome.succeeded()}};
-  // The page has no parser for transactions and leases.
-  if (const auto command = kv::parse_command(bytes);
-      command &&
-      (command->as<kv::ExpireLeases>() != nullptr || command->as<kv::Transaction>() != nullptr ||
-       command->as<kv::GrantLease>() != nullptr || !kv::leases_of(command->operation).empty())) {
+  // The page parses only the kinds below this one.
+  const auto command = kv::parse_command(bytes);
+  if (command && kv::traits_of(command->operation).kind >= kv::CommandKind::transaction) {
     json["transaction"] = kv::text_of(
         *command, [](std::string_view part) { return printable(part); }, 8);
   }

@@ -185,22 +185,27 @@ Result<kv::PastChange> Reader::describe(std::size_t part, const Found& found) {
                         .user = outcome->user};
 
   if (std::exchange(block_.revision, revision) != revision) {
-    block_.puts.clear();
+    block_.writes.clear();
+    block_.deleted_ranges.clear();
     const auto command = kv::parse_command(
         block_.commands[static_cast<std::size_t>(outcome - block_.outcomes.begin())]);
     if (!command) return mismatch(block_.height);
-    block_.expires = command->as<kv::ExpireLeases>() != nullptr;
-    kv::for_each_put(command->operation, *outcome, [this](const kv::Entry& put) {
-      block_.puts.push_back({std::string(put.key), put.value, put.lease});
+    block_.expires = kv::traits_of(command->operation).expires;
+    std::uint16_t order = 0;
+    kv::for_each_write(command->operation, *outcome, [&](const kv::KeyAccess& write) {
+      if (write.to) return void(block_.deleted_ranges.emplace_back(write.keys().range(), order++));
+      const bool is_put = write.kind == kv::KeyAccess::Kind::put;
+      block_.writes.emplace(
+          write.key,
+          Write{order++, is_put ? std::optional(write.value) : std::nullopt, write.lease});
     });
-    std::ranges::sort(block_.puts, {}, &Put::key);
   }
   change.expired = block_.expires;
   if (found.change.deleted) return change;
-  const auto put = std::ranges::lower_bound(block_.puts, found.key, {}, &Put::key);
-  if (put == block_.puts.end() || put->key != found.key) return mismatch(block_.height);
-  change.value = SharedBytes::copy_of(put->value);
-  change.lease = put->lease;
+  const auto put = block_.writes.find(found.key);
+  if (put == block_.writes.end() || !put->second.value) return mismatch(block_.height);
+  change.value = SharedBytes::copy_of(*put->second.value);
+  change.lease = put->second.lease;
   change.version = found.change.version + 1;
   change.created = change.version == 1 ? revision : found.change.created;
   return change;

@@ -61,26 +61,21 @@ class Reader {
     std::string key;
     KeyChange change;
   };
-  struct Put {
-    std::string key;
-    std::string_view value;
+  // A put or a delete of one key.
+  struct Write {
+    std::uint16_t order = 0;                // as in kv::WatchedChange
+    std::optional<std::string_view> value;  // nothing: a delete
     LeaseId lease;
-  };
-  // Where the puts and deletes of a transaction stand among those that ran.
-  struct Orders {
-    Revision revision;
-    std::map<std::string, std::uint16_t, std::less<>> of_keys;
-    std::vector<std::pair<kv::KeyRange, std::uint16_t>> of_ranges;
   };
   struct OpenBlock {
     Height height;
     SharedBytes bytes;
     std::vector<std::string_view> commands;
     std::vector<kv::Outcome> outcomes;
-    Revision revision;  // of the command that `puts` is of
+    Revision revision;  // of the command that the rest is of
     bool expires = false;
-    std::vector<Put> puts;  // sorted
-    Orders orders;
+    std::map<std::string, Write, std::less<>> writes;                    // the first of each key
+    std::vector<std::pair<kv::KeyRange, std::uint16_t>> deleted_ranges;  // with their orders
   };
   // Changes in the order of kv::PastPlace: from a place on, until the revision `end`.
   struct Stretch {
@@ -114,7 +109,7 @@ class Reader {
   Result<void> open_block(const BlockSummary& summary);
   Result<kv::PastChange> describe(std::size_t part, const Found& found);
   // kv::WatchedChange::order of the change that was described last.
-  std::uint16_t order_of(std::string_view key);
+  [[nodiscard]] std::uint16_t order_of(std::string_view key) const;
   Result<kv::PastChange> describe_previous(const Found& found, Revision floor);
 
   const Store& store_;

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "history/reader.hpp"
-#include "kv/commands/command.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::history {
@@ -29,32 +28,14 @@ Result<kv::PastChange> Reader::describe_previous(const Found& found, Revision fl
        {.revision = change.previous, .created = change.created, .version = change.version - 1}});
 }
 
-std::uint16_t Reader::order_of(std::string_view key) {
-  Orders& orders = block_.orders;
-  if (orders.revision != block_.revision) {
-    orders = {block_.revision};
-    const auto outcome =
-        std::ranges::find(block_.outcomes, orders.revision, &kv::Outcome::revision);
-    const auto command = kv::parse_command(
-        block_.commands[static_cast<std::size_t>(outcome - block_.outcomes.begin())]);
-    const auto* const transaction = command->as<kv::Transaction>();
-    if (transaction == nullptr) return 0;
-    std::uint16_t next = 0;
-    kv::for_each_step(transaction->body, outcome->choices, [&](const kv::Step& step) {
-      if (!step.writes()) return;
-      if (step.keys.to) return void(orders.of_ranges.emplace_back(step.keys.range(), next++));
-      orders.of_keys.emplace(step.numbered ? kv::with_number(step.keys.from, orders.revision)
-                                           : std::string(step.keys.from),
-                             next++);
-    });
-  }
+std::uint16_t Reader::order_of(std::string_view key) const {
   // Of several deletes, the first one found the key.
-  const auto named = orders.of_keys.find(key);
-  for (const auto& [range, order] : orders.of_ranges) {
-    if (named != orders.of_keys.end() && named->second < order) break;
+  const auto named = block_.writes.find(key);
+  for (const auto& [range, order] : block_.deleted_ranges) {
+    if (named != block_.writes.end() && named->second.order < order) break;
     if (range.contains(key) && !kv::is_system_key(key)) return order;
   }
-  return named == orders.of_keys.end() ? 0 : named->second;
+  return named == block_.writes.end() ? 0 : named->second.order;
 }
 
 Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision newest,

@@ -115,7 +115,7 @@ CommandResult StateMachine::run([[maybe_unused]] const Command& command,
     if (const std::string* const owner = owner_of(command.session)) owner_ = *owner;
     sessions_.close(command.session);
     return {};
-  } else if constexpr (std::is_same_v<Kind, ExpireLeases>) {
+  } else if constexpr (requires { &Kind::run; }) {
     WriteTransaction transaction(space_, changes_);
     return operation.run(transaction);
   } else if constexpr (std::is_same_v<Kind, RaiseVersion>) {

@@ -92,10 +92,7 @@ Rows block_rows(const ledger::Block& block, const client::Outcomes& outcomes,
 
 bool is_housekeeping(std::string_view bytes) {
   const auto command = kv::parse_command(bytes);
-  if (command && command->as<kv::ExpireLeases>() != nullptr) return false;
-  if (command && command->as<kv::RenewLeases>() != nullptr) return true;
-  return command && kv::sender_of(command->operation) != kv::Sender::writer &&
-         kv::sender_of(command->operation) != kv::Sender::administrator;
+  return command && kv::traits_of(command->operation).is_housekeeping;
 }
 
 bool is_housekeeping(const ledger::Block& block) {

@@ -144,15 +144,17 @@ const Counters& Client::counters() const {
 
 void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done) {
   Result<void> fits;
-  if (const auto* const transaction = std::get_if<kv::Transaction>(&operation)) {
-    fits = transaction->check();
-  } else if (const auto* const grant = std::get_if<kv::GrantLease>(&operation)) {
-    fits = grant->check();
-  } else {
-    kv::for_each_access(operation, [&fits](const kv::KeyAccess& access) {
-      if (fits) fits = check_sizes(access.key, access.value);
-    });
-  }
+  const auto check_access = [&fits](const kv::KeyAccess& access) {
+    if (fits) fits = check_sizes(access.key, access.value);
+  };
+  const auto check_all = [&]<class Kind>(const Kind& each) {
+    if constexpr (requires { each.check(); }) {
+      fits = each.check();
+    } else if constexpr (kv::RunsInSession<Kind>) {
+      each.accesses(check_access);
+    }
+  };
+  std::visit(check_all, operation);
   if (!fits) return done({.code = fits.error().code, .message = fits.error().message});
   loop_->submit(Write(operation), call, to_outcome(std::move(done)));
 }

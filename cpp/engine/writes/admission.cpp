@@ -24,20 +24,6 @@ std::uint64_t memory_needed(const kv::KeyAccess& access) {
   return entry + (access.receipt ? kv::Tree::memory_of({access.key, {}}) + kReceiptBytes : 0);
 }
 
-std::uint64_t memory_of_grant(const kv::Operation& operation) {
-  return std::holds_alternative<kv::GrantLease>(operation) ? kv::Leases::kBytesEach : 0;
-}
-
-// What it costs to renew leases, or to delete the keys of one.
-std::uint64_t steps_for_leases(const kv::Leases* leases, const kv::Operation& operation) {
-  constexpr std::uint64_t kStepsEach = 8;
-  if (const auto* const renew = std::get_if<kv::RenewLeases>(&operation)) {
-    return kStepsEach * renew->ids.size() / sizeof(LeaseId);
-  }
-  const auto* const revoke = std::get_if<kv::RevokeLease>(&operation);
-  return revoke == nullptr || leases == nullptr ? 0 : kStepsEach * leases->key_bound(revoke->id);
-}
-
 // As memory_needed() counts it.
 std::uint64_t memory_held(const kv::Tree& tree, std::string_view key) {
   const auto entry = tree.find(key);
@@ -48,7 +34,7 @@ std::uint64_t memory_held(const kv::Tree& tree, std::string_view key) {
 
 // What all accesses need, less the entries that they replace in `tree`.
 std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
-  std::uint64_t growth = memory_of_grant(operation);
+  std::uint64_t growth = 0;
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
     const std::uint64_t needed = memory_needed(access);
     if (needed == 0) return;
@@ -91,7 +77,7 @@ std::uint64_t steps_to_read(const kv::Tree& tree, const kv::KeyAccess& access) {
 struct Admission::Cutting {
   const Situation& situation;
   std::uint64_t window_bytes;
-  Load total;               // of the slots in flight and this batch
+  kv::Cost total;           // of the slots in flight and this batch
   kv::Shortcuts shortcuts;  // none at first, so that each deep node counts once
 };
 
@@ -101,7 +87,7 @@ Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
   std::erase_if(in_flight_, [&](const auto& each) {
     return each.first <= situation.applied || each.first >= situation.slot;
   });
-  Load before;
+  kv::Cost before;
   for (const auto& [slot, load] : in_flight_) {
     before = {before.bytes + load.bytes, before.steps + load.steps};
   }
@@ -109,7 +95,7 @@ Requests::Cut Admission::cut_batch(Requests& requests, const Limits& limits,
   Requests::Cut cut = requests.cut_batch(
       limits.batch_bytes_max, limits.batch_commands_max, situation.slot,
       [this, &cutting](const Requests::Request& request) { return judge(request, cutting); });
-  const Load load{cutting.total.bytes - before.bytes, cutting.total.steps - before.steps};
+  const kv::Cost load{cutting.total.bytes - before.bytes, cutting.total.steps - before.steps};
   if (!cut.commands.empty() && (load.bytes > 0 || load.steps > 0)) {
     in_flight_.emplace_back(situation.slot, load);
   }
@@ -120,13 +106,13 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   using Verdict = Requests::Verdict;
   const auto& [tree, applied, slot, unknown_through, limit, now, leases, data_bytes] =
       cutting.situation;
-  Load& total = cutting.total;
+  kv::Cost& total = cutting.total;
   const bool has_steps_left = total.steps < kStepsMax;
-  const std::uint64_t lease_steps = steps_for_leases(leases, request.operation);
-  if (has_steps_left) total.steps += lease_steps;
-  bool is_measured = lease_steps > 0;
+  const kv::Cost own = kv::cost_of(request.operation, leases);
+  if (has_steps_left) total.steps += own.steps;
+  bool is_measured = own.steps > 0;
   bool is_first = true;
-  std::uint64_t growth = memory_of_grant(request.operation);
+  std::uint64_t growth = own.bytes;
   kv::for_each_access(request.operation, [&](const kv::KeyAccess& access) {
     growth += memory_needed(access);
     // The number of commands in flight is limited, but one may have many keys.
@@ -151,7 +137,7 @@ Requests::Verdict Admission::judge(const Requests::Request& request, Cutting& cu
   // Far from the limit, count every key as new, which saves a search.
   const std::uint64_t used = data_bytes + total.bytes;
   if (used + growth + cutting.window_bytes > limit) {
-    growth = growth_in(*tree, request.operation);
+    growth = own.bytes + growth_in(*tree, request.operation);
     if (growth > 0 && !is_settled) return Verdict::wait;
     if (growth > 0 && used + growth > limit) {
       const std::uint64_t with_reserve = limit + limit / 16;

@@ -49,16 +49,12 @@ class Admission {
   void hash_into(StateHasher& hasher) const;
 
  private:
-  struct Load {
-    std::uint64_t bytes = 0;  // by which the data grows at most
-    std::uint64_t steps = 0;
-  };
   struct Cutting;
 
   [[nodiscard]] Requests::Verdict judge(const Requests::Request& request, Cutting& cutting);
   Requests::Verdict refuse(const Requests::Request& request);
 
-  std::vector<std::pair<Slot, Load>> in_flight_;  // by rising slots
+  std::vector<std::pair<Slot, kv::Cost>> in_flight_;  // by rising slots
   std::map<CommandKey, Instant> refused_until_;
   std::deque<CommandKey> refusals_;  // the same commands, the oldest first
 };

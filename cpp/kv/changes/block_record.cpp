@@ -1,6 +1,5 @@
 #include "kv/changes/block_record.hpp"
 
-#include "kv/transactions/transaction_results.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::kv {
@@ -60,12 +59,15 @@ void BlockRecorder::add(const Command& command, const Effect& effect) {
     ++count;
   }
   const CommandResult& result = effect.result;
-  const bool has_choices =
-      command.as<Transaction>() != nullptr && result.code == ErrorCode::ok && !effect.repeated;
+  const auto ask = [&](const auto& each) {
+    if constexpr (requires { each.note(result, {}); }) note_ = each.note(result, effect.changes);
+  };
+  note_.clear();
+  if (!result.value.empty() && result.code == ErrorCode::ok && !effect.repeated)
+    std::visit(ask, command.operation);
   // The result of a repeat depends on when its client acknowledged the first one.
   outcomes_.add(effect.repeated ? ErrorCode::ok : result.code, store_.revision(), count,
-                user_of(effect.owner), effect.repeated,
-                has_choices ? choices_of(result.value.view()) : "", effect.lease);
+                user_of(effect.owner), effect.repeated, note_, effect.lease);
 }
 
 BlockRecord BlockRecorder::finish() {

@@ -86,6 +86,7 @@ class BlockRecorder {
   const StateMachine& store_;
   BlockRecord record_;
   OutcomeWriter outcomes_;
+  std::string note_;                                         // of the last command
   std::map<std::string, std::uint64_t, std::less<>> users_;  // by their keys
 };
 

@@ -1,6 +1,5 @@
 #include "kv/commands/command.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "kv/state_keys.hpp"
@@ -55,13 +54,13 @@ Result<Command> command_from(const Layout& layout) {
     return bad_command("unknown kind " + std::to_string(static_cast<unsigned>(layout.kind)));
   } else {
     using Kind = std::variant_alternative_t<index, Operation>;
-    const auto is_its = [&layout](const KindName& each) { return each.kind == layout.kind; };
-    if (std::ranges::none_of(Kind::kKinds, is_its)) return command_from<index + 1>(layout);
+    const auto kind = layout.kind == CommandKind::compare_and_put ? CommandKind::put : layout.kind;
+    if (kind != Kind::kTraits.kind) return command_from<index + 1>(layout);
     const Kind operation = Kind::from(layout);
     if constexpr (requires { operation.check(); }) {
       if (auto checked = operation.check(); !checked) return checked.error();
     }
-    std::string_view flaw = flaw_of_session(layout, Kind::kSender);
+    std::string_view flaw = flaw_of_session(layout, Kind::kTraits.sender);
     if (flaw.empty()) flaw = flaw_of_encoding(layout, operation.layout());
     if (flaw.empty()) flaw = flaw_of_values(operation);
     if (!flaw.empty()) return bad_command(flaw);
@@ -73,6 +72,7 @@ Result<Command> command_from(const Layout& layout) {
 
 std::string encode_command(const Command& command) {
   Layout layout = std::visit([](const auto& each) { return each.layout(); }, command.operation);
+  if (layout.kind != CommandKind::compare_and_put) layout.kind = traits_of(command.operation).kind;
   layout.session = command.session;
   layout.sequence = command.sequence;
   layout.acknowledged = command.acknowledged;
@@ -91,32 +91,29 @@ Result<Command> parse_command(std::string_view bytes) {
 }
 
 std::string_view name_of(const Operation& operation) {
-  return std::visit(
-      []<class Kind>(const Kind& each) {
-        return std::ranges::find(Kind::kKinds, each.layout().kind, &KindName::kind)->name;
-      },
-      operation);
-}
-
-Sender sender_of(const Operation& operation) {
-  return std::visit([]<class Kind>(const Kind& /*each*/) { return Kind::kSender; }, operation);
+  const auto* const put = std::get_if<Put>(&operation);
+  return put != nullptr && put->if_revision ? "compare_and_put" : traits_of(operation).name;
 }
 
 Need need_of(const Operation& operation) {
-  return std::visit(
-      []<class Kind>([[maybe_unused]] const Kind& each) {
-        if constexpr (requires { each.need(); }) {
-          return each.need();
-        } else {
-          return Need();
-        }
-      },
-      operation);
+  const auto ask = [](const auto& each) {
+    if constexpr (requires { each.need(); }) return each.need();
+    return Need();
+  };
+  return std::visit(ask, operation);
+}
+
+Cost cost_of(const Operation& operation, const Leases* leases) {
+  const auto ask = [&](const auto& each) {
+    if constexpr (requires { each.cost(leases); }) return each.cost(leases);
+    return Cost();
+  };
+  return std::visit(ask, operation);
 }
 
 bool only_reads(const Operation& operation) {
-  bool reads =
-      std::holds_alternative<Read>(operation) || std::holds_alternative<Transaction>(operation);
+  if (!traits_of(operation).may_only_read) return false;
+  bool reads = true;
   for_each_access(operation, [&reads](const KeyAccess& access) {
     reads = reads && access.kind == KeyAccess::Kind::read;
   });
@@ -124,32 +121,25 @@ bool only_reads(const Operation& operation) {
 }
 
 std::vector<LeaseId> leases_of(const Operation& operation) {
-  if (const auto* const renew = std::get_if<RenewLeases>(&operation))
-    return decode_lease_ids(renew->ids);
-  if (const auto* const revoke = std::get_if<RevokeLease>(&operation)) return {revoke->id};
   std::vector<LeaseId> ids;
-  for_each_access(operation, [&ids](const KeyAccess& access) {
+  const auto add = [&ids](const KeyAccess& access) {
     if (access.lease != kNoLease) ids.push_back(access.lease);
-  });
+  };
+  const auto ask = [&]<class Kind>(const Kind& each) {
+    if constexpr (requires { each.leases(); }) ids = each.leases();
+    if constexpr (RunsInSession<Kind>) each.accesses(add);
+  };
+  std::visit(ask, operation);
   return ids;
 }
 
-void for_each_put(const Operation& operation, const Outcome& outcome,
-                  const std::function<void(const Entry&)>& visit) {
-  if (const auto* const transaction = std::get_if<Transaction>(&operation)) {
-    std::uint64_t granted = 0;
-    return for_each_step(transaction->body, outcome.choices, [&](const Step& step) {
-      if (step.kind != Step::Kind::put) return;
-      const std::string numbered =
-          step.numbered ? with_number(step.keys.from, outcome.revision) : "";
-      visit({.key = step.numbered ? numbered : step.keys.from,
-             .value = step.value,
-             .lease = step.ttl_ms == 0 ? step.lease : outcome.lease.plus(granted++)});
-    });
-  }
-  for_each_access(operation, [&visit](const KeyAccess& access) {
-    if (access.kind == KeyAccess::Kind::put) visit({access.key, access.value});
-  });
+void for_each_write(const Operation& operation, const Outcome& outcome,
+                    const AccessVisitor& visit) {
+  const auto ask = [&](const auto& each) {
+    if constexpr (requires { each.writes(outcome, visit); }) return each.writes(outcome, visit);
+    for_each_access(operation, std::cref(visit));
+  };
+  std::visit(ask, operation);
 }
 
 std::string text_of(const Command& command, std::function<std::string(std::string_view)> show,

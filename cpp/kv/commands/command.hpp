@@ -4,6 +4,7 @@
 // has exactly one encoding.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -15,7 +16,6 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "kv/commands/operations.hpp"
-#include "kv/commands/outcome.hpp"
 
 namespace paxledger::kv {
 
@@ -54,10 +54,18 @@ struct Command {
 
 // --- what every operation says of itself --------------------------------------------------------
 
+template <class... Kinds>
+[[nodiscard]] const Traits& traits_of(const std::variant<Kinds...>& operation) {
+  static constexpr std::array kAll{Kinds::kTraits...};
+  return kAll[operation.index()];
+}
 // E.g. "compare_and_put".
 [[nodiscard]] std::string_view name_of(const Operation& operation);
-[[nodiscard]] Sender sender_of(const Operation& operation);
+[[nodiscard]] inline Sender sender_of(const Operation& operation) {
+  return traits_of(operation).sender;
+}
 [[nodiscard]] Need need_of(const Operation& operation);
+[[nodiscard]] Cost cost_of(const Operation& operation, const Leases* leases);
 // Whether it can change nothing, so that sessions need not keep its result.
 [[nodiscard]] bool only_reads(const Operation& operation);
 
@@ -74,9 +82,8 @@ void for_each_access(const Operation& operation, Visit visit) {
 // The leases that the operation names, in any branch.
 [[nodiscard]] std::vector<LeaseId> leases_of(const Operation& operation);
 
-// Gives key, value and lease of each put of an operation that had this outcome.
-void for_each_put(const Operation& operation, const Outcome& outcome,
-                  const std::function<void(const Entry&)>& visit);
+// Gives the puts and deletes of an operation that changed keys with this outcome, in their order.
+void for_each_write(const Operation& operation, const Outcome& outcome, const AccessVisitor& visit);
 
 // E.g. `put alice "555-0100"`. `show` and `items_max` are those of TextContext.
 [[nodiscard]] std::string text_of(const Command& command,

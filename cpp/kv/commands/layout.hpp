@@ -1,4 +1,4 @@
-// The bytes of a command. Only kv/commands/operations.cpp knows what the fields mean for each kind.
+// The bytes of a command. Only its operation knows what the fields mean.
 //
 //   command := 2:u8 kind:u8 key_length:u16 value_length:u32
 //              session:u64 sequence:u64 acknowledged:u64 argument:u64

@@ -17,24 +17,12 @@ void prefetch_leases(const Tree& tree, std::span<const LeaseId> ids) {
   tree.prefetch(std::vector<std::string_view>(keys.begin(), keys.end()));
 }
 
-std::string_view flaw_of_ids(std::string_view ids) {
-  const bool is_list = !ids.empty() && ids.size() % sizeof(LeaseId) == 0 &&
-                       ids.size() <= kLeasesPerCommandMax * sizeof(LeaseId);
-  return is_list ? "" : "expected 1 to 4096 leases";
-}
-
 std::string ids_text(std::string_view encoded, const TextContext& context) {
   const std::vector<LeaseId> ids = decode_lease_ids(encoded);
   const std::size_t shown = std::min(ids.size(), context.items_max);
   std::string text = ids.size() == 1 ? "lease" : "leases";
   for (std::size_t i = 0; i < shown; ++i) text += " " + std::to_string(ids[i].value());
   return shown == ids.size() ? text : text + " … " + std::to_string(ids.size() - shown) + " more";
-}
-
-Fields ids_fields(std::string_view encoded) {
-  std::vector<std::uint64_t> numbers;
-  for (const LeaseId id : decode_lease_ids(encoded)) numbers.push_back(id.value());
-  return {{"leases", std::move(numbers)}};
 }
 
 }  // namespace
@@ -63,16 +51,20 @@ CommandResult GrantLease::run(WriteTransaction& transaction) const {
   return {ErrorCode::ok, transaction.revision(), SharedBytes(encode_lease_ids({&id, 1}))};
 }
 
-std::string_view RenewLeases::flaw() const {
-  return flaw_of_ids(ids);
+std::string_view LeaseIds::flaw() const {
+  const bool is_list = !ids.empty() && ids.size() % sizeof(LeaseId) == 0 &&
+                       ids.size() <= kLeasesPerCommandMax * sizeof(LeaseId);
+  return is_list ? "" : "expected 1 to 4096 leases";
+}
+
+Fields LeaseIds::fields() const {
+  std::vector<std::uint64_t> numbers;
+  for (const LeaseId id : decode_lease_ids(ids)) numbers.push_back(id.value());
+  return {{"leases", std::move(numbers)}};
 }
 
 std::string RenewLeases::text(const TextContext& context) const {
   return "renew " + ids_text(ids, context);
-}
-
-Fields RenewLeases::fields() const {
-  return ids_fields(ids);
 }
 
 CommandResult RenewLeases::run(WriteTransaction& transaction) const {
@@ -108,16 +100,8 @@ CommandResult RevokeLease::run(WriteTransaction& transaction) const {
   return {ErrorCode::ok, transaction.revision(), {}};
 }
 
-std::string_view ExpireLeases::flaw() const {
-  return flaw_of_ids(ids);
-}
-
 std::string ExpireLeases::text(const TextContext& context) const {
   return "expire " + ids_text(ids, context);
-}
-
-Fields ExpireLeases::fields() const {
-  return ids_fields(ids);
 }
 
 CommandResult ExpireLeases::run(WriteTransaction& transaction) const {

@@ -1,21 +1,21 @@
 // What an operation says of itself. kv/commands/operations.hpp lists them all.
 //
 // Every operation has:
-//   kSender          who may send it
-//   kKinds           its numbers and names in the log
-//   from(), layout() its encoding; kv/commands/command.cpp refuses bytes that do not come back the
-//   same text(), fields() how it reads to people, and to programs
+//   kTraits           its number and name in the log, and who may send it
+//   from(), layout()  its encoding; parse_command() refuses bytes that do not come back the same
+//   text(), fields()  how it reads to people, and to programs
 // One that runs in a session also has:
-//   accesses()       the keys that it touches: for access checks, limits and histories
-//   need()           the cluster version that it needs
-//   run()            its effect
-// It may have flaw(), which says what is wrong with its values, or is empty; or check(), on which
-// all its other members rely.
+//   accesses()        the keys that it touches: for access checks, limits and histories
+//   run()             its effect
+// It may have:
+//   need()            the cluster version that it needs
+//   flaw()            what is wrong with its values; or check(), on which all other members rely
+//   leases(), cost()  the leases that it names, and what it takes, apart from its accesses
+//   note(), writes()  what its outcome keeps of a result with a value, and the writes that ran
 //
 // Operations do not own their bytes.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -29,6 +29,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "kv/commands/layout.hpp"
+#include "kv/commands/outcome.hpp"
 #include "kv/transactions/transaction.hpp"
 #include "kv/transactions/write_transaction.hpp"
 
@@ -47,9 +48,14 @@ enum class Sender : std::uint8_t {
   leader,         // no client
 };
 
-struct KindName {
+struct Traits {
   CommandKind kind;
   std::string_view name;
+  Sender sender = Sender::writer;
+  bool may_only_read = false;  // it has no effect beyond its accesses, which may all be reads
+  bool expires = false;        // the keys that it deletes have expired
+  // Whether lists of what clients did leave it out.
+  bool is_housekeeping = sender != Sender::writer && sender != Sender::administrator && !expires;
 };
 
 struct KeyAccess {
@@ -66,6 +72,12 @@ struct KeyAccess {
   bool has_ttl = false;
 
   [[nodiscard]] Keys keys() const { return {key, to}; }
+};
+using AccessVisitor = std::function<void(const KeyAccess&)>;
+
+struct Cost {
+  std::uint64_t bytes = 0;  // by which the data grows at most
+  std::uint64_t steps = 0;  // through the tree
 };
 
 // Below `version`, `feature` is refused with `code`.
@@ -95,6 +107,7 @@ struct Field {
 using Fields = std::vector<Field>;
 
 template <class Kind>
-concept RunsInSession = Kind::kSender == Sender::writer || Kind::kSender == Sender::administrator;
+concept RunsInSession =
+    Kind::kTraits.sender == Sender::writer || Kind::kTraits.sender == Sender::administrator;
 
 }  // namespace paxledger::kv

@@ -12,12 +12,9 @@ struct OpenSession {
   std::uint64_t silence_ms_max = 0;  // until it expires
   std::string_view owner;            // the public key that alone may use it; empty without keys
 
-  static constexpr Sender kSender = Sender::opener;
-  static constexpr std::array kKinds = {KindName{CommandKind::open_session, "open_session"}};
+  static constexpr Traits kTraits{CommandKind::open_session, "open_session", Sender::opener};
   static OpenSession from(const Layout& layout) { return {layout.argument, layout.value}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::open_session, .argument = silence_ms_max, .value = owner};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = silence_ms_max, .value = owner}; }
   [[nodiscard]] std::string_view flaw() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
@@ -25,10 +22,9 @@ struct OpenSession {
 
 // Idempotent.
 struct CloseSession {
-  static constexpr Sender kSender = Sender::closer;
-  static constexpr std::array kKinds = {KindName{CommandKind::close_session, "close_session"}};
+  static constexpr Traits kTraits{CommandKind::close_session, "close_session", Sender::closer};
   static CloseSession from(const Layout& /*layout*/) { return {}; }
-  [[nodiscard]] static Layout layout() { return {.kind = CommandKind::close_session}; }
+  [[nodiscard]] static Layout layout() { return {}; }
   [[nodiscard]] static std::string text(const TextContext& context);
   [[nodiscard]] static Fields fields() { return {}; }
 };
@@ -41,15 +37,12 @@ struct Put {
   std::optional<Revision> if_revision;  // 0: only if the key does not exist
   bool receipt = false;                 // record it for a proof
 
-  static constexpr Sender kSender = Sender::writer;
-  static constexpr std::array kKinds = {KindName{CommandKind::put, "put"},
-                                        KindName{CommandKind::compare_and_put, "compare_and_put"}};
+  static constexpr Traits kTraits{CommandKind::put, "put"};  // with `if_revision`: compare_and_put
   static Put from(const Layout& layout);
   [[nodiscard]] Layout layout() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
-  template <class Visit>
-  void accesses(Visit& visit) const {
+  void accesses(auto& visit) const {
     visit(KeyAccess{KeyAccess::Kind::put, key, value, if_revision, receipt});
   }
   [[nodiscard]] Need need() const;
@@ -61,21 +54,16 @@ struct Remove {
   std::string_view key;
   Revision if_revision;  // 0: whichever it has
 
-  static constexpr Sender kSender = Sender::writer;
-  static constexpr std::array kKinds = {KindName{CommandKind::remove, "remove"}};
+  static constexpr Traits kTraits{CommandKind::remove, "remove"};
   static Remove from(const Layout& layout) { return {layout.key, Revision(layout.argument)}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::remove, .argument = if_revision.value(), .key = key};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = if_revision.value(), .key = key}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
-  template <class Visit>
-  void accesses(Visit& visit) const {
+  void accesses(auto& visit) const {
     KeyAccess access{KeyAccess::Kind::remove, key};
     if (if_revision != Revision(0)) access.if_revision = if_revision;
     visit(access);
   }
-  [[nodiscard]] static Need need() { return {}; }
   CommandResult run(WriteTransaction& transaction) const;
 };
 
@@ -83,17 +71,12 @@ struct Remove {
 struct Read {
   std::string_view key;
 
-  static constexpr Sender kSender = Sender::writer;
-  static constexpr std::array kKinds = {KindName{CommandKind::read, "read"}};
+  static constexpr Traits kTraits{.kind = CommandKind::read, .name = "read", .may_only_read = true};
   static Read from(const Layout& layout) { return {layout.key}; }
-  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::read, .key = key}; }
+  [[nodiscard]] Layout layout() const { return {.key = key}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const { return {{"key", key}}; }
-  template <class Visit>
-  void accesses(Visit& visit) const {
-    visit(KeyAccess{KeyAccess::Kind::read, key});
-  }
-  [[nodiscard]] static Need need() { return {}; }
+  void accesses(auto& visit) const { visit(KeyAccess{KeyAccess::Kind::read, key}); }
   CommandResult run(WriteTransaction& transaction) const { return transaction.read(key); }
 };
 
@@ -103,17 +86,18 @@ struct Transaction {
   std::string_view body;
   bool receipt = false;  // record its writes for a proof
 
-  static constexpr Sender kSender = Sender::writer;
-  static constexpr std::array kKinds = {KindName{CommandKind::transaction, "transaction"}};
+  static constexpr Traits kTraits{
+      .kind = CommandKind::transaction, .name = "transaction", .may_only_read = true};
   static Transaction from(const Layout& layout) { return {layout.value, layout.receipt}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::transaction, .value = body, .receipt = receipt};
-  }
+  [[nodiscard]] Layout layout() const { return {.value = body, .receipt = receipt}; }
   [[nodiscard]] Result<void> check() const { return check_transaction(body); }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   // Those of all branches.
-  void accesses(const std::function<void(const KeyAccess&)>& visit) const;
+  void accesses(const AccessVisitor& visit) const;
+  [[nodiscard]] static std::string note(const CommandResult& result,
+                                        std::span<const Change> changes);
+  void writes(const Outcome& outcome, const AccessVisitor& visit) const;
   [[nodiscard]] static Need need() { return {Version(2), "a transaction"}; }
   CommandResult run(WriteTransaction& transaction) const;
 };
@@ -122,18 +106,14 @@ struct Transaction {
 struct RaiseRevision {
   Revision revision;
 
-  static constexpr Sender kSender = Sender::administrator;
-  static constexpr std::array kKinds = {KindName{CommandKind::raise_revision, "raise_revision"}};
+  static constexpr Traits kTraits{CommandKind::raise_revision, "raise_revision",
+                                  Sender::administrator};
   static RaiseRevision from(const Layout& layout) { return {Revision(layout.argument)}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::raise_revision, .argument = revision.value()};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = revision.value()}; }
   [[nodiscard]] std::string_view flaw() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const { return {{"revision", revision.value()}}; }
-  template <class Visit>
-  static void accesses(Visit& /*visit*/) {}
-  [[nodiscard]] static Need need() { return {}; }
+  static void accesses(auto& /*visit*/) {}
   CommandResult run(WriteTransaction& transaction) const {
     return {ErrorCode::ok, transaction.skip_to(revision), {}};
   }
@@ -144,30 +124,24 @@ struct RaiseRevision {
 struct Compact {
   Revision revision;
 
-  static constexpr Sender kSender = Sender::writer;
-  static constexpr std::array kKinds = {KindName{CommandKind::compact, "compact"}};
+  static constexpr Traits kTraits{CommandKind::compact, "compact"};
   static Compact from(const Layout& layout) { return {Revision(layout.argument)}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::compact, .argument = revision.value()};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = revision.value()}; }
   [[nodiscard]] std::string text(const TextContext& /*context*/) const {
     return "compact to revision " + std::to_string(revision.value()) + " for clients of etcd";
   }
   [[nodiscard]] Fields fields() const { return {{"revision", revision.value()}}; }
-  template <class Visit>
-  static void accesses(Visit& /*visit*/) {}
+  static void accesses(auto& /*visit*/) {}
   [[nodiscard]] static Need need() { return {Version(2), "a compaction"}; }
   CommandResult run(WriteTransaction& transaction) const { return transaction.compact(revision); }
 };
 
-// --- leases (kv/leases/leases.hpp)
-// ----------------------------------------------------------------------
+// --- leases (kv/leases/leases.hpp) ---------------------------------------------------------------
 
 // What the commands of clients for leases share. They touch keys only through a lease.
 struct LeaseOperation {
-  static constexpr Sender kSender = Sender::writer;
-  template <class Visit>
-  static void accesses(Visit& /*visit*/) {}
+  static constexpr std::uint64_t kStepsEach = 8;  // to renew a lease, or to delete a key of one
+  static void accesses(auto& /*visit*/) {}
   [[nodiscard]] static Need need() { return {Version(2), "a lease"}; }
 };
 
@@ -178,58 +152,69 @@ struct GrantLease : LeaseOperation {
   std::uint64_t ttl_ms;
   std::string_view chosen;  // one id, or empty
 
-  static constexpr std::array kKinds = {KindName{CommandKind::grant_lease, "grant_lease"}};
+  static constexpr Traits kTraits{CommandKind::grant_lease, "grant_lease"};
   static GrantLease from(const Layout& layout) { return GrantLease(layout.argument, layout.value); }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::grant_lease, .argument = ttl_ms, .value = chosen};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = ttl_ms, .value = chosen}; }
   [[nodiscard]] std::string_view flaw() const;
   [[nodiscard]] Result<void> check() const { return check_ttl(ttl_ms); }
+  [[nodiscard]] static Cost cost(const Leases* /*all*/) { return {.bytes = Leases::kBytesEach}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   CommandResult run(WriteTransaction& transaction) const;
 };
 
-// The value of the result has the ids of those that do not exist.
-struct RenewLeases : LeaseOperation {
-  explicit RenewLeases(std::string_view encoded) : ids(encoded) {}
+// What the commands for several leases share.
+struct LeaseIds {
+  explicit LeaseIds(std::string_view encoded) : ids(encoded) {}
   std::string_view ids;
 
-  static constexpr std::array kKinds = {KindName{CommandKind::renew_leases, "renew_leases"}};
-  static RenewLeases from(const Layout& layout) { return RenewLeases(layout.value); }
-  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::renew_leases, .value = ids}; }
+  [[nodiscard]] Layout layout() const { return {.value = ids}; }
   [[nodiscard]] std::string_view flaw() const;
-  [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
+};
+
+// The value of the result has the ids of those that do not exist.
+struct RenewLeases : LeaseOperation, LeaseIds {
+  using LeaseIds::LeaseIds;
+
+  static constexpr Traits kTraits{
+      .kind = CommandKind::renew_leases, .name = "renew_leases", .is_housekeeping = true};
+  static RenewLeases from(const Layout& layout) { return RenewLeases(layout.value); }
+  [[nodiscard]] std::string text(const TextContext& context) const;
   CommandResult run(WriteTransaction& transaction) const;
+  [[nodiscard]] std::vector<LeaseId> leases() const { return decode_lease_ids(ids); }
+  [[nodiscard]] Cost cost(const Leases* /*all*/) const {
+    return {.steps = kStepsEach * ids.size() / sizeof(LeaseId)};
+  }
 };
 
 struct RevokeLease : LeaseOperation {
   explicit RevokeLease(LeaseId lease) : id(lease) {}
   LeaseId id;
 
-  static constexpr std::array kKinds = {KindName{CommandKind::revoke_lease, "revoke_lease"}};
+  static constexpr Traits kTraits{CommandKind::revoke_lease, "revoke_lease"};
   static RevokeLease from(const Layout& layout) { return RevokeLease(LeaseId(layout.argument)); }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::revoke_lease, .argument = id.value()};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = id.value()}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const { return {{"lease", id.value()}}; }
   CommandResult run(WriteTransaction& transaction) const;
+  [[nodiscard]] std::vector<LeaseId> leases() const { return {id}; }
+  [[nodiscard]] Cost cost(const Leases* all) const {
+    return {.steps = all == nullptr ? 0 : kStepsEach * all->key_bound(id)};
+  }
 };
 
 // Ends those that are past their deadline; from version 3 on also orphans
 // (engine/writes/replica_leases.cpp).
-struct ExpireLeases {
-  std::string_view ids;
+struct ExpireLeases : LeaseIds {
+  using LeaseIds::LeaseIds;
 
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {KindName{CommandKind::expire_leases, "expire_leases"}};
-  static ExpireLeases from(const Layout& layout) { return {layout.value}; }
-  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::expire_leases, .value = ids}; }
-  [[nodiscard]] std::string_view flaw() const;
+  static constexpr Traits kTraits{.kind = CommandKind::expire_leases,
+                                  .name = "expire_leases",
+                                  .sender = Sender::leader,
+                                  .expires = true};
+  static ExpireLeases from(const Layout& layout) { return ExpireLeases(layout.value); }
   [[nodiscard]] std::string text(const TextContext& context) const;
-  [[nodiscard]] Fields fields() const;
   CommandResult run(WriteTransaction& transaction) const;
 };
 
@@ -245,23 +230,19 @@ struct ChangeMembers {
   // Empty if they are malformed.
   [[nodiscard]] Voters voters() const;
 
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {KindName{CommandKind::change_members, "change_members"}};
+  static constexpr Traits kTraits{CommandKind::change_members, "change_members", Sender::leader};
   static ChangeMembers from(const Layout& layout) { return {layout.argument, layout.value}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::change_members, .argument = ends_epoch, .value = encoded_voters};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = ends_epoch, .value = encoded_voters}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
 };
 
 // The state after this block is hashed (engine/checkpoints/checkpoints.hpp).
 struct BeginCheckpoint {
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {
-      KindName{CommandKind::begin_checkpoint, "begin_checkpoint"}};
+  static constexpr Traits kTraits{CommandKind::begin_checkpoint, "begin_checkpoint",
+                                  Sender::leader};
   static BeginCheckpoint from(const Layout& /*layout*/) { return {}; }
-  [[nodiscard]] static Layout layout() { return {.kind = CommandKind::begin_checkpoint}; }
+  [[nodiscard]] static Layout layout() { return {}; }
   [[nodiscard]] static std::string text(const TextContext& /*context*/) {
     return "begin checkpoint";
   }
@@ -271,10 +252,9 @@ struct BeginCheckpoint {
 struct LogCheckpoint {
   std::string_view record;  // what a majority signed (ledger/checkpoint.hpp)
 
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {KindName{CommandKind::checkpoint, "checkpoint"}};
+  static constexpr Traits kTraits{CommandKind::checkpoint, "checkpoint", Sender::leader};
   static LogCheckpoint from(const Layout& layout) { return {layout.value}; }
-  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::checkpoint, .value = record}; }
+  [[nodiscard]] Layout layout() const { return {.value = record}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
 };
@@ -283,14 +263,11 @@ struct LogCheckpoint {
 struct RaiseVersion {
   Version version;
 
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {KindName{CommandKind::raise_version, "raise_version"}};
+  static constexpr Traits kTraits{CommandKind::raise_version, "raise_version", Sender::leader};
   static RaiseVersion from(const Layout& layout) {
     return {Version(static_cast<Version::rep>(layout.argument))};
   }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::raise_version, .argument = version.value()};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = version.value()}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const { return {{"version", std::uint64_t{version.value()}}}; }
 };
@@ -303,10 +280,9 @@ struct RaiseIds {
   static constexpr std::uint64_t kBases = std::uint64_t{1} << 51;
   std::uint64_t base = 0;
 
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {KindName{CommandKind::raise_ids, "raise_ids"}};
+  static constexpr Traits kTraits{CommandKind::raise_ids, "raise_ids", Sender::leader};
   static RaiseIds from(const Layout& layout) { return {layout.argument}; }
-  [[nodiscard]] Layout layout() const { return {.kind = CommandKind::raise_ids, .argument = base}; }
+  [[nodiscard]] Layout layout() const { return {.argument = base}; }
   [[nodiscard]] std::string text(const TextContext& /*context*/) const {
     return "number sessions and leases above " + std::to_string(base);
   }
@@ -319,12 +295,9 @@ struct RaiseIds {
 struct LimitResults {
   std::uint64_t bytes = 0;
 
-  static constexpr Sender kSender = Sender::leader;
-  static constexpr std::array kKinds = {KindName{CommandKind::limit_results, "limit_results"}};
+  static constexpr Traits kTraits{CommandKind::limit_results, "limit_results", Sender::leader};
   static LimitResults from(const Layout& layout) { return {layout.argument}; }
-  [[nodiscard]] Layout layout() const {
-    return {.kind = CommandKind::limit_results, .argument = bytes};
-  }
+  [[nodiscard]] Layout layout() const { return {.argument = bytes}; }
   [[nodiscard]] std::string text(const TextContext& /*context*/) const {
     return "keep " + std::to_string(bytes) + " bytes of results";
   }

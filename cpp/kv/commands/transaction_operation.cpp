@@ -156,7 +156,7 @@ Fields Transaction::fields() const {
   return fields;
 }
 
-void Transaction::accesses(const std::function<void(const KeyAccess&)>& visit) const {
+void Transaction::accesses(const AccessVisitor& visit) const {
   using Kind = KeyAccess::Kind;
   const auto [when, then, otherwise] = Branches::of(body);
   for (ByteReader in(when); !in.empty();) {
@@ -183,6 +183,23 @@ void Transaction::accesses(const std::function<void(const KeyAccess&)>& visit) c
       visit(access);
     }
   }
+}
+
+std::string Transaction::note(const CommandResult& result, std::span<const Change> /*changes*/) {
+  return std::string(choices_of(result.value.view()));
+}
+
+void Transaction::writes(const Outcome& outcome, const AccessVisitor& visit) const {
+  std::uint64_t granted = 0;
+  for_each_step(body, outcome.choices, [&](const Step& step) {
+    if (!step.writes()) return;
+    const std::string numbered = step.numbered ? with_number(step.keys.from, outcome.revision) : "";
+    visit({.kind = step.kind == Step::Kind::put ? KeyAccess::Kind::put : KeyAccess::Kind::remove,
+           .key = step.numbered ? numbered : step.keys.from,
+           .value = step.value,
+           .to = step.keys.to,
+           .lease = step.ttl_ms == 0 ? step.lease : outcome.lease.plus(granted++)});
+  });
 }
 
 CommandResult Transaction::run(WriteTransaction& transaction) const {
