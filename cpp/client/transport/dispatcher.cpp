@@ -61,7 +61,7 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   for (std::size_t endpoint = 0; request.needs_new_node() && endpoint < links_.size(); ++endpoint) {
     if (!links_[endpoint].is_old || request.only_endpoint.value_or(endpoint) != endpoint) continue;
     request.unable.set(endpoint);
-    if (!request.inability) request.inability = too_old(endpoint);
+    if (!request.inability) request.inability = too_old(endpoint, Version(2));
   }
   if (const auto endpoint = choose_endpoint(request, now)) {
     links_[*endpoint].is_wanted |= links_[*endpoint].state == LinkState::down;

@@ -204,7 +204,7 @@ class Dispatcher {
   // Asks another node if this one cannot serve the request. Returns whether that is so.
   bool pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
                Clock::time_point now);
-  [[nodiscard]] Error too_old(std::size_t endpoint) const;
+  [[nodiscard]] Error too_old(std::size_t endpoint, Version needed) const;
   void refused(std::uint64_t id, ErrorCode code, Clock::time_point now);
   void expire(std::uint64_t id, Clock::time_point now);
   void fail(std::uint64_t id, ErrorCode code, std::string message, Clock::time_point now);

@@ -17,6 +17,13 @@ std::string text_of(const wire::ValueReply& reply) {
   return reply.message.starts_with(word) ? reply.message : word + ": " + reply.message;
 }
 
+// What a node lacks if it does not know the kind of a request.
+Version version_for(const Request& request) {
+  if (!request.is_write()) return Version(2);
+  const auto command = kv::parse_command(std::get<Write>(request.body).bytes.view());
+  return command ? kv::need_of(command->operation).version : Version(2);
+}
+
 }  // namespace
 
 void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
@@ -108,9 +115,12 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   }
 }
 
-Error Dispatcher::too_old(std::size_t endpoint) const {
+Error Dispatcher::too_old(std::size_t endpoint, Version needed) const {
+  // Release 0.N has brought cluster version N.
   return {ErrorCode::bad_request,
-          std::string(kTooOld) + "; upgrade the node at " + options_.endpoints[endpoint]};
+          "this request needs Paxledger 0." + std::to_string(needed.value()) +
+              " or later; upgrade the node at " + options_.endpoints[endpoint],
+          Reason::node_too_old};
 }
 
 bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
@@ -127,11 +137,12 @@ bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::Val
                                    (request.inability && reply.code == ErrorCode::no_quorum));
   if (!is_old && !lacks_it) return false;
   if (request.unanswered > 0) --request.unanswered;
-  if (is_old) links_[endpoint].is_old = true;
+  const Version needed = version_for(request);
+  if (is_old && needed == Version(2)) links_[endpoint].is_old = true;
   if (!std::holds_alternative<wire::ChainRequest>(request.body)) {
     request.unable.set(endpoint);
     if (reply.code == ErrorCode::pruned) request.inability = {reply.code, reply.message};
-    if (!request.inability) request.inability = too_old(endpoint);
+    if (!request.inability) request.inability = too_old(endpoint, needed);
   }
   if (request.phase == Phase::sent && request.endpoint == endpoint) {
     end_attempt(request);

@@ -38,7 +38,7 @@ class Budget {
 };
 
 // How the message for is_too_old() begins.
-inline constexpr std::string_view kTooOld = "this request needs Paxledger 0.2 or later";
+inline constexpr std::string_view kTooOld = "this request needs Paxledger 0.";
 
 // Errors: bad_request (empty key), too_large.
 [[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
