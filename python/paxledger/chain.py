@@ -53,8 +53,8 @@ class Operation:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
             "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
             "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases",
-            "compact", "raise_ids" or "limit_results"; "refused" for an invalid command, which
-            changed nothing.
+            "compact", "raise_ids", "limit_results" or "increment"; "refused" for an invalid
+            command, which changed nothing.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.
@@ -63,7 +63,7 @@ class Operation:
         argument: The expected revision (compare_and_put, remove), the life of a session in ms,
             the epoch that a change of the members ends, the revision or version to raise or
             compact to, the time to live of a new lease in ms, the lease to revoke, the base of
-            ids, or the bytes of results to keep.
+            ids, the bytes of results to keep, or the amount of an increment.
         receipt: Whether the client asked for a receipt.
         outcome: What became of it; None if the node does not know.
 
@@ -110,6 +110,8 @@ class Operation:
     def _text(self) -> str:
         if self.kind == "transaction":
             return f"transaction({_core.transaction_text(self.value).partition(': ')[2]})"
+        if self.kind == "increment":
+            return f"increment({_short(self.key)}, {self.argument})"
         if self.kind.endswith("session"):
             return f"{self.kind}({self.session:016x})"
         if self.kind == "change_members":

@@ -43,6 +43,7 @@ Json outcome_json(const kv::Outcome& outcome, bool is_transaction) {
   if (outcome.choices.size() > 1) {
     json["nested"] = std::vector<bool>(outcome.choices.begin() + 1, outcome.choices.end());
   }
+  if (!outcome.value.empty()) set_bytes(json, "value", outcome.value);
   if (outcome.lease != kNoLease) json["lease"] = outcome.lease.value();
   if (!outcome.user.empty()) json["user"] = printable(outcome.user, SIZE_MAX);
   return json;

@@ -1150,7 +1150,7 @@ const HEADER = {
 
 const COMMANDS = ["", "open session", "close session", "put", "delete", "read", "put", "change voters",
                   "begin checkpoint", "checkpoint", "raise revision", "raise version", "transaction",
-                  "grant", "renew", "revoke", "expire"];
+                  "grant", "renew", "revoke", "expire", "compact", "raise ids", "limit results", "increment"];
 const RECEIPT_BIT = 0x80;
 
 // The parts of an encoded command to show; key and value are hexadecimal.

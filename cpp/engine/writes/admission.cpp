@@ -25,11 +25,12 @@ std::uint64_t memory_needed(const kv::KeyAccess& access) {
 }
 
 // As memory_needed() counts it.
-std::uint64_t memory_held(const kv::Tree& tree, std::string_view key) {
-  const auto entry = tree.find(key);
+std::uint64_t memory_held(const kv::Tree& tree, const kv::KeyAccess& access) {
+  const auto entry = tree.find(access.key);
   if (!entry) return 0;
+  const bool frees_lease = entry->lease != kNoLease && !access.is_computed;
   return kv::Tree::memory_of(*entry) +
-         (entry->lease == kNoLease ? 0 : kv::Leases::kBytesEach + key.size());
+         (frees_lease ? kv::Leases::kBytesEach + access.key.size() : 0);
 }
 
 // What all accesses need, less the entries that they replace in `tree`.
@@ -38,7 +39,7 @@ std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
     const std::uint64_t needed = memory_needed(access);
     if (needed == 0) return;
-    growth += needed - std::min(needed, access.to ? 0 : memory_held(tree, access.key));
+    growth += needed - std::min(needed, access.to ? 0 : memory_held(tree, access));
   });
   return growth;
 }
@@ -54,7 +55,7 @@ bool helps_to_free(const kv::Tree& tree, const kv::Operation& operation, std::ui
       const bool is_small = access.value.size() <= kSmallValueBytesMax;
       if (is_small && recipes::is_bookkeeping(access.key)) excused += memory_needed(access);
     } else if (!access.to) {
-      excused += memory_held(tree, access.key);
+      excused += memory_held(tree, access);
     } else if (ranges_left-- > 0) {
       excused += kv::Tree::memory_of(tree.totals(access.keys().range()));
     }

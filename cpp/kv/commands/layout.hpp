@@ -43,6 +43,7 @@ enum class CommandKind : std::uint8_t {
   compact = 17,
   raise_ids = 18,
   limit_results = 19,
+  increment = 20,
 };
 
 // Does not own its bytes.

@@ -70,6 +70,7 @@ struct KeyAccess {
   // Of a put.
   LeaseId lease;
   bool has_ttl = false;
+  bool is_computed = false;  // the key keeps its lease, and `value` is only the longest it may get
 
   [[nodiscard]] Keys keys() const { return {key, to}; }
 };
@@ -100,8 +101,9 @@ struct Field {
   Field(std::string_view its_name, Value its_value) : name(its_name), value(std::move(its_value)) {}
 
   std::string_view name;
-  std::variant<std::uint64_t, bool, std::string_view, std::string, std::vector<std::uint32_t>,
-               std::vector<std::uint64_t>, std::vector<std::vector<Field>>>
+  std::variant<std::uint64_t, std::int64_t, bool, std::string_view, std::string,
+               std::vector<std::uint32_t>, std::vector<std::uint64_t>,
+               std::vector<std::vector<Field>>>
       value;
 };
 using Fields = std::vector<Field>;

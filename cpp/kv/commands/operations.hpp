@@ -1,6 +1,7 @@
 // What commands can ask for. kv/commands/operation.hpp describes the members of these structs.
 #pragma once
 
+#include "kv/commands/increment.hpp"
 #include "kv/commands/operation.hpp"
 
 namespace paxledger::kv {
@@ -308,7 +309,7 @@ struct LimitResults {
 using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
-                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults>;
+                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment>;
 
 // 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
 [[nodiscard]] std::string session_text(SessionId session);

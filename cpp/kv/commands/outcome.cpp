@@ -10,8 +10,27 @@ constexpr unsigned kHasUser = 16;
 constexpr unsigned kHasStep = 32;
 constexpr unsigned kHasChanges = 64;
 constexpr unsigned kIsRepeated = 128;
+constexpr char kNoteOfValue = 2;  // choices are 0 or 1
+
+// Returns whether it is well-formed.
+bool read_note(std::string_view note, Outcome& outcome) {
+  if (!note.starts_with(kNoteOfValue)) {
+    outcome.choices = note;
+    return true;
+  }
+  ByteReader in(note.substr(1));
+  outcome.kept_lease = LeaseId(in.varint());
+  outcome.value = in.rest();
+  return !in.failed();
+}
 
 }  // namespace
+
+std::string Outcome::note_of(std::string_view value, LeaseId kept_lease) {
+  std::string note{kNoteOfValue};
+  append_varint(note, kept_lease.value());
+  return note.append(value);
+}
 
 std::string Outcome::text() const {
   if (repeated) return "repeat, no effect";
@@ -22,6 +41,7 @@ std::string Outcome::text() const {
   if (revision == Revision(0)) return succeeded() ? "ok" : text;
   text += (text.empty() ? "revision " : "; revision ") + std::to_string(revision.value());
   if (changes > 1) text += ", " + std::to_string(changes) + " keys";
+  if (!value.empty()) text += ", value " + printable(value);
   return lease == kNoLease ? text : text + ", lease " + std::to_string(lease.value());
 }
 
@@ -31,11 +51,10 @@ std::uint64_t OutcomeWriter::add_user(std::string_view name) {
 }
 
 void OutcomeWriter::add(ErrorCode code, Revision revision, std::uint64_t changes,
-                        std::uint64_t user, bool repeated, std::string_view choices,
-                        LeaseId lease) {
+                        std::uint64_t user, bool repeated, std::string_view note, LeaseId lease) {
   const std::uint64_t step = revision.value() - revision_.value();
   revision_ = revision;
-  const bool has_changes = !choices.empty() || changes != (step == 0 ? 0 : 1);
+  const bool has_changes = !note.empty() || changes != (step == 0 ? 0 : 1);
   outcomes_ += static_cast<char>((lease == kNoLease ? static_cast<unsigned>(code) : kOkWithLease) |
                                  (user == kNoUser ? 0 : kHasUser) | (step == 0 ? 0 : kHasStep) |
                                  (has_changes ? kHasChanges : 0) | (repeated ? kIsRepeated : 0));
@@ -44,7 +63,7 @@ void OutcomeWriter::add(ErrorCode code, Revision revision, std::uint64_t changes
   if (step != 0) append_varint(outcomes_, step);
   if (!has_changes) return;
   append_varint(outcomes_, changes);
-  append_varint_sized(outcomes_, choices);
+  append_varint_sized(outcomes_, note);
 }
 
 std::string OutcomeWriter::finish() const {
@@ -84,7 +103,7 @@ Result<std::vector<Outcome>> decode_outcomes(std::string_view bytes) {
     }
     if ((head & kHasChanges) != 0) {
       outcome.changes = in.varint();
-      outcome.choices = in.varint_sized();
+      if (!read_note(in.varint_sized(), outcome)) in.fail();
     }
   }
   if (in.failed()) return Error{ErrorCode::damaged, "the outcomes of a block are malformed"};

@@ -1,7 +1,8 @@
 // What became of the commands of a block. Outcomes follow from the blocks, so they are not hashed.
 //
 //   outcomes := revision:var user_count:var { name:varstr }* outcome*    one for each command
-//   outcome  := head:u8 [ lease:var ] [ user:var ] [ step:var ] [ changes:var choices:varstr ]
+//   outcome  := head:u8 [ lease:var ] [ user:var ] [ step:var ] [ changes:var note:varstr ]
+//   note     := choices | 2:u8 kept_lease:var value
 //   head     := an ErrorCode, or 15 for ok with `lease`; plus 16 with `user`, 32 with `step`,
 //               64 with `changes`, and 128 if it is repeated
 //   var      := unsigned LEB128                   varstr := length:var bytes
@@ -30,7 +31,11 @@ struct Outcome {
   std::string user;
   std::string choices;  // of a transaction (kv/transactions/transaction.hpp)
   LeaseId lease;        // the first that it granted
+  // Of the key whose value it computed, if there is one.
+  std::string value;
+  LeaseId kept_lease;
 
+  [[nodiscard]] static std::string note_of(std::string_view value, LeaseId kept_lease);
   bool operator==(const Outcome&) const = default;
 
   // Whether all conditions of a transaction held.
@@ -48,7 +53,7 @@ class OutcomeWriter {
   static constexpr std::uint64_t kNoUser = UINT64_MAX;
   // `revision`: of the keys after the command.
   void add(ErrorCode code, Revision revision, std::uint64_t changes = 0,
-           std::uint64_t user = kNoUser, bool repeated = false, std::string_view choices = {},
+           std::uint64_t user = kNoUser, bool repeated = false, std::string_view note = {},
            LeaseId lease = kNoLease);
   [[nodiscard]] std::string finish() const;
 

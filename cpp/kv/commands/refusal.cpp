@@ -44,6 +44,12 @@ Error Refusal::error() const {
     case Reason::ranges_too_deep:
       return {ErrorCode::too_large,
               "the transaction has too many ranges among long, similar keys; split it"};
+    case Reason::not_a_number:
+      return {ErrorCode::bad_request,
+              "the value of \"" + printable(key) + "\" is not a 64-bit integer such as 42 or -7"};
+    case Reason::number_out_of_range:
+      return {ErrorCode::bad_request,
+              "the sum for \"" + printable(key) + "\" is out of the range of a 64-bit integer"};
     default:
       return {ErrorCode::bad_request, "the command was refused"};
   }

@@ -156,7 +156,10 @@ void Leases::detach(Tree& tree, const Entry& entry) {
 
 void Leases::follow(Tree& tree, const NodePointer& before, const NodePointer& after) {
   if (before.get() != nullptr && before->is_leaf()) {
-    if (const Entry old = before->entry(); old.lease != kNoLease) detach(tree, old);
+    const Entry old = before->entry();
+    // Detaching would end a time to live that the key keeps.
+    if (after.get() != nullptr && after->entry().lease == old.lease) return;
+    if (old.lease != kNoLease) detach(tree, old);
   } else if (before.get() != nullptr && before->totals().keys > kListedRangeKeysMax) {
     ++unlisted_deletes_;
   } else if (before.get() != nullptr) {

@@ -1,6 +1,7 @@
 #include "sim/checks/model.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "base/byte_reader.hpp"
 
@@ -180,7 +181,8 @@ Model::Answer Model::run(std::string_view command) {
     transaction = 12,
     expire_leases = 16,
     compact,
-    raise_ids
+    raise_ids,
+    increment = 20
   };
   const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
   const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
@@ -207,6 +209,8 @@ Model::Answer Model::run(std::string_view command) {
     if (argument <= compacted_) answer.code = ErrorCode::compare_failed;
     if (argument > revision_) answer.code = ErrorCode::not_found;
     if (answer.code == ErrorCode::ok) compacted_ = argument;
+  } else if (kind == increment) {
+    answer = run_increment(key, present, static_cast<std::int64_t>(argument));
   } else if (kind > transaction) {
     answer = run_for_leases(kind, argument, value);
   } else if (kind == remove && found == ErrorCode::not_found) {
@@ -237,6 +241,18 @@ Model::Answer Model::run_transaction(std::string_view bytes) {
   }
   commit(std::move(running.after), false, running.orders);
   return {ErrorCode::ok, revision_, running.value(), running.touched};
+}
+
+Model::Answer Model::run_increment(const std::string& key, const Item& present,
+                                   std::int64_t amount) {
+  const std::int64_t number = std::strtoll(present.value.c_str(), nullptr, 10);
+  const bool is_number = present.version == 0 || present.value == std::to_string(number);
+  const bool fits = amount < 0 ? number >= INT64_MIN - amount : number <= INT64_MAX - amount;
+  if (!is_number || !fits) return {.code = ErrorCode::bad_request, .touched = {key}};
+  State next = state_;
+  put_item(next, key, std::to_string(number + amount), revision_ + 1, present.lease);
+  commit(std::move(next));
+  return {ErrorCode::ok, revision_, state_.at(key).value, {key}};
 }
 
 std::uint64_t Model::free_leases(std::size_t count) const {
@@ -287,7 +303,8 @@ void Model::commit(State next, bool expires, const std::map<std::string, std::ui
         Change{key, item_in(next, key), revision_, item_in(state_, key), expires,
                orders.contains(key) ? orders.at(key) : std::uint16_t{0}});
     const auto lease = leases_.find(change.previous ? change.previous->lease : 0);
-    if (lease != leases_.end() && lease->second.is_of_one_key) leases_.erase(lease);
+    if (lease == leases_.end() || (change.item && change.item->lease == lease->first)) continue;
+    if (lease->second.is_of_one_key) leases_.erase(lease);
   }
   state_ = std::move(next);
 }

@@ -65,6 +65,7 @@ class Model {
 
  private:
   Answer run_transaction(std::string_view bytes);
+  Answer run_increment(const std::string& key, const Item& present, std::int64_t amount);
   Answer run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids);
   [[nodiscard]] std::uint64_t free_leases(std::size_t count) const;
   void commit(State next, bool expires = false,

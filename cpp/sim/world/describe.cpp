@@ -156,7 +156,8 @@ std::string describe_command(std::string_view bytes) {
   }
   kv::for_each_access(command.operation, [&text](const kv::KeyAccess& access) {
     text += " " + printable(access.key, 24) + (access.to ? "…" : "");
-    if (access.kind == kv::KeyAccess::Kind::put) text += "=" + printable(access.value, 24);
+    if (access.kind == kv::KeyAccess::Kind::put && !access.is_computed)
+      text += "=" + printable(access.value, 24);
     if (access.if_revision) text += " if revision " + number(access.if_revision->value());
   });
   return text;

@@ -37,6 +37,7 @@ FIELDS = {
     "compact": ("sequence", "argument"),
     "raise_ids": ("argument",),
     "limit_results": ("argument",),
+    "increment": ("sequence", "argument", "key"),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
@@ -222,4 +223,6 @@ def parse_command(data: bytes) -> Command:
         raise ValueError("bad request")
     if name == "transaction":
         check_transaction(value)
+    if name == "increment" and argument >= 2**63:
+        argument -= 2**64
     return Command(name, session, sequence, acknowledged, argument, key, value, receipt)

@@ -174,5 +174,17 @@ TEST_F(DispatcherTest, ANodeOfAnotherClusterDoesNotMakeAnUnknownOutcomeKnown) {
   EXPECT_TRUE(call->outcome_unknown);
 }
 
+TEST_F(DispatcherTest, ANodeThatLacksANewCommandStillGetsViews) {
+  start({"tcp://a:1"});
+  const auto call = submit(Write(kv::Increment{"n"}), milliseconds(5000), std::nullopt);
+  open_session();
+  reply(0, ids(0).at(0), ErrorCode::bad_request, "command: unknown kind 20");
+  ASSERT_TRUE(call->end);
+  EXPECT_EQ(call->end->message,
+            "this request needs Paxledger 0.3 or later; upgrade the node at tcp://a:1; nothing was "
+            "written");
+  EXPECT_FALSE(submit(wire::ViewRequest{}, milliseconds(5000), std::nullopt)->end);
+}
+
 }  // namespace
 }  // namespace paxledger::client

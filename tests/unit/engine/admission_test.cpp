@@ -140,6 +140,7 @@ TEST_F(FullData, RefusesOnlyWhatGrowsItAndRecoversByItself) {
   EXPECT_EQ(run(CommandKind::put, std::string(kv::kUserPrefix) + "u", kTenth), ErrorCode::ok);
   EXPECT_GT(status(leader()).data_bytes, kLimit);
   EXPECT_EQ(run(CommandKind::put, "new"), ErrorCode::too_large);
+  EXPECT_EQ(run(CommandKind::increment, "new"), ErrorCode::too_large);
   EXPECT_EQ(run(CommandKind::put, "2", kTenth - 1), ErrorCode::ok);
   EXPECT_EQ(run(CommandKind::read, "2"), ErrorCode::ok);
   EXPECT_EQ(result(submit(leader(), {open_session()})).code, ErrorCode::ok);

@@ -118,7 +118,7 @@ class RandomLedger {
         std::next(all.begin(), static_cast<std::ptrdiff_t>(prng.below(all.size())))->first);
   }
 
-  std::string value() { return std::string(prng.below(3), static_cast<char>('a' + prng.below(2))); }
+  std::string value() { return std::string(prng.below(3), static_cast<char>('1' + prng.below(2))); }
 
   std::string command() {
     const std::string one = key();
@@ -142,6 +142,12 @@ class RandomLedger {
       operation = kv::GrantLease(ttl_ms(), bytes = kv::encode_lease_ids({&id, 1}));
     }
     if (what == 37) operation = kv::Compact{near.plus(prng.below(3))};
+    if (what >= 38 && what < 44) {
+      const auto amount = static_cast<std::int64_t>(prng.below(40)) - 20;
+      const bool is_recent = what > 39 && !model.changes().empty();  // and may have a lease
+      operation = kv::Increment{is_recent ? model.changes().back().key : one,
+                                what == 43 ? INT64_MAX : amount};
+    }
     sequence_ = sequence_.next();
     std::string encoded = kv::encode_command({operation, SessionId(1), sequence_});
     if (!kv::only_reads(operation)) sent_.push_back(encoded);

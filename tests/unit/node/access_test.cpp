@@ -86,6 +86,7 @@ TEST_F(Access, FollowsRoleAndPrefix) {
     std::vector<wire::ClientRequest> refused;
   };
   const auto put = [](std::string_view key) { return execute(CommandKind::put, key, 2); };
+  const auto add = [](std::string_view key) { return execute(CommandKind::increment, key, 2); };
   const auto open = [](std::string_view key) {
     return execute(CommandKind::open_session, "", 1, key);
   };
@@ -94,14 +95,17 @@ TEST_F(Access, FollowsRoleAndPrefix) {
   const std::vector<Case> cases = {
       {{"a", Role::read, ""},
        {get("k"), scan(""), log, admin("status")},
-       {put("k"), execute(CommandKind::read, "k"), execute(CommandKind::remove, "k"), open("a"),
-        execute(CommandKind::close_session), get(system), scan(system), admin("fault"), admin("")}},
+       {put("k"), add("k"), execute(CommandKind::read, "k"), execute(CommandKind::remove, "k"),
+        open("a"), execute(CommandKind::close_session), get(system), scan(system), admin("fault"),
+        admin("")}},
       {{"b", Role::write, ""},
        {get("k"), scan(""), log, open("b"), put("k"), execute(CommandKind::close_session, "", 2)},
-       {put(system), get(system), admin("member"), open("a")}},
+       {put(system), add(system), get(system), admin("member"), open("a")}},
       {{"c", Role::write, "app/"},
-       {get("app/"), get("app/1"), scan("app/"), scan("app/1"), put("app/1"), open("c")},
-       {get("app"), get("b"), scan(""), scan("ap"), put("b"), put(system), log, admin("verify")}},
+       {get("app/"), get("app/1"), scan("app/"), scan("app/1"), put("app/1"), add("app/1"),
+        open("c")},
+       {get("app"), get("b"), scan(""), scan("ap"), put("b"), add("b"), put(system), log,
+        admin("verify")}},
       {{"d", Role::write, "\xff"}, {scan("\xff")}, {get(system), put(system)}},
       {{"e", Role::admin, "app/"}, {get("k"), put(system), scan(system), log, admin("fault")}, {}},
   };
