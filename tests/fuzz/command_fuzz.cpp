@@ -33,7 +33,7 @@ void check(std::string bytes) {
   }
   kv::set_session(bytes, SessionId(1), sequence.next(), {});
   const kv::Command command = *kv::parse_command(bytes);
-  const auto [code, revision, value] = machine.apply(command).result;
+  const auto [code, revision, value, reason] = machine.apply(command).result;
   const sim::Model::Answer expected = model.run(bytes);
   invariant(code == expected.code && revision.value() == expected.revision, "the model agrees");
   if (code != ErrorCode::ok) return;

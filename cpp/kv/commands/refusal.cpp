@@ -21,37 +21,42 @@ Error Refusal::error() const {
   switch (reason) {
     case Reason::key_written_twice:
       return {ErrorCode::bad_request,
-              "the transaction writes the key \"" + printable(key) + "\" twice"};
+              "the transaction writes the key \"" + printable(key) + "\" twice", reason};
     case Reason::too_many_keys_read:
-      return {ErrorCode::too_large, "the transaction reads more than 100000 keys"};
+      return {ErrorCode::too_large, "the transaction reads more than 100000 keys", reason};
     case Reason::too_many_bytes_read:
-      return {ErrorCode::too_large, "the transaction reads more than 4 MiB"};
+      return {ErrorCode::too_large, "the transaction reads more than 4 MiB", reason};
     case Reason::block_read_too_much:
       return {ErrorCode::too_large,
-              "earlier transactions of its block have read too much; try again"};
+              "earlier transactions of its block have read too much; try again", reason};
     case Reason::unknown_lease:
-      return {ErrorCode::not_found, name + " does not exist; it may have expired or been revoked"};
+      return {ErrorCode::not_found, name + " does not exist; it may have expired or been revoked",
+              reason};
     case Reason::lease_of_another_user:
-      return {ErrorCode::unauthorized, name + " belongs to another user"};
+      return {ErrorCode::unauthorized, name + " belongs to another user", reason};
     case Reason::lease_of_one_key:
-      return {ErrorCode::bad_request, name + " is the time to live of one key, and takes no puts"};
+      return {ErrorCode::bad_request, name + " is the time to live of one key, and takes no puts",
+              reason};
     case Reason::too_many_keys_of_lease:
-      return {ErrorCode::too_large, name + " would have more than 16384 keys"};
+      return {ErrorCode::too_large, name + " would have more than 16384 keys", reason};
     case Reason::too_many_leases:
       return {
           ErrorCode::too_large,
-          "the cluster would have more than 1000000 leases; each key with a time to live has one"};
+          "the cluster would have more than 1000000 leases; each key with a time to live has one",
+          reason};
     case Reason::ranges_too_deep:
       return {ErrorCode::too_large,
-              "the transaction has too many ranges among long, similar keys; split it"};
+              "the transaction has too many ranges among long, similar keys; split it", reason};
     case Reason::not_a_number:
       return {ErrorCode::bad_request,
-              "the value of \"" + printable(key) + "\" is not a 64-bit integer such as 42 or -7"};
+              "the value of \"" + printable(key) + "\" is not a 64-bit integer such as 42 or -7",
+              reason};
     case Reason::number_out_of_range:
       return {ErrorCode::bad_request,
-              "the sum for \"" + printable(key) + "\" is out of the range of a 64-bit integer"};
+              "the sum for \"" + printable(key) + "\" is out of the range of a 64-bit integer",
+              reason};
     default:
-      return {ErrorCode::bad_request, "the command was refused"};
+      return {ErrorCode::bad_request, "the command was refused", reason};
   }
 }
 

@@ -19,20 +19,25 @@ namespace paxledger::kv {
 
 struct CommandResult {
   ErrorCode code = ErrorCode::ok;
-  Revision revision;  // after the command: of its key, or of all keys for a transaction
-  SharedBytes value;  // of a Read: the value; OpenSession: the id; Transaction:
-                      // kv/transactions/evaluation.hpp
+  Revision revision;             // after the command: of its key, or of all keys for a transaction
+  SharedBytes value;             // of a Read: the value; OpenSession: the id; Transaction:
+                                 // kv/transactions/evaluation.hpp
+  Reason reason = Reason::none;  // of a failure; cluster version 2 neither stores nor forwards it
 
-  bool operator==(const CommandResult&) const = default;
+  bool operator==(const CommandResult& other) const {
+    return code == other.code && revision == other.revision && value == other.value;
+  }
+  // Whether it is the result of all copies of its command, with a Refusal as the value.
+  [[nodiscard]] bool has_refusal() const { return code != ErrorCode::ok && !value.empty(); }
 
   static CommandResult of(const Refusal& refusal) {
     return {refusal.error().code, {}, SharedBytes(refusal.encode())};
   }
-  // Replaces an encoded refusal by its sentence, as clients get it.
+  // Replaces an encoded refusal by its sentence and reason, as clients get it.
   void explain() {
     if (code == ErrorCode::ok) return;
     if (const auto refusal = Refusal::parse(value.view()))
-      value = SharedBytes(refusal->error().message);
+      *this = {code, revision, SharedBytes(refusal->error().message), refusal->reason};
   }
 };
 

@@ -282,7 +282,7 @@ void ClientService::answer(engine::Reply reply, ClusterTime now) {
       reply.what = kv::CommandResult{own.error().code, {}, {}};
       reply.message = own.error().message;
     }
-    const auto& [code, revision, results] = std::get<kv::CommandResult>(reply.what);
+    const auto& [code, revision, results, reason] = std::get<kv::CommandResult>(reply.what);
     if (code == ErrorCode::ok) {
       kv::PastQuery& asked = query.mapped();
       history_reads_.push_back(
@@ -338,15 +338,15 @@ wire::ClientReply to_client_reply(std::uint64_t id, engine::Reply reply) {
   if (auto* page = std::get_if<kv::ChangePage>(&reply.what))
     return wire::ChangesReply{id, reply.height, std::move(*page)};
   auto& result = std::get<kv::CommandResult>(reply.what);
-  wire::ValueReply value;
-  value.id = id;
-  value.code = result.code;
-  value.revision = result.revision;
-  value.height = reply.height;
-  value.value = std::move(result.value);
-  value.message = std::move(reply.message);
-  if (value.code != ErrorCode::ok && value.message.empty()) value.message = to_string(value.code);
-  return value;
+  if (result.code != ErrorCode::ok && reply.message.empty()) reply.message = to_string(result.code);
+  return wire::ValueReply{id,
+                          result.code,
+                          result.revision,
+                          reply.height,
+                          std::move(result.value),
+                          std::move(reply.message),
+                          kNobody,
+                          result.reason};
 }
 
 }  // namespace paxledger::node

@@ -57,7 +57,7 @@ std::string AgreedHistory::append(const ledger::Block& block) {
 
 std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& command,
                                    const kv::Effect& effect) {
-  const auto& [code, revision, value] = effect.result;
+  const auto& [code, revision, value, reason] = effect.result;
   const kv::Sender sender = kv::sender_of(command.operation);
   const bool is_refused = code == ErrorCode::session_expired || code == ErrorCode::overloaded ||
                           (effect.repeated && code == ErrorCode::bad_request) ||

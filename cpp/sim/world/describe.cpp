@@ -76,8 +76,10 @@ struct DescribeMessage {
     return " [" + describe_command(m.command.view()) + "]";
   }
   std::string operator()(const paxos::ForwardReply& m) const {
+    const bool has_revision =
+        m.revision != Revision(0) && (m.code == ErrorCode::ok || m.value.empty());
     return " " + std::string(to_string(m.code)) +
-           (m.revision == Revision(0) ? "" : " revision=" + number(m.revision.value()));
+           (has_revision ? " revision=" + number(m.revision.value()) : "");
   }
   std::string operator()(const paxos::ReadIndexRequest& /*m*/) const { return {}; }
   std::string operator()(const paxos::ReadIndexReply& m) const {

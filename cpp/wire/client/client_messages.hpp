@@ -111,6 +111,11 @@ struct ValueReply {
   SharedBytes value;
   std::string message;  // what went wrong, for people
   NodeId leader;        // if the request failed: the leader, or kNobody
+  Reason reason = Reason::none;
+
+  [[nodiscard]] static ValueReply of(const Error& error, std::uint64_t id = 0) {
+    return {.id = id, .code = error.code, .message = error.message, .reason = error.reason};
+  }
 };
 
 struct ScanReply {

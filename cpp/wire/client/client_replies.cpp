@@ -16,6 +16,10 @@ constexpr std::size_t kReplyItemBytes = 32;   // of an item, beside its bytes
 constexpr std::size_t kReplyBytesMax = kFrameBytesMax - 1024;
 constexpr std::size_t kReplyItemsMax = 16;  // more fields than any reply has
 
+// Released clients refuse further fields, but skip replies that they do not wait for. So a reason
+// follows its reply as another one, with the id 0 and this code (docs/decisions/0057).
+constexpr ErrorCode kCodeOfReason = ErrorCode::timeout;
+
 // The longest start of a text that fits and does not end within a UTF-8 character.
 std::string_view shortened(std::string_view text) {
   if (text.size() <= kMessageBytesMax) return text;
@@ -216,11 +220,16 @@ void ReplyWriter::begin() {
 bool ReplyWriter::add(const ClientReply& reply) {
   const std::size_t bound = std::visit([](const auto& m) { return size_bound(m); }, reply);
   const bool past_goal = packet_.size() + bound > kClientPacketBytesGoal;
-  if (!empty() && (past_goal || count_ == kClientPacketItemsMax)) return false;
+  const auto* const value = std::get_if<ValueReply>(&reply);
+  const bool has_reason = value != nullptr && value->reason != Reason::none && value->id != 0;
+  const std::size_t count = count_ + (has_reason ? 2 : 1);
+  if (!empty() && (past_goal || count > kClientPacketItemsMax)) return false;
   packet_.reserve(packet_.size() + bound);
   Packer out(packet_);
   std::visit([&out](const auto& m) { put(out, m); }, reply);
-  ++count_;
+  if (has_reason)
+    put(out, ValueReply{0, kCodeOfReason, Revision(static_cast<std::uint8_t>(value->reason))});
+  count_ = count;
   return true;
 }
 
@@ -246,7 +255,14 @@ Result<ReplyPacket> decode_replies(const SharedBytes& frame) {
   packet.node = in.id<NodeId>();
   const std::size_t count = in.array(kClientPacketItemsMax);
   packet.replies.reserve(count);
-  for (std::size_t i = 0; i < count && !in.failed(); ++i) packet.replies.push_back(get_reply(in));
+  for (std::size_t i = 0; i < count && !in.failed(); ++i) {
+    const auto* const value = std::get_if<ValueReply>(&packet.replies.emplace_back(get_reply(in)));
+    if (value == nullptr || value->id != 0 || value->code != kCodeOfReason || i == 0) continue;
+    const auto reason = static_cast<Reason>(value->revision.value());
+    packet.replies.pop_back();
+    if (auto* const failure = std::get_if<ValueReply>(&packet.replies.back()))
+      failure->reason = reason;
+  }
   in.end();
   if (in.failed()) return in.error();
   return packet;

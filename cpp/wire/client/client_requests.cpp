@@ -275,14 +275,6 @@ ClientRequest get_request(Unpacker& in) {
   return ExecuteRequest{};
 }
 
-ValueReply refusal(std::uint64_t id, ErrorCode code, std::string message) {
-  ValueReply reply;
-  reply.id = id;
-  reply.code = code;
-  reply.message = std::move(message);
-  return reply;
-}
-
 // The id of the request that begins at the reader's place, or 0. Moves the reader.
 std::uint64_t read_id(Unpacker& in) {
   in.array();
@@ -294,11 +286,11 @@ std::uint64_t read_id(Unpacker& in) {
 // Answers the request that begins at `start` and could not be read, and skips it if it is
 // at least msgpack. Leaves the reader failed otherwise.
 void refuse_unreadable(Unpacker& in, std::size_t start, RequestPacket& packet) {
-  const std::string message = in.error().message;
+  const Error error = in.error();
   packet.defect = Defect::malformed;
   in.rewind(start);
   const std::uint64_t id = read_id(in);
-  packet.refusals.push_back(refusal(id, ErrorCode::bad_request, message));
+  packet.refusals.push_back(ValueReply::of(error, id));
   in.rewind(start);
   in.skip();
 }
@@ -307,11 +299,11 @@ void refuse_unreadable(Unpacker& in, std::size_t start, RequestPacket& packet) {
 void refuse_all(RequestPacket& packet, Defect defect, const std::string& message) {
   packet.defect = defect;
   for (const auto& request : packet.requests) {
-    packet.refusals.push_back(refusal(id_of(request), ErrorCode::bad_request, message));
+    packet.refusals.push_back(ValueReply::of({ErrorCode::bad_request, message}, id_of(request)));
   }
   packet.requests.clear();
   if (packet.refusals.empty()) {
-    packet.refusals.push_back(refusal(0, ErrorCode::bad_request, message));
+    packet.refusals.push_back(ValueReply::of({ErrorCode::bad_request, message}, 0));
   }
 }
 
@@ -374,7 +366,7 @@ Result<RequestPacket> decode_requests(const SharedBytes& frame, ClusterId own) {
       continue;
     }
     if (auto wrong = std::visit([](const auto& m) { return check(m); }, request)) {
-      packet.refusals.push_back(refusal(id_of(request), wrong->code, std::move(wrong->message)));
+      packet.refusals.push_back(ValueReply::of(*wrong, id_of(request)));
       continue;
     }
     packet.requests.push_back(std::move(request));

@@ -91,7 +91,7 @@ class RandomLedger {
     model.set_time(kBlockMicroseconds * (blocks.size() - 1));
     for (std::size_t i = 0; i < commands.size(); ++i) {
       const sim::Model::Answer expected = model.run(commands[i]);
-      const auto& [code, revision, bytes] = applied.results.at(i);
+      const auto& [code, revision, bytes, reason] = applied.results.at(i);
       EXPECT_EQ(code, expected.code);
       EXPECT_EQ(revision.value(), expected.revision);
       EXPECT_EQ(code == ErrorCode::ok ? bytes.view() : "", expected.value);

@@ -71,6 +71,19 @@ TEST(ClientReplies, HaveTheDocumentedForm) {
             "[3,12,5,8,['a','b']]]]");
 }
 
+TEST(ClientReplies, AreFollowedByTheirReasonInTheSamePacket) {
+  const auto full = ValueReply::of({ErrorCode::too_large, "full", Reason::data_limit}, 10);
+  EXPECT_EQ(readable(packet_of(std::vector<ClientReply>{full})),
+            "[2,77,3,[[1,10,6,0,0,'',\"full\",0],[1,0,4,64,0,'',\"\",0]]]");
+  ReplyWriter writer(ClusterId(77), NodeId(3));
+  ASSERT_TRUE(writer.add(ValueReply{9}));
+  while (writer.add(full)) continue;
+  const auto packet = decode_reply_packet(writer.finish());
+  ASSERT_EQ(packet->replies.size(), kClientPacketItemsMax / 2);
+  EXPECT_EQ(std::get<ValueReply>(packet->replies.front()).reason, Reason::none);
+  EXPECT_EQ(std::get<ValueReply>(packet->replies.back()).reason, Reason::data_limit);
+}
+
 TEST(ClientRequests, SurviveTheRoundTrip) {
   RandomMessages random(Seed{1});
   for (int round = 0; round < 2'000; ++round) {
