@@ -105,6 +105,8 @@ void Replica::Impl::on(NodeId from, const paxos::ForwardReply& message) {
     return refuse_growth(requests_.take(message.id)->origin, definite);
   }
   kv::CommandResult result{message.code, message.revision, message.value};
+  if (result.has_refusal())
+    result.reason = static_cast<Reason>(std::exchange(result.revision, {}).value());
   // An earlier leader may have proposed its copy.
   if (message.code == ErrorCode::overloaded && !definite) result = {ErrorCode::timeout, {}, {}};
   if (result.code == ErrorCode::timeout || is_refusal(result.code)) {
@@ -167,7 +169,8 @@ std::vector<SharedBytes> Replica::Impl::cut_batch() {
 
 // A copy that an earlier leader proposed may still be chosen, however the present one decides.
 void Replica::Impl::refuse_growth(const Origin& origin, bool is_only_copy) {
-  answer(origin, {is_only_copy ? ErrorCode::too_large : ErrorCode::timeout, {}, {}},
+  const kv::CommandResult refused{.code = ErrorCode::too_large, .reason = Reason::data_limit};
+  answer(origin, is_only_copy ? refused : kv::CommandResult{ErrorCode::timeout},
          data_limit_.lowest(voters_).explain());
 }
 
@@ -199,12 +202,14 @@ void Replica::Impl::resolve(const CommandKey& key, const kv::CommandResult& resu
 void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result,
                            std::string message) {
   if (const auto* remote = std::get_if<RemoteOrigin>(&origin)) {
-    send(remote->node, paxos::ForwardReply{remote->id, result.code, result.revision, result.value});
+    // A refusal has no revision, so that field carries its reason (docs/decisions/0057).
+    const Revision revision = result.has_refusal() && version() >= Version(3)
+                                  ? Revision(static_cast<std::uint8_t>(result.reason))
+                                  : result.revision;
+    send(remote->node, paxos::ForwardReply{remote->id, result.code, revision, result.value});
     return;
   }
-  // The value of a failure is the reason.
-  const bool has_reason = result.code != ErrorCode::ok && !result.value.empty();
-  if (message.empty()) message = has_reason ? result.value.view() : explain(result.code);
+  if (message.empty()) message = result.has_refusal() ? result.value.view() : explain(result.code);
   out_->replies.push_back(
       {std::get<RequestKey>(origin), result, applied_.height(), std::move(message)});
 }

@@ -168,6 +168,7 @@ TEST_F(FullData, ExplainsTheRefusalThroughAFollower) {
   const auto request = submit(follower(), {command(CommandKind::put, "new", kTenth)});
   EXPECT_EQ(result(request).code, ErrorCode::too_large);
   EXPECT_TRUE(reply(request).message.starts_with("the data has reached its limit"));
+  EXPECT_EQ(result(request).reason, Reason::data_limit);
 }
 
 TEST_F(FullData, RefusesALateCopyOfARefusedWriteAlthoughThereIsRoom) {
