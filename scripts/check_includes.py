@@ -34,7 +34,8 @@ ROWS = {
     "net/sockets": f"{PACK} {NET}",
     "config": f"base ledger {NET} kv/user.hpp",
     "client": f"{CLIENT} recipes",
-    "client/transport": CLIENT,
+    "client/compat": CLIENT,
+    "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
     "client/keys": f"{CLIENT} client/transport client/proofs",
     "members": "base kv client config",
@@ -57,6 +58,7 @@ MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 # The module `compat`, and a subfolder of that name in another module, serve old releases.
 # Outside of them, only these files call them, each through one header.
 COMPAT_HOOKS = {
+    "client/transport/dispatcher_replies.cpp": "client/compat/old_reasons.hpp",
     "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",
     "cli/application.cpp": "cli/compat/old_names.hpp",
     "cli/history/export_file.cpp": "compat/old_export.hpp",

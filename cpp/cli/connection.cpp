@@ -170,7 +170,7 @@ Result<Connection> connect(const CommonOptions& options) {
 }
 
 std::string no_answer_reason(const Error& error) {
-  if (error.message.starts_with("cannot connect")) return "cannot connect";
+  if (error.reason == Reason::cannot_connect) return "cannot connect";
   const bool silent = error.code == ErrorCode::timeout || error.code == ErrorCode::io;
   return silent ? "does not answer" : error.message;
 }

@@ -62,8 +62,15 @@ std::function<void(Ended)> to_outcome(Client::Callback done) {
     if (value == nullptr) {
       return done({.code = ErrorCode::bad_request, .message = std::string(kWrongReply)});
     }
-    done({value->code, value->revision, value->height, std::move(value->value),
-          std::move(value->message), value->leader, ended.outcome_unknown, ended.endpoint});
+    done({.code = value->code,
+          .revision = value->revision,
+          .height = value->height,
+          .value = std::move(value->value),
+          .message = std::move(value->message),
+          .leader = value->leader,
+          .outcome_unknown = ended.outcome_unknown,
+          .endpoint = ended.endpoint,
+          .reason = value->reason});
   };
 }
 
@@ -74,7 +81,8 @@ Error page_error(const wire::ClientReply& reply) {
     return {ErrorCode::bad_request, std::string(kWrongReply)};
   }
   return {value->code,
-          value->message.empty() ? std::string(to_string(value->code)) : value->message};
+          value->message.empty() ? std::string(to_string(value->code)) : value->message,
+          value->reason};
 }
 
 }  // namespace
@@ -94,7 +102,7 @@ Result<void> check_sizes(std::string_view key, std::string_view value) {
 }
 
 bool is_too_old(const Error& error) {
-  return error.code == ErrorCode::bad_request && error.message.starts_with(kTooOld);
+  return error.reason == Reason::node_too_old;
 }
 
 std::uint64_t protocol_version() {
@@ -155,7 +163,7 @@ void Client::execute(const kv::Operation& operation, const CallOptions& call, Ca
     }
   };
   std::visit(check_all, operation);
-  if (!fits) return done({.code = fits.error().code, .message = fits.error().message});
+  if (!fits) return done(Outcome::of(fits.error()));
   loop_->submit(Write(operation), call, to_outcome(std::move(done)));
 }
 
@@ -164,9 +172,7 @@ void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& 
   if (mode == kv::Consistency::ledger) {
     return execute(kv::Read{key}, call, std::move(done));
   }
-  if (const auto fits = check_sizes(key, {}); !fits) {
-    return done({.code = fits.error().code, .message = fits.error().message});
-  }
+  if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
   wire::GetRequest request;
   request.consistency = mode;
   request.key = SharedBytes::copy_of(key);
@@ -190,7 +196,7 @@ void Client::view(wire::ViewRequest request, const CallOptions& call, Callback d
   if (request.consistency == kv::Consistency::ledger) {
     checked = Error{ErrorCode::bad_request, "a read of several keys is linearizable or local"};
   }
-  if (!checked) return done({.code = checked.error().code, .message = checked.error().message});
+  if (!checked) return done(Outcome::of(checked.error()));
   loop_->submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
@@ -228,10 +234,8 @@ void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& ca
 void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
   execute(kv::RenewLeases(kv::encode_lease_ids({&lease, 1})), call,
           [lease, done = std::move(done)](Outcome outcome) {
-            const Error error = kv::unknown_lease(lease);
-            done(outcome.ok() && !outcome.value.empty()
-                     ? Outcome{.code = error.code, .message = error.message}
-                     : std::move(outcome));
+            const bool is_unknown = outcome.ok() && !outcome.value.empty();
+            done(is_unknown ? Outcome::of(kv::unknown_lease(lease)) : std::move(outcome));
           });
 }
 

@@ -33,7 +33,7 @@ void Dispatcher::submit(Request request, Clock::time_point now) {
   const Request& added = requests_.at(id);
   if (now >= added.deadline) {
     // Else it would depend on the moment of the next tick whether it is sent.
-    fail(id, ErrorCode::timeout, "the time was up before it was sent", now);
+    fail(id, {ErrorCode::timeout, "the time was up before it was sent"}, now);
   } else if (added.is_write()) {
     need_session(id, now);
   } else {
@@ -72,11 +72,11 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   const auto other = std::find_if(links_.begin(), links_.end(),
                                   [](const Link& link) { return !link.other_cluster.empty(); });
   if (const auto inability = request.inability) {
-    fail(id, inability->code, inability->message, now);
+    fail(id, *inability, now);
   } else if (other != links_.end() && !request.is_unknown()) {
-    fail(id, ErrorCode::bad_request, other->other_cluster, now);
+    fail(id, {ErrorCode::bad_request, other->other_cluster}, now);
   } else if (closing_) {
-    fail(id, ErrorCode::shutting_down, "no node can be reached", now);
+    fail(id, {ErrorCode::shutting_down, "no node can be reached"}, now);
   } else {
     request.phase = Phase::backing_off;
     request.resume_at = now + kUnreachableBackoff;
@@ -254,11 +254,13 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
     if (found == requests_.end()) continue;
     const Request& request = found->second;
     if (request.phase == Phase::sent && (request.only_endpoint || request.is_admin())) {
-      fail(id, ErrorCode::timeout,
-           "the connection to " + options_.endpoints[endpoint] + " broke before the answer", now);
+      fail(id,
+           {ErrorCode::timeout,
+            "the connection to " + options_.endpoints[endpoint] + " broke before the answer"},
+           now);
     } else if (request.only_endpoint && link.obstacle && request.since <= link.obstacle->began) {
       // Only a try that began after the call shows that its node cannot be reached.
-      fail(id, link.refused ? ErrorCode::unauthorized : ErrorCode::io, explain(request), now);
+      fail(id, explain(request, link.refused ? ErrorCode::unauthorized : ErrorCode::io), now);
     } else {
       try_next_node(id, now);
     }

@@ -207,12 +207,17 @@ class Dispatcher {
   [[nodiscard]] Error too_old(std::size_t endpoint, Version needed) const;
   void refused(std::uint64_t id, ErrorCode code, Clock::time_point now);
   void expire(std::uint64_t id, Clock::time_point now);
-  void fail(std::uint64_t id, ErrorCode code, std::string message, Clock::time_point now);
+  void fail(std::uint64_t id, Error error, Clock::time_point now);
   void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now);
   [[nodiscard]] const Answers& answers_to(const Request& request) const;
-  [[nodiscard]] std::string explain(const Request& request) const;
+  [[nodiscard]] Error explain(const Request& request, ErrorCode code) const;
   // What a message says before and after the endpoints that have the same trouble.
-  using Trouble = std::pair<std::string, std::string>;
+  struct Trouble {
+    std::string before;
+    std::string after;
+    Reason reason = Reason::none;
+    bool operator==(const Trouble&) const = default;
+  };
   [[nodiscard]] Trouble trouble_of(const Link& link) const;
 
   // The session (dispatcher_session.cpp).

@@ -104,7 +104,7 @@ bool Dispatcher::take_cluster(std::size_t endpoint, const wire::ValueReply& repl
     if (is_refusal(reply.code) || reply.code == ErrorCode::timeout) {
       refused(id, reply.code, now);
     } else {
-      fail(id, reply.code, reply.message, now);
+      fail(id, {reply.code, reply.message}, now);
     }
   }
   return true;

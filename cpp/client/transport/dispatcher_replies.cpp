@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/compat/old_reasons.hpp"
 #include "client/transport/dispatcher.hpp"
 
 namespace paxledger::client {
@@ -61,12 +62,13 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   // A result ends the request, also if it answers an earlier attempt. Everything else is only about
   // the attempt that it answers.
   const bool is_current = request.phase == Phase::sent && request.endpoint == endpoint;
+  if (reply.code != ErrorCode::ok) add_old_reason(reply, request.is_write());
   if (reply.code != ErrorCode::ok && pass_on(endpoint, id, reply, now)) return;
   if (request.is_write() && reply.code == ErrorCode::pruned) {
     request.lost = true;
-    return fail(id, ErrorCode::timeout, reply.message, now);
+    return fail(id, {ErrorCode::timeout, reply.message, Reason::results_lost}, now);
   }
-  // A transaction that failed has the reason as its value. That is the result of all its copies.
+  // A refusal of the state machine has a value. That is the result of all its copies.
   if (request.is_write() && reply.code != ErrorCode::ok && !reply.value.empty()) {
     reply.message += "; nothing was written";
     return finish(id, std::move(reply), now);
@@ -75,11 +77,6 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   // Final, but another copy may have been applied.
   const bool is_denied =
       reply.code == ErrorCode::unauthorized || reply.code == ErrorCode::too_large;
-  // The sizes were checked before it was sent, and an older node forwards the code without a text.
-  if (reply.code == ErrorCode::too_large && request.is_write() &&
-      text_of(reply) == to_string(reply.code)) {
-    reply.message = "the data has reached its limit; delete keys, or raise limits.data_bytes";
-  }
   if (is_refused || is_denied || reply.code == ErrorCode::session_expired) {
     if (request.unanswered > 0) --request.unanswered;
   }
@@ -99,7 +96,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
       refused(id, reply.code, now);
     }
   } else if (is_denied && request.is_unknown()) {
-    fail(id, reply.code, text_of(reply), now);
+    fail(id, {reply.code, text_of(reply)}, now);
   } else {
     const auto silent = request.silent_endpoint;
     if (is_current && silent && links_[*silent].last_reply < request.since) {
@@ -126,12 +123,7 @@ Error Dispatcher::too_old(std::size_t endpoint, Version needed) const {
 bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
                          Clock::time_point now) {
   Request& request = requests_.at(id);
-  // What version 0.1 says to a request or a command that it does not know.
-  const auto says = [&reply](std::string_view text) {
-    return reply.message.find(text) != std::string::npos;
-  };
-  const bool is_old = reply.code == ErrorCode::bad_request && reply.value.empty() &&
-                      (says("a known kind of request") || says("command: unknown kind"));
+  const bool is_old = reply.reason == Reason::node_too_old;
   const bool lacks_it =
       request.needs_new_node() && (reply.code == ErrorCode::pruned ||
                                    (request.inability && reply.code == ErrorCode::no_quorum));
@@ -155,7 +147,7 @@ void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now
   Request& request = requests_.at(id);
   const bool is_unfit = code == ErrorCode::shutting_down || code == ErrorCode::repairing;
   if (request.only_endpoint && is_unfit) {
-    fail(id, code, explain(request), now);
+    fail(id, explain(request, code), now);
     return;
   }
   ++request.refusals;
@@ -187,7 +179,7 @@ void Dispatcher::found_other_cluster(std::size_t endpoint, std::uint64_t id,
   request.answers.last = Error{ErrorCode::bad_request, message};
   if (request.phase != Phase::sent || request.endpoint != endpoint) return;
   if (request.only_endpoint) {
-    fail(id, ErrorCode::bad_request, message, now);
+    fail(id, {ErrorCode::bad_request, message}, now);
     return;
   }
   request.next_endpoint = after(endpoint);
@@ -215,9 +207,9 @@ Dispatcher::Trouble Dispatcher::trouble_of(const Link& link) const {
       return {"cannot resolve the name of ", " in time"};
     case Kind::unresolved:
     case Kind::local_failure:
-      return {"cannot connect to ", " (" + link.obstacle->detail + ")"};
+      return {"cannot connect to ", " (" + link.obstacle->detail + ")", Reason::cannot_connect};
     case Kind::timed_out:
-      return {"cannot connect to ", " (timed out)"};
+      return {"cannot connect to ", " (timed out)", Reason::cannot_connect};
     case Kind::not_zeromq:
       return {"the answer of ", " is not ZeroMQ (another service, or a proxy without a node)"};
     case Kind::accepted:
@@ -228,13 +220,14 @@ Dispatcher::Trouble Dispatcher::trouble_of(const Link& link) const {
               has_key ? " (a proxy without a node, or the key of the node has changed)"
                       : " (another service, or a proxy without a node)"};
     default:
-      return {link.is_unreachable() ? "cannot connect to " : "no answer from ", ""};
+      if (link.is_unreachable()) return {"cannot connect to ", "", Reason::cannot_connect};
+      return {"no answer from ", ""};
   }
 }
 
 // Why a request has no result, e.g. "no quorum: hears nobody (tcp://a:1); no answer from
 // tcp://b:1".
-std::string Dispatcher::explain(const Request& request) const {
+Error Dispatcher::explain(const Request& request, ErrorCode code) const {
   const Answers& answers = answers_to(request);
   std::vector<std::pair<Trouble, std::string>> troubles;  // each with its endpoints
   for (const bool unreachable : {false, true}) {
@@ -256,16 +249,16 @@ std::string Dispatcher::explain(const Request& request) const {
   }
   std::string text = answers.last ? answers.last->message : "";
   for (const auto& [trouble, endpoints] : troubles) {
-    text.append(text.empty() ? "" : "; ").append(trouble.first + endpoints + trouble.second);
+    text.append(text.empty() ? "" : "; ").append(trouble.before + endpoints + trouble.after);
   }
-  return text.empty() ? "no node could be asked in time" : text;
+  if (text.empty()) return {code, "no node could be asked in time"};
+  return {code, text, answers.last ? Reason::none : troubles.front().first.reason};
 }
 
 void Dispatcher::expire(std::uint64_t id, Clock::time_point now) {
   const Request& request = requests_.at(id);
   const std::optional<Error>& last = answers_to(request).last;
-  std::string message = explain(request);
-  ErrorCode code = ErrorCode::timeout;
+  auto [code, message, reason] = explain(request, ErrorCode::timeout);
   if (last && is_refusal(last->code)) {
     code = last->code;
   } else if (request.only_endpoint ? links_[*request.only_endpoint].refused
@@ -281,23 +274,23 @@ void Dispatcher::expire(std::uint64_t id, Clock::time_point now) {
   } else if (request.phase == Phase::needs_session) {
     message.insert(0, "timed out while a session was opened; ");
   }
-  fail(id, code, std::move(message), now);
+  fail(id, {code, std::move(message), reason}, now);
 }
 
 // Ends a request without a result. The message gets what came of the call.
-void Dispatcher::fail(std::uint64_t id, ErrorCode code, std::string message,
-                      Clock::time_point now) {
+void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
   const Request& request = requests_.at(id);
+  auto& [code, message, reason] = error;
   if (message.empty()) message = to_string(code);
   if (id == opening_) {
     // The writes that wait for the session get this message, and add their own outcome.
   } else if (request.is_unknown()) {
-    code = ErrorCode::timeout;
+    if (std::exchange(code, ErrorCode::timeout) != ErrorCode::timeout) reason = Reason::none;
     message = "timeout, outcome unknown: " + message + "; it may or may not have been written";
   } else if (!request.is_admin()) {
     message += request.changes_something() ? "; nothing was written" : "; nothing was read";
   }
-  wire::ValueReply reply = failure(code, std::move(message));
+  auto reply = wire::ValueReply::of(error);
   reply.leader = answers_to(request).leader;
   finish(id, std::move(reply), now);
 }
@@ -330,7 +323,7 @@ void Dispatcher::close(Clock::time_point now, const std::vector<LeaseId>& leases
   for (const auto& [id, request] : requests_) ids.push_back(id);
   std::sort(ids.begin(), ids.end());
   for (const std::uint64_t id : ids) {
-    if (requests_.contains(id)) fail(id, ErrorCode::shutting_down, "the client was closed", now);
+    if (requests_.contains(id)) fail(id, {ErrorCode::shutting_down, "the client was closed"}, now);
   }
   if (!session_is_fresh(now) || !session_.has_room()) return;
   const auto send = [&](const kv::Operation& operation) {

@@ -72,7 +72,7 @@ void Dispatcher::session_opened(Answers answers, const wire::ClientReply& reply,
   if (is_refusal(value.code) || value.code == ErrorCode::timeout) return;  // tick() tries again
   // The cluster will never open it, so the others need not wait.
   for (const std::uint64_t id : std::exchange(waiting_, {})) {
-    if (requests_.contains(id)) fail(id, value.code, value.message, now);
+    if (requests_.contains(id)) fail(id, {value.code, value.message}, now);
   }
 }
 
@@ -109,7 +109,7 @@ void Dispatcher::session_expired(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
   auto* write = std::get_if<Write>(&request.body);
   if (write == nullptr || write->sequence == Sequence(0)) {
-    fail(id, ErrorCode::bad_request, "the node knows no session where none was named", now);
+    fail(id, {ErrorCode::bad_request, "the node knows no session where none was named"}, now);
     return;
   }
   drop_session_of(*write);
@@ -117,7 +117,7 @@ void Dispatcher::session_expired(std::uint64_t id, Clock::time_point now) {
     // Another copy may have been applied before the session ended, so it is never sent again in a
     // new one.
     request.lost = true;
-    fail(id, ErrorCode::timeout, "the session expired before an answer came", now);
+    fail(id, {ErrorCode::timeout, "the session expired before an answer came"}, now);
     return;
   }
   move_to_new_session(id, now);

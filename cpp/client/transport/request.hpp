@@ -37,9 +37,6 @@ class Budget {
   std::shared_ptr<ClusterTie> tie_;
 };
 
-// How the message for is_too_old() begins.
-inline constexpr std::string_view kTooOld = "this request needs Paxledger 0.";
-
 // Errors: bad_request (empty key), too_large.
 [[nodiscard]] Result<void> check_sizes(std::string_view key, std::string_view value);
 
@@ -90,10 +87,7 @@ struct Ended {
 };
 
 [[nodiscard]] inline wire::ValueReply failure(ErrorCode code, std::string message) {
-  wire::ValueReply reply;
-  reply.code = code;
-  reply.message = std::move(message);
-  return reply;
+  return {.code = code, .message = std::move(message)};
 }
 
 // What nodes answered to a request that has no result yet, for the message if it fails.

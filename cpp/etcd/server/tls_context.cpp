@@ -33,8 +33,11 @@ int select_protocol(SSL*, const unsigned char** chosen, unsigned char* chosen_si
 }
 
 Error unusable(std::string_view flag, const std::string& path) {
+  const unsigned long error = ERR_peek_error();
+  const int number = ERR_SYSTEM_ERROR(error) ? ERR_GET_REASON(error) : 0;
   return {ErrorCode::configuration,
-          "cannot use " + std::string(flag) + ' ' + path + ": " + take_tls_error()};
+          "cannot use " + std::string(flag) + ' ' + path + ": " + take_tls_error(),
+          number == EMFILE || number == ENFILE ? Reason::out_of_descriptors : Reason::none};
 }
 
 bool is_listed_as_revoked(X509_STORE_CTX* check, X509* certificate) {
@@ -177,10 +180,7 @@ ssl_ctx_st* TlsContext::current() {
   if (stamp == stamp_) return context_.get();
   Result<std::shared_ptr<SSL_CTX>> context = read_context(files_);
   // Without a free descriptor, good files fail too; the next connection tries again.
-  const bool lacks_descriptors =
-      !context &&
-      context.error().message.find(std::generic_category().message(EMFILE)) != std::string::npos;
-  if (lacks_descriptors) return context_.get();
+  if (!context && context.error().reason == Reason::out_of_descriptors) return context_.get();
   stamp_ = std::move(stamp);
   if (context) context_ = *context;
   if (log_) {

@@ -78,8 +78,7 @@ Async<client::Outcome> Backend::commit(std::string_view transaction) {
     newest_ = std::max(newest_, outcome.revision);
     // It ran, but its reads are lost. To the client, its outcome is unknown.
     if (outcome.code == ErrorCode::pruned) outcome.code = ErrorCode::timeout;
-    const bool had_no_room = outcome.code == ErrorCode::too_large &&
-                             outcome.message.find("of its block") != std::string::npos;
+    const bool had_no_room = outcome.reason == Reason::block_read_too_much;
     if (had_no_room && attempts < 8) continue;
     if (had_no_room) outcome.code = ErrorCode::overloaded;
     co_return outcome;

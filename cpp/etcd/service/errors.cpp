@@ -1,6 +1,5 @@
 #include "etcd/service/errors.hpp"
 
-#include <algorithm>
 #include <array>
 #include <optional>
 #include <string_view>
@@ -43,10 +42,12 @@ constexpr std::array<KnownError, static_cast<std::size_t>(Refusal::no_memory) + 
      "keys, or RangeStream"},
 }};
 
+// The reasons of refuse() begin here.
+constexpr std::size_t kFirstReason = 192;
+
 std::optional<Refusal> refusal_for(const Error& error) {
-  const auto says = [&error](std::string_view words) {
-    return error.message.find(words) != std::string::npos;
-  };
+  const std::size_t own = static_cast<std::size_t>(error.reason) - kFirstReason;
+  if (own < kKnownErrors.size()) return static_cast<Refusal>(own);
   if (error.code == ErrorCode::overloaded) return Refusal::too_many_requests;
   if (is_refusal(error.code)) return Refusal::no_leader;
   if (error.code == ErrorCode::timeout || error.code == ErrorCode::session_expired) {
@@ -55,28 +56,24 @@ std::optional<Refusal> refusal_for(const Error& error) {
   if (error.code == ErrorCode::unauthorized) return Refusal::permission_denied;
   if (error.code == ErrorCode::not_found) return Refusal::lease_not_found;
   if (error.code == ErrorCode::pruned) return Refusal::compacted;
-  if (error.code == ErrorCode::too_large && says("the data has reached its limit")) {
-    return Refusal::no_space;
-  }
-  if (error.code == ErrorCode::bad_request && says("the transaction writes the key")) {
-    return Refusal::duplicate_key;
-  }
+  if (error.reason == Reason::data_limit) return Refusal::no_space;
+  if (error.reason == Reason::key_written_twice) return Refusal::duplicate_key;
   return std::nullopt;
 }
 
 }  // namespace
 
 Error refuse(Refusal refusal) {
-  return {ErrorCode::bad_request,
-          std::string(kKnownErrors.at(static_cast<std::size_t>(refusal)).text)};
+  const auto index = static_cast<std::size_t>(refusal);
+  return {ErrorCode::bad_request, std::string(kKnownErrors.at(index).text),
+          static_cast<Reason>(kFirstReason + index)};
 }
 
 Status status_of(const Error& error) {
-  const auto refusal = refusal_for(error);
-  const auto* const known = refusal
-                                ? &kKnownErrors.at(static_cast<std::size_t>(*refusal))
-                                : std::ranges::find(kKnownErrors, error.message, &KnownError::text);
-  if (known != kKnownErrors.end()) return {known->code, std::string(known->text)};
+  if (const auto refusal = refusal_for(error)) {
+    const auto& [code, text] = kKnownErrors.at(static_cast<std::size_t>(*refusal));
+    return {code, std::string(text)};
+  }
   const bool is_of_request =
       error.code == ErrorCode::bad_request || error.code == ErrorCode::too_large;
   return {is_of_request ? Code::invalid_argument : Code::unavailable,

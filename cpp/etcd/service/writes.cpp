@@ -161,8 +161,8 @@ Async<Result<TxnResponse>> run_txn(Context& context, const TxnRequest& request) 
   }
   const std::string command = encode_txn(request, step_of);
   const client::Outcome outcome = co_await context.backend.commit(command);
-  if (outcome.code == ErrorCode::too_large &&
-      outcome.message.find("reads more than") != std::string::npos) {
+  if (outcome.reason == Reason::too_many_keys_read ||
+      outcome.reason == Reason::too_many_bytes_read) {
     co_return co_await run_planned(context, request);
   }
   if (!outcome.ok()) co_return outcome.error();

@@ -45,8 +45,9 @@ class Access {
       const auto lease =
           user_.role == kv::Role::admin ? std::nullopt : kv::Leases::find(state_.tree(), id);
       if (lease && lease->owner != key_)
-        return refused("use lease " + std::to_string(id.value()) +
-                       ", which belongs to another user");
+        return refused(
+            "use lease " + std::to_string(id.value()) + ", which belongs to another user",
+            Reason::lease_of_another_user);
     }
     return to_all_keys(kv::Role::write, command->operation);
   }
@@ -141,8 +142,9 @@ class Access {
     return to_keys(kv::Role::read,
                    receipt->key.substr(is_transaction ? kv::kTransactionReceiptKey.size() : 0));
   }
-  [[nodiscard]] Error refused(const std::string& what) const {
-    return {ErrorCode::unauthorized, "the user " + printable(user_.name) + " may not " + what};
+  [[nodiscard]] Error refused(const std::string& what, Reason reason = Reason::none) const {
+    return {ErrorCode::unauthorized, "the user " + printable(user_.name) + " may not " + what,
+            reason};
   }
 
   const kv::User& user_;

@@ -313,7 +313,7 @@ void ClientService::fail_all(ErrorCode writes, ErrorCode reads, const std::strin
 
 void ClientService::refuse(net::ConnectionId connection, std::uint64_t id, const Error& error) {
   sink_->reply(connection, to_client_reply(id, {{},
-                                                kv::CommandResult{error.code, {}, {}},
+                                                kv::CommandResult{error.code, {}, {}, error.reason},
                                                 replica_->applied().height(),
                                                 error.message}));
 }
