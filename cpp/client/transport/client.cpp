@@ -85,6 +85,15 @@ Error page_error(const wire::ClientReply& reply) {
           value->reason};
 }
 
+// Turns the end of a request into a page.
+template <class Page>
+std::function<void(Ended)> to_page(Done<Page> done) {
+  return [done = std::move(done)](Ended ended) {
+    auto* page = std::get_if<Page>(&ended.reply);
+    page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
+  };
+}
+
 }  // namespace
 
 Result<void> check_sizes(std::string_view key, std::string_view value) {
@@ -209,11 +218,7 @@ void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::Hi
   if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
     return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
   }
-  loop_->submit(wire::HistoryRequest{.query = std::move(query)}, call,
-                [done = std::move(done)](Ended ended) {
-                  auto* page = std::get_if<wire::HistoryReply>(&ended.reply);
-                  page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
-                });
+  loop_->submit(wire::HistoryRequest{.query = std::move(query)}, call, to_page(std::move(done)));
 }
 
 void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
@@ -225,10 +230,7 @@ void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& ca
   loop_->submit(wire::WatchRequest{.query = std::move(query),
                                    .wait_ms = static_cast<std::uint32_t>(wait_ms.count())},
                 {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie},
-                [done = std::move(done)](Ended ended) {
-                  auto* page = std::get_if<wire::ChangesReply>(&ended.reply);
-                  page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
-                });
+                to_page(std::move(done)));
 }
 
 void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
@@ -287,11 +289,7 @@ void Client::chain(Height first, const CallOptions& call, ChainCallback done) {
   request.first = first;
   request.bytes_max = kChainBytesMax;
   request.with_outcomes = true;
-  loop_->submit(request, call, [done = std::move(done)](Ended ended) {
-    auto* page = std::get_if<wire::ChainReply>(&ended.reply);
-    if (page == nullptr) return done(page_error(ended.reply));
-    done(std::move(*page));
-  });
+  loop_->submit(request, call, to_page(std::move(done)));
 }
 
 void Client::admin(std::string_view action, std::string_view argument, const CallOptions& call,

@@ -209,23 +209,18 @@ ClientRequest get_request(Unpacker& in) {
     case RequestKind::execute:
       arity(1);
       return ExecuteRequest{id, budget_ms, in.bytes()};
-    case RequestKind::get: {
+    case RequestKind::get:
       arity(2);
-      const kv::Consistency consistency = get_consistency(in);
-      return GetRequest{id, budget_ms, consistency, in.bytes()};
-    }
-    case RequestKind::scan: {
+      return GetRequest{id, budget_ms, get_consistency(in), in.bytes()};
+    case RequestKind::scan:
       arity(5);
-      ScanRequest m;
-      m.id = id;
-      m.budget_ms = budget_ms;
-      m.consistency = get_consistency(in);
-      m.prefix = in.bytes();
-      m.after = in.bytes();
-      m.count_max = in.integer<std::uint32_t>();
-      m.at = in.position<Height>();
-      return m;
-    }
+      return ScanRequest{id,
+                         budget_ms,
+                         get_consistency(in),
+                         in.bytes(),
+                         in.bytes(),
+                         in.integer<std::uint32_t>(),
+                         in.position<Height>()};
     case RequestKind::prove:
       arity(4);
       return ProveRequest{
@@ -250,26 +245,15 @@ ClientRequest get_request(Unpacker& in) {
           budget_ms,
           {in.id<LeaseId>(), in.integer<std::uint32_t>(), in.integer<std::uint32_t>()}};
     case RequestKind::chain:
-    case RequestKind::chain_with_outcomes: {
+    case RequestKind::chain_with_outcomes:
       arity(2);
-      ChainRequest m{.with_outcomes = kind == RequestKind::chain_with_outcomes};
-      m.id = id;
-      m.budget_ms = budget_ms;
-      m.first = in.position<Height>();
-      const std::uint64_t bytes_max = in.integer<std::uint32_t>();
-      m.bytes_max =
-          static_cast<std::uint32_t>(std::min<std::uint64_t>(bytes_max, kChainReplyBytesMax));
-      return m;
-    }
-    case RequestKind::admin: {
+      return ChainRequest{id, in.position<Height>(),
+                          std::min<std::uint32_t>(in.integer<std::uint32_t>(), kChainReplyBytesMax),
+                          budget_ms, kind == RequestKind::chain_with_outcomes};
+    case RequestKind::admin:
       arity(2);
-      AdminRequest m;
-      m.id = id;
-      m.budget_ms = budget_ms;
-      m.action = in.text(kAdminActionBytesMax);
-      m.argument = in.text(kAdminArgumentBytesMax);
-      return m;
-    }
+      return AdminRequest{id, budget_ms, in.text(kAdminActionBytesMax),
+                          in.text(kAdminArgumentBytesMax)};
   }
   in.fail("a known kind of request");
   return ExecuteRequest{};
