@@ -30,10 +30,14 @@ def on_page_markdown(markdown: str, page: Any, **_: object) -> str:
 
 
 class Examples(griffe.Extension):
-    """Shows an "Example:" of a docstring as code, as griffe does with "Examples:"."""
+    """Shows an "Example:" of a docstring as code, and the results that callers get."""
 
     def on_object(self, *, obj: griffe.Object, **_: object) -> None:
         """Called for each object that has been read."""
+        if isinstance(obj, griffe.Function) and obj.returns:  # as transport/styles.py does
+            result = re.sub(r"^(?:Call|Steps)\[(.*)\]$", r"\1", str(obj.returns))
+            if (result := result.replace("Stream[", "Iterator[")) != str(obj.returns):
+                obj.returns = result
         if obj.docstring:
             obj.docstring.value = re.sub(
                 r"^Example:$", "Examples:", obj.docstring.value, flags=re.M
