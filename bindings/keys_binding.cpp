@@ -49,6 +49,10 @@ void write_key(ClientBinding& self, const Call& call, Key key,
                     terms_of(self, guards, receipt), call, call.done);
 }
 
+void increment(ClientBinding& self, const Call& call, Key key, std::int64_t amount) {
+  self.client().execute(kv::Increment{key, amount}, call, call.done);
+}
+
 void remove_range(ClientBinding& self, const Call& call, const kv::KeyRange& range) {
   client::remove_range(self.client(), range, {}, call, call.done);
 }
@@ -161,6 +165,7 @@ void define_keys(py::module_& module, ClientClass& client) {
   define_call(client, "put", plain_put, "key", "value");
   define_call(client, "write_key", write_key, "key", "value", "lease", "ttl_ms", "revision",
               "guards", "receipt");
+  define_call(client, "increment", increment, "key", "amount");
   define_call(client, "remove_range", remove_range, "bounds");
   define_call(client, "commit", commit, "transaction", "guards", "receipt");
   define_call(client, "put_batch", put_batch, "source");

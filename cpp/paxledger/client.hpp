@@ -239,6 +239,9 @@ class Client {
   std::uint64_t put(std::string_view key, std::string_view value, const WriteOptions& options = {});
   // Deletes a key, and returns whether it existed.
   bool remove(std::string_view key, const WriteOptions& options = {});
+  // Adds to a decimal number, atomically and once, and returns the sum. A missing key counts as 0.
+  std::int64_t increment(std::string_view key, std::int64_t amount = 1,
+                         const CallOptions& options = {});
 
   // Returns the value of a key, or nothing if it does not exist.
   std::optional<std::string> get(std::string_view key, const ReadOptions& options = {});

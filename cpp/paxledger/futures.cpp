@@ -126,4 +126,11 @@ Commit Client::commit(const op::Branches& transaction, const CallOptions& option
   return futures().commit(transaction, options).get();
 }
 
+std::int64_t Client::increment(std::string_view key, std::int64_t amount,
+                               const CallOptions& options) {
+  const auto sum = state()->core().execute(kv::Increment{key, amount}, call_of(options)).get();
+  check(sum, context_of("increment", key));
+  return std::stoll(std::string(sum.value.view()));
+}
+
 }  // namespace paxledger

@@ -1,4 +1,4 @@
-// put, get and delete.
+// put, get, delete and increment.
 #include <fmt/format.h>
 
 #include <iostream>
@@ -25,6 +25,7 @@ struct KeyArguments {
   std::uint64_t lease = 0;
   std::uint64_t ttl_ms = 0;
   std::string guard;
+  std::int64_t amount = 1;
 };
 
 // The error of a call for one key.
@@ -93,6 +94,18 @@ Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments&
                 {"height", outcome.height.value()}},
                fmt::format("deleted {} key{}, revision {}", count, count == 1 ? "" : "s",
                            outcome.revision.value()));
+}
+
+Result<ExitCode> increment(const CommonOptions& options, const KeyArguments& arguments) {
+  const auto connection = connect(options);
+  if (!connection) return connection.error();
+  const auto sum =
+      connection->client->execute(kv::Increment{arguments.key, arguments.amount}).get();
+  if (!sum.ok()) return report(options, sum.error(), sum.outcome_unknown);
+  Json json{{"revision", sum.revision.value()}, {"height", sum.height.value()}};
+  set_bytes(json, "key", arguments.key);
+  set_bytes(json, "value", sum.value.view());
+  return print(options, json, escape(sum.value.view()));
 }
 
 // With --verify it adds the checkpoint to `json`.
@@ -197,6 +210,12 @@ void add_key_commands(CommandLine& line) {
           ->excludes(key, if_revision);
   delete_app->add_flag("--all", keys->all, "All keys")->excludes(key, if_revision, prefix);
   add_guard_option(*delete_app, keys->guard);
+
+  auto* increment_app =
+      line.add(line.app, "increment", "Add to a number, and print the result",
+               [keys](const CommonOptions& options) { return increment(options, *keys); });
+  increment_app->add_option("key", keys->key, "If it does not exist, it counts as 0")->required();
+  increment_app->add_option("amount", keys->amount, "May be negative");
 }
 
 }  // namespace paxledger::cli

@@ -152,6 +152,27 @@ class Operations(Caller):
         return self._call("delete", key, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
+    def increment(self, key: Key, amount: int = 1, *, timeout: float | None = None) -> Call[int]:
+        """Add to a number, atomically and once, and return the sum.
+
+        The number is stored in decimal digits, as the codecs `"str"` and `"json"` store it. A
+        missing key counts as 0. The key keeps its lease or its time to live.
+
+        Raises:
+            BadRequest: The value is no whole number, or the sum needs more than 64 bits.
+            Error: As `put`.
+
+        Example:
+            >>> db.increment("hits"), db.increment("hits", -3)
+            (1, -2)
+        """
+        if self._codec is find_codec("msgpack"):  # it would read the digit 1 as 49
+            raise BadRequest("increment stores decimal digits; use a client with codec='json'")
+        amount = whole(amount, "amount", -(1 << 63), (1 << 63) - 1)
+        send = partial(self._core.increment, key_bytes(key), amount)
+        return self._call("increment", key, send, lambda end: int(end.value), timeout)
+
+    @operation
     def get(
         self,
         key: Key,
