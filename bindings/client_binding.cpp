@@ -67,8 +67,7 @@ std::shared_ptr<Ending> end_aside(std::shared_ptr<client::Client> client) {
 }  // namespace
 
 ClientBinding::ClientBinding(client::Options options, std::optional<ledger::ClusterKeys> keys,
-                             const std::filesystem::path& trust_file)
-    : owner_(getpid()) {
+                             const std::filesystem::path& trust_file) {
   enter();
   auto connected = client::Client::connect(std::move(options));
   if (!connected) raise_error(connected.error());
@@ -77,13 +76,6 @@ ClientBinding::ClientBinding(client::Options options, std::optional<ledger::Clus
 }
 
 ClientBinding::~ClientBinding() {
-  if (is_forked()) {
-    // The thread that would end it does not exist in this process, and waiting for it would last
-    // for ever. The memory is given up.
-    (void)client_.release();
-    if (closing_) (void)new std::shared_ptr<client::Client>(std::move(closing_));
-    return;
-  }
   begin_close(false);
   if (!closing_) return;
   const Waiter counted;
@@ -102,18 +94,24 @@ ClientBinding::~ClientBinding() {
   if (!ended) garbage_paused_until = Clock::now() + kGarbagePause;
 }
 
-void ClientBinding::check_usable() const {
+unsigned ClientBinding::check_usable() {
   enter();
-  if (is_forked()) {
-    raise_named("ForkedError", "this client was opened in process " + std::to_string(owner_) +
-                                   " and cannot be used in process " + std::to_string(getpid()) +
-                                   ", its fork; open another one after the fork");
-  }
   if (client_ == nullptr) raise_named("ClosedError", "the client is closed");
+  if (is_forked()) {
+    auto own = value_or_raise(client::Client::connect(client_->options()));
+    auto verifier = verifier_->successor(*own);
+    begin_close(false);
+    client_ = std::move(own);
+    verifier_ = std::move(verifier);
+    generation_ = client::fork_generation();
+  }
+  return generation_;
 }
 
 void ClientBinding::begin_close(bool abandon_session) {
-  if (is_forked()) return;
+  // The threads that would end them do not exist in a fork. The memory is given up.
+  if (is_forked())
+    (void)new std::tuple(std::move(client_), std::move(closing_), std::move(verifier_));
   if (client_ != nullptr) {
     // Taken first: another thread, which may run while this one waits, finds a closed client.
     closing_ = std::move(client_);
@@ -124,7 +122,7 @@ void ClientBinding::begin_close(bool abandon_session) {
 
 void ClientBinding::close() {
   begin_close(false);
-  if (!closing_ || is_forked()) return;
+  if (!closing_) return;
   const Waiter counted;
   std::shared_ptr<client::Client> closing = closing_;
   for (bool ended = false; !ended;) {
@@ -241,12 +239,11 @@ void define_client(py::module_& module) {
       .def("trust", &trust_of)
       .def("evidence", [](ClientBinding& self) { return self.verifier().evidence(); })
       .def("counters", &counters_of)
-      .def("check", &ClientBinding::check_usable, "Raises ClosedError or ForkedError.")
+      .def("check", &ClientBinding::check_usable, "A number of this process. Raises ClosedError.")
       .def("close", &ClientBinding::close, "Ends calls under way; idempotent.")
       .def("begin_close", &ClientBinding::begin_close, py::arg("abandon_session") = false,
            "What close() does, but for its wait. Abandoning the session ends that wait too.")
-      .def_property_readonly("closed", &ClientBinding::is_closed)
-      .def_property_readonly("forked", &ClientBinding::is_forked);
+      .def_property_readonly("closed", &ClientBinding::is_closed);
 }
 
 }  // namespace paxledger::bindings

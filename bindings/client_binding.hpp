@@ -22,8 +22,8 @@ namespace paxledger::bindings {
 
 // Threads: any, each with the GIL.
 //
-// Fork: a child process has the object, but not the thread that does its I/O. Every call is refused
-// there with ForkedError, and the destructor leaves alone what only that thread could end.
+// Fork: a child process has the object, but not the thread that does its I/O. Its first call
+// connects again, and what only that thread could end is left alone.
 class ClientBinding {
  public:
   // Throws ValueError for bad options, OSError where the system refuses sockets.
@@ -33,10 +33,10 @@ class ClientBinding {
   ClientBinding& operator=(const ClientBinding&) = delete;
   ~ClientBinding();
 
-  // Throws ClosedError or ForkedError.
-  void check_usable() const;
+  // Returns client::fork_generation(). Throws ClosedError.
+  unsigned check_usable();
 
-  // Ends calls under way, as client::Client::close(). Idempotent; nothing in a forked child. What
+  // Ends calls under way, as client::Client::close(). Idempotent. What
   // the handler of a signal raises ends the wait for the session, and is thrown.
   void close();
   // As client::Client::begin_close(): from here on it is closed. close() waits for the end. To
@@ -57,8 +57,7 @@ class ClientBinding {
   }
 
  private:
-  const unsigned generation_ = client::fork_generation();
-  const pid_t owner_;                       // for messages
+  unsigned generation_ = client::fork_generation();
   std::unique_ptr<client::Client> client_;  // null after begin_close()
   std::shared_ptr<client::Verifier> verifier_;
   // Between begin_close() and the end of close(). Shared with the thread that waits, so that

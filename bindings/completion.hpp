@@ -95,7 +95,11 @@ class CompletionQueue {
   ~CompletionQueue();
 
   [[nodiscard]] int fileno() const { return descriptor_; }
-  [[nodiscard]] std::uint64_t next_token() { return ++last_token_; }  // with the GIL
+  // With the GIL.
+  [[nodiscard]] std::uint64_t next_token() {
+    if (generation_ != client::fork_generation()) refuse_in_fork();
+    return ++last_token_;
+  }
 
   void push(std::uint64_t token, Completion completion);
   // With the GIL: everything that is there, as [(token, outcome)…].

@@ -42,6 +42,7 @@ Client::~Client() {
 }
 
 void Client::close() {
+  if (state_) state_->is_closed = true;
   if (!state_ || state_->open.load()->is_forked()) return;
   OpenClient& open = *state_->open;
   std::call_once(open.closed, [&open] {
@@ -68,8 +69,14 @@ ClientState::~ClientState() {
 
 OpenClient& ClientState::usable() {
   OpenClient* found = open;
-  if (found->is_forked()) refuse_in_fork();
-  if (found->client->is_closing()) throw ClosedError("the client is closed");
+  if (found->is_forked() && !is_closed) {
+    auto own = std::make_unique<OpenClient>();
+    own->client = value_or_throw(client::Client::connect(found->client->options()));
+    own->verifier = found->verifier->successor(*own->client);
+    // Another thread may be faster. That of the parent is given up.
+    if (open.compare_exchange_strong(found, own.get())) found = own.release();
+  }
+  if (is_closed) throw ClosedError("the client is closed");
   return *found;
 }
 

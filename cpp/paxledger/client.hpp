@@ -222,7 +222,7 @@ class Futures {
   std::shared_ptr<ClientState> state_;
 };
 
-// Any number of threads may use a client at once. It belongs to the process that opened it.
+// Any number of threads may use a client at once. In a fork it connects again.
 class Client {
  public:
   // `address` is a cluster.yaml, a user's credentials file, or nodes such as "db1:7101,db2:7101".

@@ -30,9 +30,10 @@ struct OpenClient {
 struct ClientState : std::enable_shared_from_this<ClientState> {
   std::atomic<OpenClient*> open = nullptr;  // owned, but only by the process that made it
   std::vector<std::uint32_t> nodes;         // the name of each endpoint
+  std::atomic<bool> is_closed = false;
 
   ~ClientState();
-  // Throws ClosedError, ForkedError.
+  // In a fork it connects again. Throws ClosedError.
   [[nodiscard]] OpenClient& usable();
   [[nodiscard]] client::Client& core() { return *usable().client; }
 

@@ -93,7 +93,7 @@ struct CorruptionError : Exception { using Exception::Exception; };
 struct ConfigurationError : Exception { using Exception::Exception; };
 // The client was closed or moved from.
 struct ClosedError : Exception { using Exception::Exception; };
-// The client was used in a fork of the process that opened it.
+// A scan, watch, lease, lock or subscription was used in a fork of the process that made it.
 struct ForkedError : Exception { using Exception::Exception; };
 // clang-format on
 

@@ -196,7 +196,7 @@ class ClosedError(Error):
 
 
 class ForkedError(Error):
-    """A client or cluster was used in a fork of the process that opened it."""
+    """A fork used what belongs to its parent, such as a lock, a watch or a cluster."""
 
     code = "forked"
 

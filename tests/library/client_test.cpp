@@ -266,15 +266,18 @@ TEST(InstalledClient, MovesAndCloses) {
   EXPECT_THROW(db.get("moved"), paxledger::ClosedError);
 }
 
-TEST(InstalledClient, NeitherServesNorHangsInAFork) {
+TEST(InstalledClient, ConnectsAgainInAForkWithoutTheLocksOfItsParent) {
   std::optional<Client> db(std::in_place, "cluster.yaml");
-  db->put("forked", "no");
+  std::optional lock = db->lock("parent");
+  db->increment("forked");
   const pid_t child = ::fork();
   if (child == 0) {
     ::alarm(20);
+    db->increment("forked", 10);
     try {
-      db->put("forked", "yes");
+      db->put("forked", "0", {.guard = {&*lock}});
     } catch (const paxledger::ForkedError&) {
+      lock.reset();
       db.reset();
       ::_exit(0);
     }
@@ -283,7 +286,8 @@ TEST(InstalledClient, NeitherServesNorHangsInAFork) {
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
-  EXPECT_EQ(db->get("forked"), "no");
+  EXPECT_EQ(db->increment("forked", 100), 111);
+  EXPECT_FALSE(db->try_lock("parent"));
 }
 
 TEST(InstalledClient, GuardsWritesWithALock) {

@@ -23,7 +23,7 @@ warnings.filterwarnings("ignore", category=DeprecationWarning, message=".*fork.*
 
 endpoints, silent = sys.argv[1:]
 db = paxledger.Client(endpoints)
-db["k"] = "v"
+db.futures.put("k", "v").result()
 lonely = paxledger.Client(silent, timeout=60)
 waited_for = lonely.futures.put("k", "v")
 waiting = threading.Event()
@@ -36,25 +36,12 @@ thread = threading.Thread(target=wait)
 thread.start()
 waiting.wait()
 
-def refusals(uses):
-    count = 0
-    for use in uses:
-        try:
-            use()
-        except paxledger.ForkedError as error:
-            count += "fork" in str(error)
-    return count
-
 child = os.fork()
 if child == 0:
     signal.alarm(10)  # should the end of the child hang
-    refused = refusals([
-        lambda: db.put("k", "v"),
-        lambda: db["k"],
-        lambda: db.futures.get("k"),
-        lambda: list(db.scan()),
-    ])
-    assert refused == 4, refused
+    assert db["k"] == db.futures.get("k").result() == next(db.scan()).value == b"v"
+    lonely.close()
+    assert lonely.closed
     repr(db)
     db.close()
     del waited_for, lonely, thread
@@ -71,11 +58,12 @@ assert db["child"] == b"was here"
 async def body():
     adb = paxledger.AsyncClient(silent, timeout=60)
     call = asyncio.ensure_future(adb.put("k", "v"))
-    await asyncio.sleep(0.01)
+    served = paxledger.AsyncClient(endpoints)
+    await served.get("k")
     child = os.fork()
     if child == 0:
         # In a fork no event loop runs, whatever the stack looks like.
-        os._exit(7 if refusals([lambda: adb.put("k", "v").send(None)]) == 1 else 1)
+        os._exit(7 if asyncio.run(served.get("k")) == b"v" else 1)
     _, status = os.waitpid(child, 0)
     assert os.waitstatus_to_exitcode(status) == 7, status
     assert not call.done()
@@ -91,7 +79,7 @@ print("parent ends")
 """
 
 
-def test_a_fork_refuses_what_its_parent_opened_and_both_end_well(
+def test_a_fork_connects_again_and_both_end_well(
     db: paxledger.Client, silent: str, tmp_path: Path
 ) -> None:
     process = start_script(tmp_path, FORK, ",".join(db.endpoints), silent)

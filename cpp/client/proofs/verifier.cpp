@@ -78,10 +78,18 @@ struct Verifier::Call {
 Verifier::Verifier(Client& client, std::optional<ledger::ClusterKeys> keys,
                    std::filesystem::path file)
     : client_(client),
-      keys_given_(keys.has_value()),
+      keys_given_(keys),
       file_(std::move(file)),
       published_{.keys = keys},
       trust_{.keys = std::move(keys)} {}
+
+std::shared_ptr<Verifier> Verifier::successor(Client& client) const {
+  auto next = std::make_shared<Verifier>(client, keys_given_, file_);
+  // If a thread of the parent held the mutex at the fork, nobody will release it.
+  const std::unique_lock lock(published_mutex_, std::try_to_lock);
+  if (lock && file_.empty()) next->published_ = next->trust_ = published_;
+  return next;
+}
 
 Trust Verifier::trust() const {
   const std::lock_guard lock(published_mutex_);

@@ -51,6 +51,9 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   explicit Verifier(Client& client, std::optional<ledger::ClusterKeys> keys = std::nullopt,
                     std::filesystem::path file = {});
 
+  // In a fork: a verifier for the new client, which trusts what this one did.
+  [[nodiscard]] std::shared_ptr<Verifier> successor(Client& client) const;
+
   // Call it before the first read. If the file cannot be written (a full or read-only disk), reads
   // are still checked against it, the checkpoint is kept in memory, and `warn` is called once.
   void tolerate_unwritable_file(std::function<void(const Error&)> warn) { warn_ = std::move(warn); }
@@ -107,7 +110,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   [[nodiscard]] std::string how_to_forget() const;
 
   Client& client_;
-  const bool keys_given_;
+  const std::optional<ledger::ClusterKeys> keys_given_;
   const std::filesystem::path file_;
   std::atomic<std::uint64_t> calls_ = 0;
 

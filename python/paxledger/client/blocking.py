@@ -25,8 +25,8 @@ class Client(BaseClient):
     """A client of a cluster.
 
     Any number of threads may use it at once. Ctrl-C ends every wait; the request continues, so the
-    outcome of a write is then unknown. A client belongs to the process that created it: in a fork,
-    every use raises ForkedError.
+    outcome of a write is then unknown. In a fork it connects again; locks, leases, watches and
+    subscriptions stay the parent's.
 
     It also works like a dictionary: `db[key]`, `db[key] = value`, `del db[key]`, `key in db`.
 

@@ -80,36 +80,13 @@ class PendingFutures(Operations):
 
     def __init__(self, connection: Connection, codec: str | Codec) -> None:
         super().__init__(connection, codec)
-        self._queue = _core.CompletionQueue()
-        self._check = connection.core.check
-        self._progress = Progress()
-        self._lock = threading.RLock()  # guards what follows
-        self._pending: dict[int, _LazyFuture[Any]] = {}
-        self._thread: threading.Thread | None = None
+        self._completers: dict[int, _Completer] = {}  # a fork needs its own
 
     def _run(self, call: Call[T]) -> Future[T]:
-        self._check()  # in a fork, the lock may be locked for ever
-        future = _LazyFuture(self._lock, call)
-        since = 0.0
-        # Ctrl-C could leave a condition variable locked. A callback must not wait for its thread.
-        while (
-            len(self._pending) >= self._connection.pending_max
-            and threading.current_thread() is not self._thread
-        ):
-            since = since or time.monotonic()
-            if self._progress.left(call, since) == 0:
-                call.complete(future, NO_TURN)
-                return future
-            time.sleep(_FULL_S)
-        with self._lock:
-            if self._thread is None:
-                thread = threading.Thread(
-                    target=self._complete, name="paxledger futures", daemon=True
-                )
-                thread.start()
-                self._thread = thread
-            self._pending[call.start(self._queue)] = future
-        return future
+        process = self._core.check()
+        if process not in self._completers:
+            self._completers.setdefault(process, _Completer(self._connection))
+        return self._completers[process].run(call)
 
     def transact(
         self,
@@ -141,6 +118,41 @@ class PendingFutures(Operations):
                 future.set_result(result)
 
         threading.Thread(target=run, name="paxledger transaction", daemon=True).start()
+        return future
+
+
+class _Completer:
+    """The pending futures of one process, and the thread that completes them."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._queue = _core.CompletionQueue()
+        self._progress = Progress()
+        self._lock = threading.RLock()  # guards what follows
+        self._pending: dict[int, _LazyFuture[Any]] = {}
+        self._thread: threading.Thread | None = None
+
+    def run(self, call: Call[T]) -> Future[T]:
+        future = _LazyFuture(self._lock, call)
+        since = 0.0
+        # Ctrl-C could leave a condition variable locked. A callback must not wait for its thread.
+        while (
+            len(self._pending) >= self._connection.pending_max
+            and threading.current_thread() is not self._thread
+        ):
+            since = since or time.monotonic()
+            if self._progress.left(call, since) == 0:
+                call.complete(future, NO_TURN)
+                return future
+            time.sleep(_FULL_S)
+        with self._lock:
+            if self._thread is None:
+                thread = threading.Thread(
+                    target=self._complete, name="paxledger futures", daemon=True
+                )
+                thread.start()
+                self._thread = thread
+            self._pending[call.start(self._queue)] = future
         return future
 
     def _continue(self, future: _LazyFuture[Any], call: Call[Any]) -> None:

@@ -10,7 +10,7 @@ from numbers import Real
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger.errors import BadRequest
+from paxledger.errors import BadRequest, ForkedError
 from paxledger.transport.arguments import U64_MAX, Key, key_bytes
 from paxledger.transport.calls import Caller, Outcome, error_from
 from paxledger.transport.connection import whole
@@ -62,7 +62,7 @@ class Held:
     @property
     def held(self) -> bool:
         """Whether it lasts. False a tenth of the time to live before the cluster may end it."""
-        return self._claim.lease != 0 and self._hold is not None and self._hold.ending() is None
+        return self._claim.lease != 0 and self._is_active
 
     @property
     def remaining(self) -> float:
@@ -76,6 +76,10 @@ class Held:
         while self._hold is not None and self.held and deadline.left != 0:
             yield Wait(self._hold.when_ended, deadline.left)
         return not self.held
+
+    @property
+    def _is_active(self) -> bool:
+        return self._hold is not None and not self._hold.forked and self._hold.ending() is None
 
     def _take(
         self, send: Callable[..., Any], *arguments: Any, timeout: float = -1
@@ -108,6 +112,8 @@ def lease_id(lease: Held | int) -> int:
         return whole(lease, "lease", 1, U64_MAX)
     if not lease._claim.lease:
         raise BadRequest("the lease is not granted yet; use `await` or `async with`")
+    if lease._hold is not None and lease._hold.forked:
+        raise ForkedError("the lease belongs to the process before the fork")
     return lease._claim.lease
 
 

@@ -52,7 +52,7 @@ class BaseLock(Held):
     @waits
     def acquire(self, timeout: float | None = None) -> Steps[bool]:
         """Wait for its turn, at most `timeout` seconds, and return whether it has the lock."""
-        if self._hold is not None and self._hold.ending() is None:
+        if self._is_active:
             raise BadRequest(
                 f"this object holds or awaits the lock {named(self.name)} already; "
                 "call lock() once for each thread or task"
@@ -72,7 +72,8 @@ class BaseLock(Held):
     def check(self) -> None:
         """Raise LockLost unless it is `held`."""
         if not self.held:
-            raise LockLost(f"the lock {named(self.name)} is lost")
+            why = self._hold and self._hold.ending()
+            raise LockLost(f"the lock {named(self.name)} is lost: {why or 'it was not acquired'}")
 
     def _acquired(self) -> Claim:
         if not self._claim.key:
