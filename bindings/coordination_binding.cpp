@@ -1,4 +1,5 @@
 // The calls of the client for watches, leases, locks and topics.
+#include "client/coordination/cache.hpp"
 #include "client/coordination/overview.hpp"
 #include "client/coordination/topics.hpp"
 #include "client_binding.hpp"
@@ -44,6 +45,46 @@ void define_watch(py::module_& module) {
       watch, "start", +[](Watch& self, const Call& call) { self->start(call.done); });
   define_call(
       watch, "when_ready", +[](Watch& self, const Call& call) { self->when_ready(call.done); });
+}
+
+// No Python object is made under the mutex of a cache: a garbage collection could give up the GIL.
+using Cache = Handle<client::Cache>;
+using Copy = const client::Cache::Copy&;
+
+std::optional<SharedBytes> cached_value(Cache& self, Key key) {
+  return value_or_raise(self->read([&](Copy copy) {
+    const auto found = copy.values.find(std::string_view(key));
+    return found == copy.values.end() ? std::nullopt : std::optional<SharedBytes>(found->second);
+  }));
+}
+
+std::vector<std::pair<SharedBytes, SharedBytes>> cached_items(Cache& self) {
+  using Items = decltype(cached_items(self));
+  return value_or_raise(
+      self->read([](Copy copy) { return Items(copy.values.begin(), copy.values.end()); }));
+}
+
+void define_cache(py::module_& module) {
+  py::class_<Cache> cache(module, "Cache", "cpp/client/coordination/cache.hpp.");
+  cache.def(py::init([](ClientBinding& owner, const kv::KeyRange& range, double timeout) {
+    return Cache(std::make_shared<client::Cache>(owner.client(), range, options_of(timeout)));
+  }));
+  cache.def("size", [](Cache& self) {
+    return value_or_raise(self->read([](Copy copy) { return copy.values.size(); }));
+  });
+  cache.def("revision", [](Cache& self) {
+    return value_or_raise(self->read([](Copy copy) { return copy.revision; }));
+  });
+  cache.def("get", &cached_value)
+      .def("items", &cached_items)
+      .def("close", [](Cache& self) { self.is_forked() ? void() : self->close(); })
+      .def_property_readonly("forked", &Cache::is_forked);
+  const auto when_reached = [](Cache& self, const Call& call, Revision revision) {
+    self->when_reached(revision, call.done);
+  };
+  define_call(cache, "when_reached", +when_reached, "revision");
+  define_call(
+      cache, "load", +[](Cache& self, const Call& call) { self->load(call.done); });
 }
 
 // --- leases and locks ---------------------------------------------------------------------------
@@ -150,6 +191,7 @@ void define_topic(py::module_& module) {
 
 void define_coordination(py::module_& module, ClientClass& client) {
   define_watch(module);
+  define_cache(module);
   define_hold(module);
   define_topic(module);
   module.def("check_name", [](std::string_view what, Key name) {

@@ -276,6 +276,8 @@ class Client {
 
   // Follows the changes of a key or of op::prefix(…). No change after its return is missed.
   Watch watch(const op::Keys& keys, const WatchOptions& options = {});
+  // Loads the keys that begin with `prefix`, and follows them.
+  Cache cache(std::string_view prefix, const CallOptions& options = {});
 
   // A lease that this client renews. `ttl` is 0.1 seconds to 365 days.
   Lease lease(std::chrono::duration<double> ttl, const CallOptions& options = {});

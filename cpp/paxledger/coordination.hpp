@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -67,6 +68,24 @@ class Watch {
   friend ClientState;
   struct State;
   explicit Watch(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
+};
+
+// Keys in memory that follow their changes. In an outage it keeps the last values, and then catches
+// up. Any number of threads may read it.
+class Cache {
+ public:
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const;
+  // All keys and values of one revision.
+  [[nodiscard]] std::map<std::string, std::string, std::less<>> copy() const;
+  [[nodiscard]] std::uint64_t revision() const;
+  // Waits until it has a revision, such as that of a put to it. False if the time is up first.
+  bool wait(std::uint64_t wanted, std::optional<std::chrono::duration<double>> timeout = {}) const;
+
+ private:
+  friend class Client;
+  struct State;
+  explicit Cache(std::shared_ptr<State> state) : state_(std::move(state)) {}
   std::shared_ptr<State> state_;
 };
 

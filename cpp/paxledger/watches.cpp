@@ -1,6 +1,7 @@
-// The calls for watches.
+// The calls for watches and caches.
 #include <algorithm>
 
+#include "client/coordination/cache.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {
@@ -63,6 +64,37 @@ Watch Client::watch(const op::Keys& keys, const WatchOptions& options) {
   return state()->watch(
       {range_of(keys), std::optional<Revision>(options.after), options.initial, options.previous},
       state()->call_to(options.timeout, options.node));
+}
+
+struct Cache::State {
+  Own<client::Cache> cache;
+};
+
+std::optional<std::string> Cache::get(std::string_view key) const {
+  return value_or_throw(state_->cache->read([key](const auto& all) {
+    const auto found = all.values.find(key);
+    return found == all.values.end() ? std::nullopt : std::optional(found->second);
+  }));
+}
+
+std::map<std::string, std::string, std::less<>> Cache::copy() const {
+  return value_or_throw(state_->cache->read([](const auto& all) { return all.values; }));
+}
+
+std::uint64_t Cache::revision() const {
+  return value_or_throw(state_->cache->read([](const auto& all) { return all.revision.value(); }));
+}
+
+bool Cache::wait(std::uint64_t wanted, std::optional<Seconds> timeout) const {
+  const auto enlist = [&](auto reached) { state_->cache->when_reached(Revision(wanted), reached); };
+  return client::block_until([&] { return revision() >= wanted; }, enlist, duration_of(timeout));
+}
+
+Cache Client::cache(std::string_view prefix, const CallOptions& options) {
+  Own<client::Cache> cache(std::make_shared<client::Cache>(
+      state()->core(), kv::KeyRange::of_prefix(prefix), call_of(options)));
+  run(context_of("cache", prefix), [&](auto done) { cache->load(done); });
+  return Cache(std::make_shared<Cache::State>(Cache::State{std::move(cache)}));
 }
 
 }  // namespace paxledger

@@ -12,6 +12,7 @@ from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import ClusterStatus, NodeStatus
 from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.compat import hooks as _hooks
+from paxledger.coordination.caches import AsyncCache, Cache
 from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
 from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
 from paxledger.coordination.subscriptions import (
@@ -55,6 +56,7 @@ from paxledger.transport.arguments import Key
 __version__ = _core.__version__
 
 __all__ = [
+    "AsyncCache",
     "AsyncClient",
     "AsyncElection",
     "AsyncLease",
@@ -67,6 +69,7 @@ __all__ = [
     "BadRequest",
     "BaseCluster",
     "Block",
+    "Cache",
     "Chain",
     "Change",
     "Checkpoint",

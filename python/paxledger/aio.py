@@ -12,6 +12,7 @@ from paxledger.client import transactions
 from paxledger.client.base import BaseClient
 from paxledger.client.transactions import AsyncTransaction
 from paxledger.codecs import Codec
+from paxledger.coordination.caches import AsyncCache
 from paxledger.coordination.holds import Held, Ttl
 from paxledger.coordination.leases import AsyncLease
 from paxledger.coordination.locks import AsyncElection, AsyncLock
@@ -100,6 +101,12 @@ class AsyncClient(BaseClient):
         keys = prefix, key, start, stop
         arguments = WatchArguments(*keys, after, initial, previous, node, codec, timeout)
         return AsyncWatch(self, arguments)
+
+    def cache(
+        self, prefix: Key = "", *, codec: str | Codec | None = None, timeout: float | None = None
+    ) -> AsyncCache:
+        """Return a cache, for `async with` or `await`; see `Client.cache`."""
+        return AsyncCache(self, prefix, codec, timeout)
 
     def lease(self, ttl: Ttl = 10, *, timeout: float | None = None) -> AsyncLease:
         """Return a lease, for `async with` or `await`; see `Client.lease`."""

@@ -403,4 +403,14 @@ TEST(InstalledClient, GetsReceiptsAndReadsTheChain) {
   EXPECT_EQ(db.get("paid"), "18");
 }
 
+TEST(InstalledClient, CachesAPrefix) {
+  Client db("cluster.yaml");
+  db.put("flags/a", "1");
+  const auto flags = db.cache("flags/");
+  EXPECT_EQ(flags.get("flags/a"), "1");
+  db.remove("flags/a");
+  EXPECT_TRUE(flags.wait(db.put("flags/b", "2"), 20s));
+  EXPECT_THAT(flags.copy(), testing::ElementsAre(testing::Pair("flags/b", "2")));
+}
+
 }  // namespace

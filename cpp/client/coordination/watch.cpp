@@ -114,11 +114,10 @@ void Watch::keep(kv::ChangePage page) {
     // A slice would keep the whole packet alive.
     pages_.push_back(
         {SharedBytes::copy_of(page.changes.view()), false, !next_.key.empty(), through});
-    ask();
-    return waiters_.wake();
   }
   (pages_.empty() ? through_ : pages_.back().through) = through;
   ask();
+  waiters_.wake();
 }
 
 void Watch::end(const Error& error, bool drops_pages) {

@@ -11,6 +11,7 @@ from paxledger.client.base import BaseClient
 from paxledger.client.futures import PendingFutures
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
+from paxledger.coordination.caches import Cache
 from paxledger.coordination.holds import Held, Ttl
 from paxledger.coordination.leases import Lease
 from paxledger.coordination.locks import Election, Lock
@@ -129,6 +130,22 @@ class Client(BaseClient):
         """
         keys = prefix, key, start, stop
         return Watch(self, WatchArguments(*keys, after, initial, previous, node, codec, timeout))
+
+    def cache(
+        self, prefix: Key = "", *, codec: str | Codec | None = None, timeout: float | None = None
+    ) -> Cache:
+        """Return the keys that begin with `prefix` as a mapping that follows their changes.
+
+        Reading it sends no request. In an outage it keeps the last values, and then catches up.
+
+        Example:
+            >>> with db.cache("flags/") as flags:
+            ...     flags.get("flags/dark-mode", False)
+            False
+        """
+        cache = Cache(self, prefix, codec, timeout)
+        cache._load()
+        return cache
 
     def lease(self, ttl: Ttl = 10, *, timeout: float | None = None) -> Lease:
         """Return a lease that is renewed in the background, for `put(lease=)`.

@@ -1,0 +1,57 @@
+// A copy of a range of keys in memory, which a watch keeps up to date.
+#pragma once
+
+#include <map>
+#include <mutex>
+
+#include "client/coordination/watch.hpp"
+
+namespace paxledger::client {
+
+// Thread-safe. It follows on the file thread of its client, whether or not anybody reads it. If the
+// changes that it needs are pruned, or its cluster is replaced, it loads all keys again.
+//
+// Invariant: its keys are those of one revision.
+class Cache : public std::enable_shared_from_this<Cache> {
+ public:
+  struct Copy {
+    std::map<std::string, std::string, std::less<>> values;
+    Revision revision;
+  };
+
+  Cache(Client& client, kv::KeyRange range, CallOptions call)
+      : background_(client.background()), range_(std::move(range)), call_(std::move(call)) {}
+
+  // Calls `done` once it has the present keys.
+  void load(const Client::Callback& done);
+  // Returns what `look` makes of the copy. Errors, all final: Reason::closed, unauthorized.
+  template <class Look>
+  [[nodiscard]] Result<std::invoke_result_t<Look, const Copy&>> read(Look look) const {
+    const std::lock_guard lock(mutex_);
+    if (error_) return *error_;
+    return look(copy_);
+  }
+  // Calls `reached` when it may have this revision, or an error. It must not use the cache.
+  void when_reached(Revision revision, std::function<void()> reached);
+  void close() { end({ErrorCode::shutting_down, "the cache is closed", Reason::closed}); }
+
+ private:
+  // A callback that runs the task on the file thread, if the cache still exists by then.
+  [[nodiscard]] std::function<void()> later(std::function<void()> task, Duration delay = {});
+  void follow();
+  void apply(const Changes& changes, std::optional<Revision> through);
+  void fail(const Error& error);
+  void end(const Error& error);
+
+  const std::shared_ptr<Background> background_;
+  const kv::KeyRange range_;
+  const CallOptions call_;
+
+  mutable std::mutex mutex_;  // guards what follows; lock the background first, if at all
+  std::shared_ptr<Watch> watch_;
+  Copy copy_;
+  std::optional<Error> error_;
+  Waiters waiters_;
+};
+
+}  // namespace paxledger::client
