@@ -22,17 +22,19 @@ namespace paxledger::config {
 inline constexpr const char* kMustNotBeEmpty = "must not be empty";
 
 // Rewrites `text` so that CLI11 reads it as people do. Returns what is wrong, or nothing.
-inline std::string check_whole_number(std::string& text) {
+template <class Number>
+std::string check_whole_number(std::string& text) {
   std::string_view digits = trimmed(text);
   if (digits.starts_with('+')) digits.remove_prefix(1);
   const bool is_hexadecimal = digits.starts_with("0x") || digits.starts_with("0X");
   if (is_hexadecimal) digits.remove_prefix(2);
-  std::uint64_t number = 0;
+  Number number = 0;
   const char* const last = digits.data() + digits.size();
   const auto [end, error] = std::from_chars(digits.data(), last, number, is_hexadecimal ? 16 : 10);
   if (error == std::errc::result_out_of_range) return "'" + text + "' is too large";
   if (error != std::errc() || end != last) {
-    return "found '" + text + "', expected a whole number without a sign or separators";
+    return "found '" + text + "', expected a whole number without " +
+           (std::is_signed_v<Number> ? "separators" : "a sign or separators");
   }
   text = std::to_string(number);
   return {};
@@ -66,10 +68,11 @@ inline void check_arguments(CLI::App& app, const std::set<std::string>& may_be_e
       if (option->get_expected_min() == 0 || may_be_empty.contains(option->get_name())) continue;
       const std::string type = option->get_type_name();
       const bool is_whole = type.starts_with("UINT") && type.find("SIZE") == std::string::npos;
-      const auto check = [is_whole, is_real = type.starts_with("FLOAT")](std::string& text) {
+      const auto check = [is_whole, type](std::string& text) {
         if (trimmed(text).empty()) return std::string(kMustNotBeEmpty);
-        if (is_whole) return check_whole_number(text);
-        return is_real ? check_real_number(text) : std::string();
+        if (is_whole) return check_whole_number<std::uint64_t>(text);
+        if (type.starts_with("INT")) return check_whole_number<std::int64_t>(text);
+        return type.starts_with("FLOAT") ? check_real_number(text) : std::string();
       };
       option->transform(CLI::Validator(check, ""));
     }

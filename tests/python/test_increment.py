@@ -8,7 +8,7 @@ import paxledger
 
 def test_each_increment_counts_once_while_the_leader_dies(make_cluster):
     cluster = make_cluster().start()
-    leader = cluster.wait_for_leader()
+    leader = cluster.leader()
     with connect(cluster, leader) as db:
         sums = []
         for number in range(3000):
