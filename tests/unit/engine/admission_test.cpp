@@ -26,10 +26,10 @@ constexpr std::size_t kTenth = kLimit / 10;
 // Three replicas with instant disks and links. Time passes only in pass().
 class ThreeReplicas : public testing::Test {
  protected:
-  void start(const std::vector<std::uint64_t>& limits) {
+  void start(const std::vector<std::uint64_t>& limits, Version version = kFirstVersion) {
     const paxos::Membership voters({NodeId(1), NodeId(2), NodeId(3)});
     for (std::uint32_t id = 1; id <= 3; ++id) {
-      Settings settings{.self = NodeId(id), .cluster = kCluster};
+      Settings settings{.self = NodeId(id), .cluster = kCluster, .program_version = version};
       settings.limits.data_bytes_max = limits[id - 1];
       settings.timing.batch_wait_max = {};
       replicas_.try_emplace(NodeId(id), voters, settings, Recovered(kCluster), Seed{id}, now_);
@@ -51,6 +51,7 @@ class ThreeReplicas : public testing::Test {
       }
     }
     if (!out.persist.empty()) inputs_.emplace_back(node, Persisted{out.persist.ticket, {}});
+    if (out.raise_directory) inputs_.emplace_back(node, DirectoryRaised{*out.raise_directory});
     if (out.hash) {
       ledger::Checkpoint checkpoint = out.hash->record.checkpoint;
       checkpoint.state = out.hash->tree.digest();
@@ -140,7 +141,6 @@ TEST_F(FullData, RefusesOnlyWhatGrowsItAndRecoversByItself) {
   EXPECT_EQ(run(CommandKind::put, std::string(kv::kUserPrefix) + "u", kTenth), ErrorCode::ok);
   EXPECT_GT(status(leader()).data_bytes, kLimit);
   EXPECT_EQ(run(CommandKind::put, "new"), ErrorCode::too_large);
-  EXPECT_EQ(run(CommandKind::increment, "new"), ErrorCode::too_large);
   EXPECT_EQ(run(CommandKind::put, "2", kTenth - 1), ErrorCode::ok);
   EXPECT_EQ(run(CommandKind::read, "2"), ErrorCode::ok);
   EXPECT_EQ(result(submit(leader(), {open_session()})).code, ErrorCode::ok);
@@ -161,6 +161,16 @@ TEST_F(FullData, CountsTinyKeysAndWritesInFlight) {
   pass(100ms);
   EXPECT_LE(status(leader()).data_bytes, kLimit);
   EXPECT_NEAR(static_cast<double>(status(leader()).keys), kLimit / 148.0, 20);
+}
+
+TEST_F(ThreeReplicas, RefuseAnIncrementWithoutRoom) {
+  start({kLimit, kLimit, kLimit}, kv::kVersionMax);
+  EXPECT_EQ(run(CommandKind::increment, "old"), ErrorCode::ok);
+  ASSERT_EQ(run(CommandKind::put, std::string(kv::kUserPrefix) + "u", kLimit), ErrorCode::ok);
+  for (const char* key : {"old", "new"}) {
+    EXPECT_EQ(result(submit(follower(), {command(CommandKind::increment, key)})).reason,
+              Reason::data_limit);
+  }
 }
 
 TEST_F(FullData, ExplainsTheRefusalThroughAFollower) {
