@@ -44,7 +44,10 @@ class Packer {
  private:
   struct Sink {
     std::string* out;
-    void write(const char* data, std::size_t size) { out->append(data, size); }
+    void write(const char* data, std::size_t size) {
+      if (size == 1) return out->push_back(*data);  // most are, and this is faster
+      out->append(data, size);
+    }
   };
   Sink sink_;
   msgpack::packer<Sink> packer_;

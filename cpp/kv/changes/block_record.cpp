@@ -54,8 +54,10 @@ void BlockRecorder::add(const Command& command, const Effect& effect) {
     }
     const bool deleted = change.after.get() == nullptr;
     const Entry before = change.before.get() == nullptr ? Entry() : change.before->entry();
-    record_.changes.add({deleted ? before.key : change.after->entry().key, change.revision, deleted,
-                         before.revision, before.created, before.version});
+    const std::string_view key =
+        change.before.get() == nullptr ? change.after->entry().key : before.key;
+    record_.changes.add(
+        {key, change.revision, deleted, before.revision, before.created, before.version});
     ++count;
   }
   const CommandResult& result = effect.result;
