@@ -77,6 +77,8 @@ enum class Reason : std::uint8_t {
   out_of_descriptors = 132,
   history_changed = 133,  // two signed checkpoints contradict each other
   closed = 134,           // the watch, subscription or cache was closed, or its client
+
+  // From 192 on: of the etcd front (etcd/service/errors.cpp).
 };
 
 struct Error {
