@@ -352,7 +352,7 @@ def test_install_deps_without_root_prints_the_one_command_that_root_has_to_run(
         assert (run.returncode, run.stdout) == (1, "")
         assert run.stderr.splitlines()[-1] == (
             "apt-get update && apt-get install -y --no-install-recommends "
-            "cmake libgtest-dev clang-tidy-16"
+            "cmake libgtest-dev clang-tidy-22"
         )
 
 
@@ -367,7 +367,7 @@ def test_install_deps_installs_what_is_missing_and_only_that(tmp_path: Path) -> 
     path = fake_system(
         tmp_path,
         dpkg_query='case "${@: -1}" in libisal-dev|clang-tidy*) exit 1;; esac\necho -n installed',
-        apt_cache='case "$2" in clang-tidy-16) echo "  Candidate: (none)";; '
+        apt_cache='case "$2" in clang-tidy-22) echo "  Candidate: (none)";; '
         '*) echo "  Candidate: 1.0";; esac',
         apt_get=f'echo "$@" >>{log}',
         sudo='"$@"',
@@ -375,7 +375,7 @@ def test_install_deps_installs_what_is_missing_and_only_that(tmp_path: Path) -> 
     check = run_install_deps("--check", "build", "check", path=path)
     assert (check.returncode, check.stdout.split()) == (
         1,
-        ["libisal-dev", "clang-tidy-16|clang-tidy-18|clang-tidy-19"],
+        ["libisal-dev", "clang-tidy-22|clang-tidy-19|clang-tidy-18"],
     )
     assert not log.exists()
 
@@ -383,7 +383,7 @@ def test_install_deps_installs_what_is_missing_and_only_that(tmp_path: Path) -> 
     assert run.returncode == 0, run.stderr
     update, install = log.read_text().splitlines()
     assert update.endswith("update")
-    assert install.endswith("install libisal-dev clang-tidy-18"), "the alternative that apt knows"
+    assert install.endswith("install libisal-dev clang-tidy-19"), "the alternative that apt knows"
 
 
 def test_install_deps_with_everything_here_changes_nothing(tmp_path: Path) -> None:
