@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "wire/peer/peer_kinds.hpp"
+#include "wire/peer/peer_fields.hpp"
 #include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::wire {
@@ -11,35 +11,33 @@ namespace {
 
 using namespace paxos;  // NOLINT: this file is about that vocabulary
 
-Ballot get_ballot(Unpacker& in) {
-  Ballot ballot;
-  ballot.epoch = in.id<Epoch>();
-  ballot.round = in.position<Round>();
-  ballot.node = in.id<NodeId>();
-  return ballot;
-}
-Head get_head(Unpacker& in) {
-  Head head;
-  head.height = in.position<Height>();
-  head.hash = in.digest();
-  return head;
+template <class T>
+void get_field(Unpacker& in, T& value) {
+  if constexpr (Is<T, bool>) {
+    value = in.boolean();
+  } else if constexpr (std::is_integral_v<T>) {
+    value = in.integer<T>();
+  } else if constexpr (Is<T, ErrorCode>) {
+    value = static_cast<T>(in.number(static_cast<std::uint64_t>(ErrorCode::pruned)));
+  } else if constexpr (Is<T, SharedBytes>) {
+    value = in.bytes();
+  } else if constexpr (Is<T, Digest>) {
+    value = in.digest();
+  } else if constexpr (Is<T, Epoch, NodeId>) {
+    value = in.id<T>();
+  } else if constexpr (Is<T, Round, Slot, Height, Revision>) {
+    value = in.position<T>();
+  } else if constexpr (Is<T, std::vector<SharedBytes>, std::vector<AcceptedValue>>) {
+    const std::size_t count = in.array();
+    value.reserve(count);
+    while (value.size() < count && !in.failed()) get_field(in, value.emplace_back());
+  } else {
+    const auto its = kPeerFields(value);
+    if (Is<T, AcceptedValue>) in.array_of(its.kItems);
+    std::apply([&in](auto&... each) { (get_field(in, each), ...); }, its.all);
+  }
 }
 
-Heartbeat get_heartbeat(Unpacker& in) {
-  Heartbeat m;
-  m.promised = get_ballot(in);
-  m.leading = in.boolean();
-  m.hears_leader = in.boolean();
-  m.leader = in.id<NodeId>();
-  m.non_voting = in.boolean();
-  m.head = get_head(in);
-  m.confirmed = in.position<Height>();
-  m.repairing = in.boolean();
-  m.disputed = in.boolean();
-  m.disk_full = in.boolean();
-  m.snapshot = in.position<Height>();
-  return m;
-}
 // Later programs may append fields.
 bool add_tail(Heartbeat& m, std::string_view bytes) {
   ByteReader in(bytes);
@@ -50,159 +48,28 @@ bool add_tail(Heartbeat& m, std::string_view bytes) {
   return !in.failed();
 }
 
-PreVoteReply get_pre_vote_reply(Unpacker& in) {
-  PreVoteReply m;
-  m.ballot = get_ballot(in);
-  m.granted = in.boolean();
-  m.promised = get_ballot(in);
-  return m;
-}
-Prepare get_prepare(Unpacker& in) {
-  Prepare m;
-  m.ballot = get_ballot(in);
-  m.first = in.position<Slot>();
-  return m;
-}
-Promise get_promise(Unpacker& in) {
-  Promise m;
-  m.ballot = get_ballot(in);
-  m.first = in.position<Slot>();
-  m.through = in.position<Slot>();
-  m.complete = in.boolean();
-  m.applied = in.position<Slot>();
-  const std::size_t count = in.array();
-  m.accepted.reserve(count);
-  for (std::size_t i = 0; i < count && !in.failed(); ++i) {
-    in.array_of(5);
-    AcceptedValue item;
-    item.slot = in.position<Slot>();
-    item.ballot = get_ballot(in);
-    item.value = in.bytes();
-    const bool rises = m.accepted.empty() || m.accepted.back().slot < item.slot;
-    if (!rises || item.slot < m.first || item.slot > m.through) {
+void check_slots(Unpacker& in, const Promise& promise) {
+  Slot lowest = promise.first;
+  for (const AcceptedValue& item : promise.accepted) {
+    if (item.slot < lowest || item.slot > promise.through) {
       in.fail("accepted values in slot order, within the slots that the promise covers");
     }
-    m.accepted.push_back(std::move(item));
+    lowest = item.slot.next();
   }
-  return m;
 }
-Accept get_accept(Unpacker& in) {
-  Accept m;
-  m.ballot = get_ballot(in);
-  m.slot = in.position<Slot>();
-  m.value = in.bytes();
-  m.applied = in.position<Slot>();
-  return m;
-}
-Accepted get_accepted(Unpacker& in) {
-  Accepted m;
-  m.ballot = get_ballot(in);
-  m.slot = in.position<Slot>();
-  return m;
-}
-Forward get_forward(Unpacker& in) {
-  Forward m;
-  m.id = in.number();
-  m.budget_ms = in.integer<std::uint32_t>();
-  m.command = in.bytes();
-  return m;
-}
-ForwardReply get_forward_reply(Unpacker& in) {
-  ForwardReply m;
-  m.id = in.number();
-  m.code = static_cast<ErrorCode>(in.number(static_cast<std::uint64_t>(ErrorCode::pruned)));
-  m.revision = in.position<Revision>();
-  m.value = in.bytes();
-  return m;
-}
-ReadIndexRequest get_read_index_request(Unpacker& in) {
-  ReadIndexRequest m;
-  m.id = in.number();
-  return m;
-}
-ReadIndexReply get_read_index_reply(Unpacker& in) {
-  ReadIndexReply m;
-  m.id = in.number();
-  m.confirmed = in.boolean();
-  m.index = in.position<Slot>();
-  return m;
-}
-ReadProbe get_read_probe(Unpacker& in) {
-  ReadProbe m;
-  m.ballot = get_ballot(in);
-  m.probe = in.number();
-  return m;
-}
-ReadProbeAck get_read_probe_ack(Unpacker& in) {
-  ReadProbeAck m;
-  m.ballot = get_ballot(in);
-  m.probe = in.number();
-  return m;
-}
-FetchBlocks get_fetch_blocks(Unpacker& in) {
-  FetchBlocks m;
-  m.first = in.position<Height>();
-  m.bytes_max = in.integer<std::uint32_t>();
-  return m;
-}
-Blocks get_blocks(Unpacker& in) {
-  Blocks m;
-  m.first = in.position<Height>();
-  const std::size_t count = in.array();
-  m.blocks.reserve(count);
-  for (std::size_t i = 0; i < count && !in.failed(); ++i) m.blocks.push_back(in.bytes());
-  m.head = get_head(in);
-  m.disputed = in.boolean();
-  return m;
-}
+
 // The array head and the kind have been read; `items` counts the kind too.
-Message get_fields(Unpacker& in, PeerKind kind, std::size_t items) {
-  const auto arity = [&](std::size_t fields) {
-    if (items != 1 + fields) in.fail("as many fields as a message of this kind has");
-  };
-  switch (kind) {
-    case PeerKind::heartbeat:
-      return arity(14), get_heartbeat(in);
-    case PeerKind::pre_vote:
-      return arity(3), PreVote{get_ballot(in)};
-    case PeerKind::pre_vote_reply:
-      return arity(7), get_pre_vote_reply(in);
-    case PeerKind::prepare:
-      return arity(4), get_prepare(in);
-    case PeerKind::promise:
-      return arity(8), get_promise(in);
-    case PeerKind::accept:
-      return arity(6), get_accept(in);
-    case PeerKind::accepted:
-      return arity(4), get_accepted(in);
-    case PeerKind::nack:
-      return arity(3), Nack{get_ballot(in)};
-    case PeerKind::forward:
-      return arity(3), get_forward(in);
-    case PeerKind::forward_reply:
-      return arity(4), get_forward_reply(in);
-    case PeerKind::read_index_request:
-      return arity(1), get_read_index_request(in);
-    case PeerKind::read_index_reply:
-      return arity(3), get_read_index_reply(in);
-    case PeerKind::read_probe:
-      return arity(4), get_read_probe(in);
-    case PeerKind::read_probe_ack:
-      return arity(4), get_read_probe_ack(in);
-    case PeerKind::fetch_blocks:
-      return arity(2), get_fetch_blocks(in);
-    case PeerKind::blocks:
-      return arity(5), get_blocks(in);
-    case PeerKind::take_over:
-      return arity(3), TakeOver{get_ballot(in)};
-    case PeerKind::checkpoint_wanted:
-      return arity(1), CheckpointWanted{in.position<Height>()};
-    case PeerKind::checkpoint_vote:
-      return arity(1), CheckpointVote{in.bytes()};
-    case PeerKind::fetch_snapshot:
-      return arity(2), FetchSnapshot{in.position<Height>(), in.number()};
-    case PeerKind::snapshot_piece:
-      return arity(4), SnapshotPiece{in.position<Height>(), in.number(), in.bytes(), in.boolean()};
+template <std::size_t index = 0>
+Message get_fields(Unpacker& in, std::uint8_t kind, std::size_t items) {
+  if constexpr (index < std::variant_size_v<Message>) {
+    using M = std::variant_alternative_t<index, Message>;
+    using Its = decltype(kPeerFields(std::declval<M&>()));
+    if (kind != Its::kKind) return get_fields<index + 1>(in, kind, items);
+    if (items != 1 + Its::kItems) in.fail("as many fields as a message of this kind has");
+    M message;
+    get_field(in, message);
+    if constexpr (Is<M, Promise>) check_slots(in, message);
+    return message;
   }
   in.fail("a known kind of message");
   return Heartbeat{};
@@ -210,7 +77,7 @@ Message get_fields(Unpacker& in, PeerKind kind, std::size_t items) {
 
 Message get_message(Unpacker& in) {
   const std::size_t items = in.array(16);
-  const auto kind = static_cast<PeerKind>(in.integer<std::uint8_t>());
+  const auto kind = in.integer<std::uint8_t>();
   if (in.failed()) return Heartbeat{};
   return get_fields(in, kind, items);
 }

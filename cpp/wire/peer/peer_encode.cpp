@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "wire/pack.hpp"
-#include "wire/peer/peer_kinds.hpp"
+#include "wire/peer/peer_fields.hpp"
 #include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::wire {
@@ -19,10 +19,10 @@ constexpr std::size_t kItemBytesMax = 64;
 constexpr std::size_t kMessageBytesLimit = kFrameBytesMax - 2 * kFieldBytesMax;
 
 // How many of the blocks fit into one message.
-std::size_t blocks_that_fit(const Blocks& message) {
+std::size_t blocks_that_fit(const std::vector<SharedBytes>& blocks) {
   std::size_t bytes = kFieldBytesMax;
   std::size_t count = 0;
-  for (const SharedBytes& block : message.blocks) {
+  for (const SharedBytes& block : blocks) {
     bytes += block.size() + kItemBytesMax;
     if (bytes > kMessageBytesLimit || count == kArrayItemsMax) break;
     ++count;
@@ -40,7 +40,7 @@ std::size_t size_bound(const Message& message) {
           if (m.accepted.size() > kArrayItemsMax) return SIZE_MAX;
           for (const auto& item : m.accepted) bound += item.value.size() + kItemBytesMax;
         } else if constexpr (std::is_same_v<M, Blocks>) {
-          const std::size_t fitting = blocks_that_fit(m);
+          const std::size_t fitting = blocks_that_fit(m.blocks);
           if (fitting == 0 && !m.blocks.empty()) return SIZE_MAX;
           for (std::size_t i = 0; i < fitting; ++i) bound += m.blocks[i].size() + kItemBytesMax;
         } else if constexpr (requires { m.value; }) {
@@ -55,34 +55,36 @@ std::size_t size_bound(const Message& message) {
       message);
 }
 
-void begin(Packer& out, PeerKind kind, std::size_t fields) {
-  out.array(1 + fields);
-  out.number(static_cast<std::uint64_t>(kind));
-}
-void put(Packer& out, const Ballot& ballot) {
-  out.id(ballot.epoch);
-  out.id(ballot.round);
-  out.id(ballot.node);
-}
-void put(Packer& out, const Head& head) {
-  out.id(head.height);
-  out.digest(head.hash);
+template <class T>
+void put(Packer& out, const T& value) {
+  if constexpr (Is<T, bool>) {
+    out.boolean(value);
+  } else if constexpr (std::is_scalar_v<T>) {
+    out.number(static_cast<std::uint64_t>(value));
+  } else if constexpr (Is<T, SharedBytes, Digest>) {
+    out.bytes(value.view());
+  } else if constexpr (requires { typename T::rep; }) {
+    out.id(value);
+  } else if constexpr (Is<T, std::vector<SharedBytes>>) {
+    const std::size_t count = blocks_that_fit(value);
+    out.array(count);
+    for (std::size_t i = 0; i < count; ++i) put(out, value[i]);
+  } else if constexpr (Is<T, std::vector<AcceptedValue>>) {
+    out.array(value.size());
+    for (const auto& item : value) {
+      out.array(kPeerFields(item).kItems);
+      put(out, item);
+    }
+  } else {
+    const auto its = kPeerFields(value);
+    if (its.kKind != 0) {
+      out.array(1 + its.kItems);
+      out.number(its.kKind);
+    }
+    std::apply([&out](const auto&... each) { (put(out, each), ...); }, its.all);
+  }
 }
 
-void put(Packer& out, const Heartbeat& m) {
-  begin(out, PeerKind::heartbeat, 14);
-  put(out, m.promised);
-  out.boolean(m.leading);
-  out.boolean(m.hears_leader);
-  out.id(m.leader);
-  out.boolean(m.non_voting);
-  put(out, m.head);
-  out.id(m.confirmed);
-  out.boolean(m.repairing);
-  out.boolean(m.disputed);
-  out.boolean(m.disk_full);
-  out.id(m.snapshot);
-}
 bool has_tail(const Heartbeat& m) {
   return m.versions != Versions() || m.data_bytes_max != 0 || m.seen != Sighting() || m.is_watched;
 }
@@ -97,129 +99,6 @@ ForwardReply tail_of(const Heartbeat& m) {
   append_le(bytes, m.seen.log_position);
   if (m.is_watched) bytes += '\1';
   return {.id = kHeartbeatTailId, .value = SharedBytes(std::move(bytes))};
-}
-
-void put(Packer& out, const PreVote& m) {
-  begin(out, PeerKind::pre_vote, 3);
-  put(out, m.ballot);
-}
-void put(Packer& out, const PreVoteReply& m) {
-  begin(out, PeerKind::pre_vote_reply, 7);
-  put(out, m.ballot);
-  out.boolean(m.granted);
-  put(out, m.promised);
-}
-void put(Packer& out, const Prepare& m) {
-  begin(out, PeerKind::prepare, 4);
-  put(out, m.ballot);
-  out.id(m.first);
-}
-void put(Packer& out, const Promise& m) {
-  begin(out, PeerKind::promise, 8);
-  put(out, m.ballot);
-  out.id(m.first);
-  out.id(m.through);
-  out.boolean(m.complete);
-  out.id(m.applied);
-  out.array(m.accepted.size());
-  for (const auto& item : m.accepted) {
-    out.array(5);
-    out.id(item.slot);
-    put(out, item.ballot);
-    out.bytes(item.value.view());
-  }
-}
-void put(Packer& out, const Accept& m) {
-  begin(out, PeerKind::accept, 6);
-  put(out, m.ballot);
-  out.id(m.slot);
-  out.bytes(m.value.view());
-  out.id(m.applied);
-}
-void put(Packer& out, const Accepted& m) {
-  begin(out, PeerKind::accepted, 4);
-  put(out, m.ballot);
-  out.id(m.slot);
-}
-void put(Packer& out, const Nack& m) {
-  begin(out, PeerKind::nack, 3);
-  put(out, m.promised);
-}
-void put(Packer& out, const Forward& m) {
-  begin(out, PeerKind::forward, 3);
-  out.number(m.id);
-  out.number(m.budget_ms);
-  out.bytes(m.command.view());
-}
-void put(Packer& out, const ForwardReply& m) {
-  begin(out, PeerKind::forward_reply, 4);
-  out.number(m.id);
-  out.number(static_cast<std::uint64_t>(m.code));
-  out.id(m.revision);
-  out.bytes(m.value.view());
-}
-void put(Packer& out, const ReadIndexRequest& m) {
-  begin(out, PeerKind::read_index_request, 1);
-  out.number(m.id);
-}
-void put(Packer& out, const ReadIndexReply& m) {
-  begin(out, PeerKind::read_index_reply, 3);
-  out.number(m.id);
-  out.boolean(m.confirmed);
-  out.id(m.index);
-}
-void put(Packer& out, const ReadProbe& m) {
-  begin(out, PeerKind::read_probe, 4);
-  put(out, m.ballot);
-  out.number(m.probe);
-}
-void put(Packer& out, const ReadProbeAck& m) {
-  begin(out, PeerKind::read_probe_ack, 4);
-  put(out, m.ballot);
-  out.number(m.probe);
-}
-void put(Packer& out, const FetchBlocks& m) {
-  begin(out, PeerKind::fetch_blocks, 2);
-  out.id(m.first);
-  out.number(m.bytes_max);
-}
-void put(Packer& out, const Blocks& m) {
-  begin(out, PeerKind::blocks, 5);
-  out.id(m.first);
-  const std::size_t count = blocks_that_fit(m);
-  out.array(count);
-  for (std::size_t i = 0; i < count; ++i) out.bytes(m.blocks[i].view());
-  put(out, m.head);
-  out.boolean(m.disputed);
-}
-
-void put(Packer& out, const TakeOver& m) {
-  begin(out, PeerKind::take_over, 3);
-  put(out, m.ballot);
-}
-
-void put(Packer& out, const CheckpointWanted& m) {
-  begin(out, PeerKind::checkpoint_wanted, 1);
-  out.id(m.at_least);
-}
-
-void put(Packer& out, const CheckpointVote& m) {
-  begin(out, PeerKind::checkpoint_vote, 1);
-  out.bytes(m.value.view());
-}
-
-void put(Packer& out, const FetchSnapshot& m) {
-  begin(out, PeerKind::fetch_snapshot, 2);
-  out.id(m.height);
-  out.number(m.offset);
-}
-
-void put(Packer& out, const SnapshotPiece& m) {
-  begin(out, PeerKind::snapshot_piece, 4);
-  out.id(m.height);
-  out.number(m.offset);
-  out.bytes(m.bytes.view());
-  out.boolean(m.last);
 }
 
 }  // namespace
