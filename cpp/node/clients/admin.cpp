@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <optional>
 
 namespace paxledger::node {
 namespace {
@@ -15,60 +14,58 @@ Error bad(std::string text) {
   return Error{ErrorCode::bad_request, "fault: " + std::move(text)};
 }
 
-// Reads the members of one request; remembers the first thing that is wrong.
-class FaultReader {
- public:
-  void flag(const std::string& key, const Json& value, bool& target) {
-    if (value.is_boolean()) {
-      target = value.get<bool>();
-    } else {
-      refuse(key, value, "true or false");
-    }
+// One member of a fault request. Its target says what it must be.
+struct FaultMember {
+  const std::string& key;
+  const Json& value;
+
+  Result<void> read(bool& flag) const {
+    if (!value.is_boolean()) return expected("true or false");
+    flag = value.get<bool>();
+    return {};
   }
-  void probability(const std::string& key, const Json& value, std::uint32_t& target) {
-    if (value.is_number() && value.get<double>() >= 0 && value.get<double>() <= 1) {
-      target = net::parts_per_million(value.get<double>());
-    } else {
-      refuse(key, value, "a probability from 0 to 1");
-    }
+  Result<void> read(std::uint32_t& ppm) const {
+    if (!is_up_to(1)) return expected("a probability from 0 to 1");
+    ppm = net::parts_per_million(value.get<double>());
+    return {};
   }
-  void milliseconds(const std::string& key, const Json& value, Duration& target) {
-    if (value.is_number() && value.get<double>() >= 0 &&
-        value.get<double>() <= kDelayMillisecondsMax) {
-      target = std::chrono::duration_cast<Duration>(
-          std::chrono::duration<double, std::milli>(value.get<double>()));
-    } else {
-      refuse(key, value, "milliseconds from 0 to 60000");
-    }
+  Result<void> read(Duration& delay) const {
+    if (!is_up_to(kDelayMillisecondsMax)) return expected("milliseconds from 0 to 60000");
+    delay = std::chrono::duration_cast<Duration>(
+        std::chrono::duration<double, std::milli>(value.get<double>()));
+    return {};
   }
-  void peer(const Json& value, const std::vector<NodeId>& peers, NodeId& target) {
-    for (const NodeId each : peers) {
-      if (value.is_number_integer() && value == each.value()) {
-        target = each;
-        return;
-      }
-    }
+  Result<void> read(NodeId& peer, const std::vector<NodeId>& peers) const {
     std::string ids;
     for (const NodeId each : peers) {
+      peer = each;
+      if (value.is_number_integer() && value == each.value()) return {};
       ids += (ids.empty() ? "" : ", ") + std::to_string(each.value());
     }
-    refuse("peer", value, "another node's id: " + (ids.empty() ? "there is none" : ids));
+    return expected("another node's id: " + (ids.empty() ? "there is none" : ids));
   }
-  void refuse(const std::string& key, const Json& value, const std::string& expected) {
-    if (error_) return;
-    error_ = bad("found " + value.dump(-1, ' ', false, Json::error_handler_t::replace) + " for \"" +
-                 key + "\", expected " + expected);
+  Result<void> read(FaultRequest& request, const std::vector<NodeId>& peers) const {
+    if (key == "heal") return read(request.heal);
+    if (key == "peer") return read(request.peer, peers);
+    if (key == "block") return read(request.fault.blocked);
+    if (key == "block_incoming") return read(request.fault.blocked_incoming);
+    if (key == "drop") return read(request.fault.drop_ppm);
+    if (key == "duplicate") return read(request.fault.duplicate_ppm);
+    if (key == "reorder") return read(request.fault.reorder_ppm);
+    if (key == "delay_ms") return read(request.fault.delay);
+    if (key == "jitter_ms") return read(request.fault.jitter);
+    return bad("found the unknown key \"" + key +
+               "\", expected heal, or peer with block, block_incoming, drop, duplicate, reorder, "
+               "delay_ms and jitter_ms");
   }
-  void refuse_key(const std::string& key) {
-    if (error_) return;
-    error_ = bad("found the unknown key \"" + key +
-                 "\", expected heal, or peer with block, block_incoming, drop, duplicate, reorder, "
-                 "delay_ms and jitter_ms");
-  }
-  [[nodiscard]] const std::optional<Error>& error() const { return error_; }
 
- private:
-  std::optional<Error> error_;
+  [[nodiscard]] bool is_up_to(double most) const {
+    return value.is_number() && value.get<double>() >= 0 && value.get<double>() <= most;
+  }
+  [[nodiscard]] Error expected(const std::string& what) const {
+    return bad("found " + value.dump(-1, ' ', false, Json::error_handler_t::replace) + " for \"" +
+               key + "\", expected " + what);
+  }
 };
 
 double probability_of(std::uint32_t ppm) {
@@ -89,31 +86,9 @@ Result<FaultRequest> parse_fault_request(std::string_view json, const std::vecto
   if (!request.is_object())
     return bad("expected a JSON object such as {\"peer\": 2, \"block\": true}");
   FaultRequest result;
-  FaultReader reader;
   for (const auto& [key, value] : request.items()) {
-    if (key == "heal") {
-      reader.flag(key, value, result.heal);
-    } else if (key == "peer") {
-      reader.peer(value, peers, result.peer);
-    } else if (key == "block") {
-      reader.flag(key, value, result.fault.blocked);
-    } else if (key == "block_incoming") {
-      reader.flag(key, value, result.fault.blocked_incoming);
-    } else if (key == "drop") {
-      reader.probability(key, value, result.fault.drop_ppm);
-    } else if (key == "duplicate") {
-      reader.probability(key, value, result.fault.duplicate_ppm);
-    } else if (key == "reorder") {
-      reader.probability(key, value, result.fault.reorder_ppm);
-    } else if (key == "delay_ms") {
-      reader.milliseconds(key, value, result.fault.delay);
-    } else if (key == "jitter_ms") {
-      reader.milliseconds(key, value, result.fault.jitter);
-    } else {
-      reader.refuse_key(key);
-    }
+    if (const auto read = FaultMember{key, value}.read(result, peers); !read) return read.error();
   }
-  if (reader.error()) return *reader.error();
   if (result.heal && request.size() > 1) return bad("found keys beside heal, expected it alone");
   if (!result.heal && result.peer == kNobody)
     return bad("found neither heal nor peer, expected one");
