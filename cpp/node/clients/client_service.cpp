@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <type_traits>
 #include <utility>
 
 #include "kv/commands/origin.hpp"
@@ -91,61 +92,47 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
                          wire::ClientRequest& request, const Moment& moment) {
   if (const auto admitted = admit(key, request, moment); !admitted) {
     refuse(connection, wire::id_of(request), admitted.error());
-  } else if (auto* execute = std::get_if<wire::ExecuteRequest>(&request)) {
-    take(connection, *execute, moment.now);
-  } else if (auto* get = std::get_if<wire::GetRequest>(&request)) {
-    take(connection, *get, moment.now);
-  } else if (auto* scan = std::get_if<wire::ScanRequest>(&request)) {
-    take(connection, *scan, moment.now);
-  } else if (auto* prove = std::get_if<wire::ProveRequest>(&request)) {
-    take(connection, *prove, key, moment.now);
-  } else if (auto* view = std::get_if<wire::ViewRequest>(&request)) {
-    take(connection, *view, moment.now);
-  } else if (auto* history = std::get_if<wire::HistoryRequest>(&request)) {
-    take(connection, *history, moment.now);
-  } else if (auto* watch = std::get_if<wire::WatchRequest>(&request)) {
-    take(connection, *watch, key, moment.now);
-  } else if (auto* leases = std::get_if<wire::LeasesRequest>(&request)) {
-    take(connection, *leases, key, moment.now);
-  } else {
-    const bool is_admin = std::holds_alternative<wire::AdminRequest>(request);
-    ++(is_admin ? counters_->admin_requests : counters_->chain_requests);
-    return !refuse_unread(connection, wire::id_of(request));
+    return false;
   }
-  return false;
+  const auto take_kind = [&]<class Kind>(Kind& each) {
+    const Call call{connection, each.id, key, moment.now, deadline_of(each.budget_ms, moment.now)};
+    if constexpr (!std::is_same_v<Kind, wire::AdminRequest> &&
+                  !std::is_same_v<Kind, wire::ChainRequest>) {
+      take(call, each);
+      return false;
+    } else {
+      const bool is_admin = std::holds_alternative<wire::AdminRequest>(request);
+      ++(is_admin ? counters_->admin_requests : counters_->chain_requests);
+      return !refuse_unread(connection, call.id);
+    }
+  };
+  return std::visit(take_kind, request);
 }
 
-void ClientService::take(net::ConnectionId connection, wire::ExecuteRequest& request, Instant now) {
+void ClientService::take(const Call& call, wire::ExecuteRequest& request) {
   ++counters_->commands;
-  if (const auto key = add_pending({connection, request.id, true})) {
-    commands_.push_back({*key, std::move(request.command), deadline_of(request.budget_ms, now)});
+  if (const auto key = add_pending({call.connection, call.id, true})) {
+    commands_.push_back({*key, std::move(request.command), call.deadline});
   }
 }
 
-void ClientService::take(net::ConnectionId connection, wire::GetRequest& request, Instant now) {
+void ClientService::take(const Call& call, wire::GetRequest& request) {
   count_read(request.consistency);
   if (request.key.empty()) {
-    return refuse(connection, request.id,
+    return refuse(call.connection, call.id,
                   {ErrorCode::bad_request, "invalid key: must not be empty"});
   }
-  add_read(connection, request.id, kReplyBytes,
-           {{},
-            request.consistency,
-            engine::Lookup{std::move(request.key)},
-            deadline_of(request.budget_ms, now)},
-           now);
+  add_read(call, kReplyBytes, request.consistency, engine::Lookup{std::move(request.key)});
 }
 
-void ClientService::take(net::ConnectionId connection, wire::ScanRequest& request, Instant now) {
+void ClientService::take(const Call& call, wire::ScanRequest& request) {
   count_read(request.consistency);
   engine::Scan scan{std::move(request.prefix), std::move(request.after),
                     std::clamp(request.count_max, 1U, kScanItemsMax), kScanBytesMax, request.at};
-  add_read(connection, request.id, kScanBytesMax,
-           {{}, request.consistency, std::move(scan), deadline_of(request.budget_ms, now)}, now);
+  add_read(call, kScanBytesMax, request.consistency, std::move(scan));
 }
 
-void ClientService::take(net::ConnectionId connection, wire::ProveRequest& request,
-                         std::string_view key, Instant now) {
+void ClientService::take(const Call& call, wire::ProveRequest& request) {
   count_read(kv::Consistency::linearizable);
   engine::Prove prove{.range = {std::string(request.from.view()), std::string(request.to.view())},
                       .known = request.known,
@@ -154,38 +141,32 @@ void ClientService::take(net::ConnectionId connection, wire::ProveRequest& reque
   // The neighbours of signers and receipts are not keys of users.
   if (configuration_->has_keys() && !kv::is_system_key(prove.range.from)) {
     // admit() has checked that the user has not expired.
-    const auto user = find_user(key, *configuration_, replica_->applied().store(), ClusterTime(0));
+    const auto user =
+        find_user(call.key, *configuration_, replica_->applied().store(), ClusterTime(0));
     if (user && user->role != kv::Role::admin) prove.prefix = user->prefix;
   }
   const std::size_t cost = prove.range.to == prove.range.from + '\0' ? kProofBytes : kScanBytesMax;
   const auto consistency =
       request.at == Height(0) ? kv::Consistency::linearizable : kv::Consistency::local;
-  add_read(connection, request.id, cost,
-           {{}, consistency, std::move(prove), deadline_of(request.budget_ms, now)}, now);
+  add_read(call, cost, consistency, std::move(prove));
 }
 
-void ClientService::take(net::ConnectionId connection, wire::ViewRequest& request, Instant now) {
+void ClientService::take(const Call& call, wire::ViewRequest& request) {
   count_read(request.consistency);
   engine::View view{std::move(request.transaction), request.revision,
                     request.is_page ? kScanBytesMax : 0};
-  add_read(connection, request.id, kReplyBytes,
-           {{}, request.consistency, std::move(view), deadline_of(request.budget_ms, now)}, now);
+  add_read(call, kReplyBytes, request.consistency, std::move(view));
 }
 
 // First a linearizable read finds the newest revision, and for a lookup the present entry.
-void ClientService::take(net::ConnectionId connection, wire::HistoryRequest& request, Instant now) {
+void ClientService::take(const Call& call, wire::HistoryRequest& request) {
   count_read(kv::Consistency::linearizable);
   kv::TransactionWriter read;
   if (request.query.is_lookup) read.then({.keys = {request.query.range.from}});
-  const auto key = add_read(connection, request.id, kReplyBytes,
-                            {{},
-                             kv::Consistency::linearizable,
-                             engine::View{SharedBytes(read.encode())},
-                             deadline_of(request.budget_ms, now)},
-                            now);
+  const auto key = add_read(call, kReplyBytes, kv::Consistency::linearizable,
+                            engine::View{SharedBytes(read.encode())});
   if (key)
-    past_queries_.emplace(
-        *key, PastRead{std::move(request.query), connection, deadline_of(request.budget_ms, now)});
+    past_queries_.emplace(*key, PastRead{std::move(request.query), call.connection, call.deadline});
 }
 
 std::vector<engine::ClientCommand> ClientService::take_commands() {
@@ -201,20 +182,18 @@ void ClientService::count_read(kv::Consistency consistency) {
                                            : counters_->reads_linearizable);
 }
 
-std::optional<RequestKey> ClientService::add_read(net::ConnectionId connection, std::uint64_t id,
-                                                  std::size_t cost, engine::ClientRead read,
-                                                  Instant now) {
-  const auto key =
-      refuse_unread(connection, id) ? std::nullopt : add_pending({connection, id, false});
+std::optional<RequestKey> ClientService::add_read(const Call& call, std::size_t cost,
+                                                  kv::Consistency consistency,
+                                                  decltype(engine::ClientRead::what)&& what) {
+  if (refuse_unread(call.connection, call.id)) return std::nullopt;
+  const auto key = add_pending({call.connection, call.id, false});
   if (!key) return std::nullopt;
-  read.request = *key;
   // Keep some time for the reply to arrive, as the replica does.
-  const Duration left = std::max(read.deadline - now, Duration::zero());
+  const Duration left = std::max(call.deadline - call.now, Duration::zero());
   const Instant expires =
-      read.deadline - std::min<Duration>(std::chrono::milliseconds(100), left / 5);
-  ReadQueue& queue =
-      read.consistency == kv::Consistency::local ? local_reads_ : linearizable_reads_;
-  queue.add({connection, cost, expires, std::move(read)});
+      call.deadline - std::min<Duration>(std::chrono::milliseconds(100), left / 5);
+  ReadQueue& queue = consistency == kv::Consistency::local ? local_reads_ : linearizable_reads_;
+  queue.add({call.connection, cost, expires, {*key, consistency, std::move(what), call.deadline}});
   return key;
 }
 
@@ -228,12 +207,7 @@ std::vector<engine::ClientRead> ClientService::take_reads(Instant now) {
 void ClientService::begin_reads(ReadQueue& queue, Instant now,
                                 std::vector<engine::ClientRead>& reads) {
   for (const RequestKey late : queue.take_expired(now)) {
-    past_queries_.erase(late);
-    lease_reads_.erase(late);
-    if (const auto request = pending_.take(late)) {
-      refuse(request->connection, request->id,
-             {ErrorCode::overloaded, "the node was busy with other reads"});
-    }
+    refuse_pending(late, {ErrorCode::overloaded, "the node was busy with other reads"});
   }
   while (auto next = queue.next()) {
     if (sink_->wants_more(next->connection)) {
@@ -242,11 +216,7 @@ void ClientService::begin_reads(ReadQueue& queue, Instant now,
       continue;
     }
     queue.end(next->read.request);
-    past_queries_.erase(next->read.request);
-    lease_reads_.erase(next->read.request);
-    if (const auto request = pending_.take(next->read.request)) {
-      refuse(request->connection, request->id, {ErrorCode::overloaded, kUnread});
-    }
+    refuse_pending(next->read.request, {ErrorCode::overloaded, kUnread});
   }
 }
 
@@ -316,6 +286,12 @@ void ClientService::refuse(net::ConnectionId connection, std::uint64_t id, const
                                                 kv::CommandResult{error.code, {}, {}, error.reason},
                                                 replica_->applied().height(),
                                                 error.message}));
+}
+
+void ClientService::refuse_pending(RequestKey key, const Error& error) {
+  past_queries_.erase(key);
+  lease_reads_.erase(key);
+  if (const auto request = pending_.take(key)) refuse(request->connection, request->id, error);
 }
 
 bool ClientService::refuse_unread(net::ConnectionId connection, std::uint64_t id) {

@@ -77,6 +77,7 @@ class ClientService {
     return pending_.take(key);
   }
   void refuse(net::ConnectionId connection, std::uint64_t id, const Error& error);
+  void refuse_pending(RequestKey key, const Error& error);  // unless it was answered
   // If the client does not read its replies, answers `overloaded` and returns true.
   [[nodiscard]] bool refuse_unread(net::ConnectionId connection, std::uint64_t id);
 
@@ -91,6 +92,14 @@ class ClientService {
   // Of all polls that wait: some 140,000 watches of short keys.
   static constexpr std::size_t kPollBytesMax = std::size_t{96} << 20;
 
+  // What all requests have.
+  struct Call {
+    net::ConnectionId connection;
+    std::uint64_t id = 0;
+    std::string_view key;  // of the client
+    Instant now;
+    Instant deadline;
+  };
   struct PendingPoll {
     net::ConnectionId connection;
     std::string key;  // of the client
@@ -109,26 +118,24 @@ class ClientService {
   // Errors: unauthorized; others, if another node may serve it.
   [[nodiscard]] Result<void> admit(std::string_view key, const wire::ClientRequest& request,
                                    const Moment& moment) const;
-  void take(net::ConnectionId connection, wire::ExecuteRequest& request, Instant now);
-  void take(net::ConnectionId connection, wire::GetRequest& request, Instant now);
-  void take(net::ConnectionId connection, wire::ScanRequest& request, Instant now);
-  void take(net::ConnectionId connection, wire::ProveRequest& request, std::string_view key,
-            Instant now);
-  void take(net::ConnectionId connection, wire::ViewRequest& request, Instant now);
-  void take(net::ConnectionId connection, wire::HistoryRequest& request, Instant now);
+  void take(const Call& call, wire::ExecuteRequest& request);
+  void take(const Call& call, wire::GetRequest& request);
+  void take(const Call& call, wire::ScanRequest& request);
+  void take(const Call& call, wire::ProveRequest& request);
+  void take(const Call& call, wire::ViewRequest& request);
+  void take(const Call& call, wire::HistoryRequest& request);
   // client_watches.cpp
-  void take(net::ConnectionId connection, wire::WatchRequest& request, std::string_view key,
-            Instant now);
-  void take(net::ConnectionId connection, wire::LeasesRequest& request, std::string_view key,
-            Instant now);
+  void take(const Call& call, wire::WatchRequest& request);
+  void take(const Call& call, wire::LeasesRequest& request);
   void answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now);
   [[nodiscard]] SharedBytes lease_page_for(const LeaseRead& read, const SharedBytes& all,
                                            ClusterTime now) const;
 
   void count_read(kv::Consistency consistency);
-  // `read` gets its key here. `cost`: the estimated bytes of the reply. Nothing if it was refused.
-  std::optional<RequestKey> add_read(net::ConnectionId connection, std::uint64_t id,
-                                     std::size_t cost, engine::ClientRead read, Instant now);
+  // `cost`: the estimated bytes of the reply. Nothing if it was refused.
+  std::optional<RequestKey> add_read(const Call& call, std::size_t cost,
+                                     kv::Consistency consistency,
+                                     decltype(engine::ClientRead::what)&& what);
   void begin_reads(ReadQueue& queue, Instant now, std::vector<engine::ClientRead>& reads);
 
   const config::Configuration* configuration_;

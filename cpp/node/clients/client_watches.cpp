@@ -16,12 +16,11 @@ std::size_t bytes_of(const kv::ChangeQuery& query) {
 
 }  // namespace
 
-void ClientService::take(net::ConnectionId connection, wire::WatchRequest& request,
-                         std::string_view key, Instant now) {
+void ClientService::take(const Call& call, wire::WatchRequest& request) {
   ++counters_->polls;
-  if (refuse_unread(connection, request.id)) return;
+  if (refuse_unread(call.connection, call.id)) return;
   if (poll_bytes_ + bytes_of(request.query) > kPollBytesMax) {
-    return refuse(connection, request.id,
+    return refuse(call.connection, call.id,
                   {ErrorCode::overloaded, "the node has no room for more than its " +
                                               std::to_string(polls_.size()) + " watches"});
   }
@@ -32,10 +31,9 @@ void ClientService::take(net::ConnectionId connection, wire::WatchRequest& reque
   const RequestKey name = pending_.draw_key();
   poll_bytes_ += bytes_of(request.query);
   new_polls_.push_back({name, kv::Consistency::linearizable,
-                        engine::Poll{request.query, now + wait},
-                        deadline_of(request.budget_ms, now)});
-  polls_.emplace(name, PendingPoll{connection, std::string(key), std::move(request),
-                                   new_polls_.back().deadline});
+                        engine::Poll{request.query, call.now + wait}, call.deadline});
+  polls_.emplace(
+      name, PendingPoll{call.connection, std::string(call.key), std::move(request), call.deadline});
 }
 
 void ClientService::answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now) {
@@ -71,14 +69,12 @@ void ClientService::end_polls(const Error& error) {
   }
 }
 
-void ClientService::take(net::ConnectionId connection, wire::LeasesRequest& request,
-                         std::string_view key, Instant now) {
+void ClientService::take(const Call& call, wire::LeasesRequest& request) {
   constexpr std::size_t kLeaseBytes = 256;  // a guess
   count_read(kv::Consistency::linearizable);
-  const auto name = add_read(
-      connection, request.id, kLeaseBytes * request.query.count_max,
-      {{}, kv::Consistency::linearizable, request.query, deadline_of(request.budget_ms, now)}, now);
-  if (name) lease_reads_.emplace(*name, LeaseRead{std::string(key), request.query});
+  const auto name = add_read(call, kLeaseBytes * request.query.count_max,
+                             kv::Consistency::linearizable, request.query);
+  if (name) lease_reads_.emplace(*name, LeaseRead{std::string(call.key), request.query});
 }
 
 // Users see their own leases. Of another one that they name, they learn only its times: members of

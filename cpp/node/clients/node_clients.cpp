@@ -65,12 +65,9 @@ void Node::serve(net::ConnectionId connection, const wire::ChainRequest& request
 void Node::read_from_disk(ClientBlockRead read) {
   const auto refused = block_reads_.add_for_client(std::move(read));
   if (!refused) return begin_client_reads();
-  if (const auto request = service_->take_pending(*refused)) {
-    service_->refuse(
-        request->connection, request->id,
-        Error{ErrorCode::overloaded, "the node has " + std::to_string(BlockReads::kClientsMax) +
-                                         " unanswered requests for blocks"});
-  }
+  service_->refuse_pending(
+      *refused, {ErrorCode::overloaded, "the node has " + std::to_string(BlockReads::kClientsMax) +
+                                            " unanswered requests for blocks"});
 }
 
 void Node::begin_client_reads() {
@@ -165,11 +162,9 @@ void Node::set_fault(net::ConnectionId connection, const wire::AdminRequest& req
 
 void Node::answer_json(net::ConnectionId connection, std::uint64_t id, std::string json) {
   admin_bytes_ += json.size();
-  wire::ValueReply reply;
-  reply.id = id;
-  reply.height = height();
-  reply.value = SharedBytes(std::move(json));
-  clients_->reply(connection, std::move(reply));
+  clients_->reply(
+      connection,
+      wire::ValueReply{.id = id, .height = height(), .value = SharedBytes(std::move(json))});
 }
 
 }  // namespace paxledger::node
