@@ -49,12 +49,13 @@ class MetricsText {
     fmt::format_to(std::back_inserter(text_), "# HELP paxledger_{} {}\n# TYPE paxledger_{} {}\n",
                    name, help, name, type);
   }
+  // A flag is written as 0 or 1.
   template <class Number>
   void sample(std::string_view name, std::string_view labels, Number value) {
     if (labels.empty()) {
-      fmt::format_to(std::back_inserter(text_), "paxledger_{} {}\n", name, value);
+      fmt::format_to(std::back_inserter(text_), "paxledger_{} {}\n", name, +value);
     } else {
-      fmt::format_to(std::back_inserter(text_), "paxledger_{}{{{}}} {}\n", name, labels, value);
+      fmt::format_to(std::back_inserter(text_), "paxledger_{}{{{}}} {}\n", name, labels, +value);
     }
   }
 
@@ -63,10 +64,6 @@ class MetricsText {
  private:
   std::string text_;
 };
-
-int as_number(bool flag) {
-  return flag ? 1 : 0;
-}
 
 void write_identity(MetricsText& text, const Report& report) {
   text.family("build_info", "Version and names of this node; always 1.", "gauge");
@@ -81,19 +78,17 @@ void write_identity(MetricsText& text, const Report& report) {
 void write_consensus(MetricsText& text, const engine::Status& status, bool ready) {
   text.family("role", "1 for the role that the node has.", "gauge");
   for (const auto role : {engine::Role::follower, engine::Role::candidate, engine::Role::leader}) {
-    text.sample("role", fmt::format("role=\"{}\"", to_string(role)),
-                as_number(role == status.role));
+    text.sample("role", fmt::format("role=\"{}\"", to_string(role)), role == status.role);
   }
-  text.gauge("ready", "1 if the node serves, as /readyz says.", as_number(ready));
+  text.gauge("ready", "1 if the node serves, as /readyz says.", ready);
   text.gauge("leader_node", "The leader's id; 0 if none is known.", status.leader.value());
   text.gauge("ballot_round", "Round of the promised ballot.", status.promised.round.value());
   text.gauge("chosen_slot", "Highest slot known to be chosen.", status.chosen.value());
   text.gauge("height", "Height of the newest applied block.", status.head.height.value());
-  text.gauge("hears_quorum", "1 if the node hears a majority.", as_number(status.hears_quorum));
+  text.gauge("hears_quorum", "1 if the node hears a majority.", status.hears_quorum);
   text.gauge("voters", "Number of nodes that vote.", status.voters.size());
-  text.gauge("non_voting", "1 if the node does not vote.", as_number(status.non_voting));
-  text.gauge("repairing", "1 if the node restores its history from peers.",
-             as_number(status.repairing));
+  text.gauge("non_voting", "1 if the node does not vote.", status.non_voting);
+  text.gauge("repairing", "1 if the node restores its history from peers.", status.repairing);
   text.counter("elections_total", "Elections that this node started.", status.elections_started);
   text.counter("leader_changes_total", "Changes of the leader that this node saw.",
                status.leader_changes);
@@ -102,7 +97,7 @@ void write_consensus(MetricsText& text, const engine::Status& status, bool ready
 void write_peers(MetricsText& text, const engine::Status& status) {
   text.family("peer_heard", "1 if the peer was heard within the election timeout.", "gauge");
   for (const auto& peer : status.peers) {
-    text.sample("peer_heard", fmt::format("peer=\"{}\"", peer.node.value()), as_number(peer.heard));
+    text.sample("peer_heard", fmt::format("peer=\"{}\"", peer.node.value()), peer.heard);
   }
   text.family("peer_height", "Height of the peer's newest block, as it last said.", "gauge");
   for (const auto& peer : status.peers) {
@@ -112,7 +107,7 @@ void write_peers(MetricsText& text, const engine::Status& status) {
   text.family("peer_conflicting", "1 if the peer's chain differs from ours.", "gauge");
   for (const auto& peer : status.peers) {
     text.sample("peer_conflicting", fmt::format("peer=\"{}\"", peer.node.value()),
-                as_number(peer.conflicting));
+                peer.conflicting);
   }
 }
 
@@ -130,8 +125,7 @@ void write_state(MetricsText& text, const Report& report) {
   text.gauge("data_bytes", "Memory that keys and values take.", status.data_bytes);
   text.gauge("data_limit_bytes", "Limit for the data: the lowest of this node and the voters.",
              status.data_bytes_max);
-  text.gauge("data_full", "1 if writes that grow the data are refused.",
-             as_number(status.data_full));
+  text.gauge("data_full", "1 if writes that grow the data are refused.", status.data_full);
   text.gauge("queue_commands", "Commands that wait to be proposed.", status.queued_commands);
   text.gauge("queue_bytes", "Bytes of these commands.", status.queued_bytes);
   text.gauge("slots_in_flight", "Slots proposed and not yet applied.", status.slots_in_flight);
@@ -183,16 +177,15 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("log_records_total", "Records written to the log.", log.records);
   text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
-  text.gauge("disk_full", "1 if the node has no room for writes.",
-             as_number(report.status.disk_full));
+  text.gauge("disk_full", "1 if the node has no room for writes.", report.status.disk_full);
   text.gauge("disk_stalled", "1 if a write or sync has not finished for 5 seconds.",
-             as_number(log.is_disk_stalled()));
+             log.is_disk_stalled());
   text.gauge("disk_wait_seconds", "Age of the oldest unfinished write or sync.",
              std::chrono::duration<double>(log.disk_wait).count());
   text.gauge("derives_history", "1 while the node derives the history of its older blocks.",
-             as_number(report.derives_history));
+             report.derives_history);
   text.gauge("lost_writes", "1 if the node keeps blocks that the majority lacks.",
-             as_number(report.lost_writes.through > Height(0)));
+             report.lost_writes.through > Height(0));
   const auto& checkpoint = report.status.checkpoint;
   text.gauge("checkpoint_height", "Newest checkpoint that matches this node's state.",
              checkpoint ? checkpoint->checkpoint.height.value() : 0);
