@@ -8,6 +8,7 @@
 #include <limits>
 #include <map>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -64,6 +65,11 @@ std::string bytes_of(const Json& command, const char* name) {
   return bytes;
 }
 
+std::optional<Revision> revision_in(const Json& command, const char* name = "revision") {
+  if (!command.contains(name)) return std::nullopt;
+  return Revision(command.at(name).get<std::uint64_t>());
+}
+
 // --- Nodes and links ----------------------------------------------------------------------------
 
 // The answer of a command that gives nothing back.
@@ -85,19 +91,16 @@ using NodeAction = Result<void> (control::LocalCluster::*)(NodeId);
 
 template <NodeAction action>
 Result<Json> order_node(const Context& context) {
-  control::LocalCluster cluster = context.cluster();
-  return done((cluster.*action)(node_of(context.command)));
+  return done((context.cluster().*action)(node_of(context.command)));
 }
 
 Result<Json> start(const Context& context) {
-  control::LocalCluster cluster = context.cluster();
-  return done(cluster.start(node_of(context.command)));
+  return done(context.cluster().start(node_of(context.command)));
 }
 
 template <bool votes>
 Result<Json> set_vote(const Context& context) {
-  control::LocalCluster cluster = context.cluster();
-  return done(cluster.set_vote(node_of(context.command), votes, kVoteTimeout));
+  return done(context.cluster().set_vote(node_of(context.command), votes, kVoteTimeout));
 }
 
 Result<Json> set_links(const Context& context) {
@@ -111,8 +114,7 @@ Result<Json> set_links(const Context& context) {
                         fault.value("jitter_ms", 0.0), fault.value("duplicate", 0.0),
                         fault.value("reorder", 0.0)});
   }
-  control::LocalCluster cluster = context.cluster();
-  return done(cluster.inject(settings));
+  return done(context.cluster().inject(settings));
 }
 
 // Starts what was stopped, too.
@@ -142,11 +144,7 @@ Result<Json> write(const Context& context, const kv::Operation& operation) {
 Result<Json> put(const Context& context) {
   const std::string key = bytes_of(context.command, "key");
   const std::string value = bytes_of(context.command, "value");
-  kv::Put operation{key, value};
-  if (context.command.contains("revision")) {
-    operation.if_revision = Revision(context.command.at("revision").get<std::uint64_t>());
-  }
-  return write(context, operation);
+  return write(context, kv::Put{key, value, revision_in(context.command)});
 }
 
 Result<Json> remove(const Context& context) {
@@ -182,14 +180,9 @@ Result<Json> commit(const Context& context) {
 
 Result<Json> get(const Context& context) {
   const std::string key = bytes_of(context.command, "key");
+  const client::KeyRead read{.key = key, .moment = {revision_in(context.command)}};
   const auto outcome =
-      client::as_future<client::Outcome>([&](auto done) {
-        if (!context.command.contains("revision"))
-          return client::read_entry(context.db, key, kv::Consistency::linearizable, {}, done);
-        client::read_entry_at(context.db, key,
-                              {Revision(context.command.at("revision").get<std::uint64_t>()), {}},
-                              {}, done);
-      }).get();
+      client::await([&](auto done) { client::read_key(context.db, read, {}, done); });
   if (outcome.code == ErrorCode::not_found) return Json::object();
   if (!outcome.ok()) return outcome.error();
   Json entry{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
@@ -256,11 +249,10 @@ Result<Json> scan(const Context& context) {
   if (context.command.value("count", false)) {
     // Nodes of version 0.1 cannot count.
     const auto rest = kv::KeyRange::of_prefix(prefix).intersection({after + '\0', {}});
-    const auto unread = !has_unread ? client::Outcome()
-                                    : client::as_future<client::Outcome>([&](auto done) {
-                                        client::count(context.db, rest,
-                                                      kv::Consistency::linearizable, {}, {}, done);
-                                      }).get();
+    const auto count_rest = [&](auto done) {
+      client::count(context.db, rest, kv::Consistency::linearizable, {}, {}, done);
+    };
+    const auto unread = has_unread ? client::await(count_rest) : client::Outcome();
     answer["count"] = count + unread.count;
     answer["counted_all"] = unread.ok();
   }
@@ -271,12 +263,12 @@ Result<Json> history(const Context& context) {
   kv::PastQuery query{.range = kv::KeyRange::of_key(bytes_of(context.command, "key")),
                       .count_max = kChangesAtOnce + 1};
   const auto below = context.command.value("below", std::uint64_t{0});
-  if (context.command.contains("revision"))
-    query.from = {Revision(context.command.at("revision").get<std::uint64_t>()), {}};
+  if (const auto newest = revision_in(context.command)) query.from = {*newest, {}};
   Json changes = Json::array();
 
   do {
-    auto reply = context.db.history(query).get();
+    auto reply = client::await<Result<wire::HistoryReply>>(
+        [&](auto done) { context.db.history(query, {}, done); });
     if (!reply && (changes.empty() || reply.error().code != ErrorCode::pruned))
       return reply.error();
     if (!reply) return Json{{"changes", changes}, {"below", changes.back()["height"]}};
@@ -346,9 +338,7 @@ Result<Json> block(const Context& context) {
 // --- Watches and leases -------------------------------------------------------------------------
 
 Result<Json> changes(const Context& context) {
-  std::optional<Revision> after;
-  if (context.command.contains("after"))
-    after = Revision(context.command.at("after").get<std::uint64_t>());
+  const auto after = revision_in(context.command, "after");
   return await_changes(context.db, kv::KeyRange::of_prefix(bytes_of(context.command, "prefix")),
                        after);
 }

@@ -71,9 +71,9 @@ Result<void> add_topics(client::Client& db, const std::string& prefix, Json& ans
 }  // namespace
 
 Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
-  const auto page = client::as_future<Result<kv::LeasePage>>([&](auto done) {
-                      db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
-                    }).get();
+  const auto page = client::await<Result<kv::LeasePage>>([&](auto done) {
+    db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
+  });
   if (!page) return page.error();
   Json answer{{"leases", Json::array()},
               {"locks", Json::array()},
@@ -111,9 +111,8 @@ Result<Json> await_changes(client::Client& db, const kv::KeyRange& range,
   kv::ChangeQuery query{range};
   if (after) query.from = {after->next(), {}};
   const auto ask = [&db](const kv::ChangeQuery& asked, Duration wait) {
-    return client::as_future<Result<wire::ChangesReply>>(
-               [&](auto done) { db.changes(asked, wait, {}, done); })
-        .get();
+    return client::await<Result<wire::ChangesReply>>(
+        [&](auto done) { db.changes(asked, wait, {}, done); });
   };
   // Not long, for it takes one of the few connections of a browser.
   auto reply = ask(query, after ? std::chrono::seconds(2) : Duration());

@@ -182,10 +182,8 @@ void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& 
     return execute(kv::Read{key}, call, std::move(done));
   }
   if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
-  wire::GetRequest request;
-  request.consistency = mode;
-  request.key = SharedBytes::copy_of(key);
-  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+  loop_->submit(wire::GetRequest{.consistency = mode, .key = SharedBytes::copy_of(key)}, call,
+                to_outcome(std::move(done)));
 }
 
 void Client::commit(std::string_view transaction, const CallOptions& call, Callback done) {
@@ -285,10 +283,8 @@ void Client::prove(wire::ProveRequest request, const CallOptions& call, Callback
 }
 
 void Client::chain(Height first, const CallOptions& call, ChainCallback done) {
-  wire::ChainRequest request;
-  request.first = first;
-  request.bytes_max = kChainBytesMax;
-  request.with_outcomes = true;
+  const wire::ChainRequest request{
+      .first = first, .bytes_max = kChainBytesMax, .with_outcomes = true};
   loop_->submit(request, call, to_page(std::move(done)));
 }
 
@@ -299,9 +295,7 @@ void Client::admin(std::string_view action, std::string_view argument, const Cal
     return done({.code = ErrorCode::bad_request,
                  .message = "the action is empty, or it or its argument is too long"});
   }
-  wire::AdminRequest request;
-  request.action = action;
-  request.argument = argument;
+  wire::AdminRequest request{.action = std::string(action), .argument = std::string(argument)};
   loop_->submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
@@ -311,12 +305,6 @@ std::future<Outcome> Client::execute(const kv::Operation& operation, const CallO
 
 std::future<Outcome> Client::commit(std::string_view transaction, const CallOptions& call) {
   return as_future<Outcome>([&](Callback done) { commit(transaction, call, std::move(done)); });
-}
-
-std::future<Result<wire::HistoryReply>> Client::history(kv::PastQuery query,
-                                                        const CallOptions& call) {
-  return as_future<Result<wire::HistoryReply>>(
-      [&](auto done) { history(std::move(query), call, std::move(done)); });
 }
 
 std::future<Outcome> Client::get(std::string_view key, kv::Consistency mode,

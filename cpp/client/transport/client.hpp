@@ -204,8 +204,6 @@ class Client {
   // The same as futures, which are always fulfilled.
   std::future<Outcome> execute(const kv::Operation& operation, const CallOptions& call = {});
   std::future<Outcome> commit(std::string_view transaction, const CallOptions& call = {});
-  std::future<Result<wire::HistoryReply>> history(kv::PastQuery query,
-                                                  const CallOptions& call = {});
   std::future<Outcome> get(std::string_view key,
                            kv::Consistency mode = kv::Consistency::linearizable,
                            const CallOptions& call = {});
