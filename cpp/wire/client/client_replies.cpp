@@ -137,27 +137,17 @@ ClientReply get_value(Unpacker& in, std::uint64_t id) {
   return m;
 }
 ClientReply get_scan(Unpacker& in, std::uint64_t id) {
-  ScanReply m;
-  m.id = id;
-  m.height = in.position<Height>();
-  m.more = in.boolean();
+  ScanReply m{id, in.position<Height>(), in.boolean()};
   const std::size_t count = in.array();
   m.items.reserve(count);
   for (std::size_t i = 0; i < count && !in.failed(); ++i) {
     in.array_of(3);
-    kv::ScanItem item;
-    item.key = in.bytes();
-    item.value = in.bytes();
-    item.revision = in.position<Revision>();
-    m.items.push_back(std::move(item));
+    m.items.push_back({in.bytes(), in.bytes(), in.position<Revision>()});
   }
   return m;
 }
 ClientReply get_chain(Unpacker& in, std::uint64_t id, bool with_outcomes) {
-  ChainReply m;
-  m.id = id;
-  m.first = in.position<Height>();
-  m.head = in.position<Height>();
+  ChainReply m{id, in.position<Height>(), in.position<Height>()};
   const std::size_t count = in.array();
   m.blocks.reserve(count);
   for (std::size_t i = 0; i < count && !in.failed(); ++i) m.blocks.push_back(in.bytes());
