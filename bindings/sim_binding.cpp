@@ -37,8 +37,9 @@ Duration duration_of(double seconds) {
   return Duration(std::llround(seconds * 1e9));
 }
 
-double seconds_of(Duration duration) {
-  return static_cast<double>(duration.count()) / 1e9;
+// Virtual clocks start at one second.
+double time_of(Instant at) {
+  return seconds_of(at.since_origin() - std::chrono::seconds(1));
 }
 
 // A sample of one node, as Python's table of heights has it.
@@ -92,25 +93,21 @@ std::string text_of(const paxos::Ballot& ballot) {
 class RecordedSimulation {
  public:
   RecordedSimulation(const std::string& plan, bool events) {
-    auto parsed = sim::parse_plan(plan);
-    if (!parsed) raise_error(parsed.error());
+    sim::Plan parsed = value_or_raise(sim::parse_plan(plan));
     auto watcher = [this, events](const Event& event) {
       if (view_) view_->on_event(event);
       if (event.kind == Event::Kind::role) {
-        turns_.push_back({seconds_of(event.at.since_origin() - begin_), event.node.value(),
-                          event.name, event.ballot});
+        turns_.push_back({time_of(event.at), event.node.value(), event.name, event.ballot});
       }
       // Nodes end by themselves, too: where their disk refuses, and to repair what is damaged.
       const bool ends = event.name == "disk failed" || event.name == "crash";
       if (event.kind == Event::Kind::fault && ends) {
-        turns_.push_back({seconds_of(event.at.since_origin() - begin_), event.node.value(), "down",
-                          paxos::Ballot()});
+        turns_.push_back({time_of(event.at), event.node.value(), "down", paxos::Ballot()});
       }
       if (events) events_.push_back(event);
     };
-    begin_ = std::chrono::seconds(1);
     const sim::CatchInvariants catching;
-    simulation_ = std::make_unique<Simulation>(std::move(*parsed), std::move(watcher), events);
+    simulation_ = std::make_unique<Simulation>(std::move(parsed), std::move(watcher), events);
     view_ = std::make_unique<sim::LiveView>(*simulation_);
   }
 
@@ -179,19 +176,18 @@ class RecordedSimulation {
   }
 
   void apply(std::optional<double> at, const std::string& text) {
-    auto fault = sim::parse_fault(text, simulation_->plan().profile.options.nodes);
-    if (!fault) raise_error(fault.error());
+    auto fault = value_or_raise(sim::parse_fault(text, simulation_->plan().profile.options.nodes));
     std::optional<Duration> when;
     if (at) when = duration_of(*at);
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     guarded([&] {
       if (when) {
-        simulation_->at(*when, std::move(*fault));
+        simulation_->at(*when, std::move(fault));
       } else {
         // After the last event, so that a script with this fault gives the same run.
         if (std::exchange(stepped_, false)) simulation_->leave_instant();
-        simulation_->apply(*fault);
+        simulation_->apply(fault);
       }
     });
   }
@@ -204,7 +200,8 @@ class RecordedSimulation {
     const Duration timeout = duration_of(seconds);
     const std::string key_bytes = key;
     const std::string value_bytes = value;
-    if (auto parsed = check(key_bytes, value_bytes); !parsed) raise_error(parsed.error());
+    const kv::Command put{kv::Put{key_bytes, value_bytes}, SessionId(1), Sequence(1)};
+    value_or_raise(kv::parse_command(kv::encode_command(put)));  // checks the sizes
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     std::size_t place = 0;
@@ -254,9 +251,7 @@ class RecordedSimulation {
     all["revision"] = status.revision.value();
     all["keys"] = status.keys;
     all["epoch"] = status.epoch.value();
-    py::list voters;
-    for (const NodeId voter : status.voters) voters.append(voter.value());
-    all["voters"] = voters;
+    all["voters"] = column(status.voters, &NodeId::value);
     all["non_voting"] = status.non_voting;
     all["repairing"] = status.repairing;
     all["disk_full"] = status.disk_full;
@@ -294,14 +289,12 @@ class RecordedSimulation {
   // (at, event, node, peer, id, name, ballot, slot, text) of what happened since the last call.
   py::list take_events() {
     const auto lock = locked();
-    py::list all;
-    for (const Event& event : std::exchange(events_, {})) {
-      all.append(py::make_tuple(seconds_of(event.at.since_origin() - begin_),
-                                std::string(to_string(event.kind)), event.node.value(),
-                                event.peer.value(), event.id, std::string(event.name),
-                                text_of(event.ballot), event.slot.value(), event.text));
-    }
-    return all;
+    return column(std::exchange(events_, {}), [](const Event& event) {
+      return py::make_tuple(time_of(event.at), std::string(to_string(event.kind)),
+                            event.node.value(), event.peer.value(), event.id,
+                            std::string(event.name), text_of(event.ballot), event.slot.value(),
+                            event.text);
+    });
   }
 
   py::dict operations() const {
@@ -312,8 +305,8 @@ class RecordedSimulation {
     all["client"] = column(rows, &Operation::client);
     all["kind"] = column(rows, [](const Operation& each) { return to_string(each.kind); });
     all["key"] = column(rows, &Operation::key);
-    all["start"] = column(rows, [this](const Operation& each) { return start_of(each); });
-    all["end"] = column(rows, [this](const Operation& each) { return end_of(each); });
+    all["start"] = column(rows, [](const Operation& each) { return time_of(each.begun); });
+    all["end"] = column(rows, end_of);
     all["outcome"] = column(rows, [](const Operation& each) {
       return each.answered ? to_string(each.code) : std::string_view("unfinished");
     });
@@ -330,7 +323,7 @@ class RecordedSimulation {
     const auto& history = simulation_->clients().history();
     if (place >= history.size()) throw py::index_error("there is no such request");
     const sim::Operation& each = history[place];
-    return py::make_tuple(start_of(each), end_of(each),
+    return py::make_tuple(time_of(each.begun), end_of(each),
                           each.answered ? std::string(to_string(each.code)) : std::string(),
                           each.found ? py::object(py::bytes(*each.found)) : py::object(py::none()),
                           each.revision.value(), each.height.value());
@@ -339,12 +332,9 @@ class RecordedSimulation {
   // (time, node, role, ballot) of every change of a role so far.
   py::list turns() const {
     const auto lock = locked();
-    py::list all;
-    for (const Turn& each : turns_) {
-      all.append(
-          py::make_tuple(each.time, each.node, std::string(each.role), text_of(each.ballot)));
-    }
-    return all;
+    return column(turns_, [](const Turn& each) {
+      return py::make_tuple(each.time, each.node, std::string(each.role), text_of(each.ballot));
+    });
   }
 
   py::dict heights() const {
@@ -365,12 +355,10 @@ class RecordedSimulation {
   // (at, JSON of the fault, text).
   py::list faults() const {
     const auto lock = locked();
-    py::list all;
-    for (const sim::TimedFault& timed : simulation_->faults()) {
-      all.append(py::make_tuple(seconds_of(timed.at.since_origin() - begin_),
-                                sim::to_json(timed.fault), sim::describe(timed.fault)));
-    }
-    return all;
+    return column(simulation_->faults(), [](const sim::TimedFault& timed) {
+      return py::make_tuple(time_of(timed.at), sim::to_json(timed.fault),
+                            sim::describe(timed.fault));
+    });
   }
 
  private:
@@ -380,13 +368,9 @@ class RecordedSimulation {
     return std::unique_lock(mutex_);
   }
 
-  [[nodiscard]] double start_of(const sim::Operation& operation) const {
-    return seconds_of(operation.begun.since_origin() - begin_);
-  }
-
-  [[nodiscard]] py::object end_of(const sim::Operation& operation) const {
+  [[nodiscard]] static py::object end_of(const sim::Operation& operation) {
     if (!operation.answered) return py::none();
-    return py::cast(seconds_of(operation.answered->since_origin() - begin_));
+    return py::cast(time_of(*operation.answered));
   }
 
   // Whether nothing is wrong.
@@ -443,14 +427,6 @@ class RecordedSimulation {
     }
   }
 
-  // Errors: bad_request, too_large.
-  [[nodiscard]] static Result<void> check(const std::string& key, const std::string& value) {
-    const auto parsed =
-        kv::parse_command(kv::encode_command({kv::Put{key, value}, SessionId(1), Sequence(1)}));
-    if (!parsed) return parsed.error();
-    return {};
-  }
-
   [[nodiscard]] NodeId checked(std::uint32_t number) const {
     const auto nodes = simulation_->plan().profile.options.nodes;
     if (number < 1 || number > nodes) {
@@ -463,7 +439,6 @@ class RecordedSimulation {
   mutable std::mutex mutex_;
   std::unique_ptr<Simulation> simulation_;
   std::unique_ptr<sim::LiveView> view_;
-  Duration begin_{0};
   Duration next_sample_{0};
   bool stepped_ = false;  // the last event happened now
   std::vector<Event> events_;

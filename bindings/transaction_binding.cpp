@@ -71,8 +71,7 @@ py::tuple result_of(const kv::StepResult& result) {
 }
 
 py::tuple decode_results(const py::bytes& transaction, const py::bytes& results) {
-  if (const auto checked = kv::check_transaction(transaction); !checked)
-    raise_error(checked.error());
+  value_or_raise(kv::check_transaction(transaction));
   return result_of(value_or_raise(kv::decode_results(transaction, results)));
 }
 
@@ -91,8 +90,7 @@ PythonOutcomes decode_outcomes(const py::bytes& bytes) {
 
 py::str transaction_text(const py::bytes& transaction) {
   constexpr std::size_t kItemsShown = 4;
-  if (const auto checked = kv::check_transaction(transaction); !checked)
-    raise_error(checked.error());
+  value_or_raise(kv::check_transaction(transaction));
   return text_for_people(kv::text_of(
       {kv::Transaction{transaction}}, [](Bytes part) { return printable(part, 48); }, kItemsShown));
 }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "cli/terminal.hpp"
+#include "net/input_file.hpp"
 #include "sim/plan/plan_json.hpp"
 
 namespace paxledger::cli {
@@ -24,15 +25,6 @@ namespace {
 
 Error system_error(const char* what) {
   return {ErrorCode::io, std::string(what) + ": " + std::generic_category().message(errno)};
-}
-
-void write_all(int descriptor, std::string_view text) {
-  while (!text.empty()) {
-    const ssize_t written = ::write(descriptor, text.data(), text.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written <= 0) ::_exit(1);  // nobody reads any more
-    text.remove_prefix(static_cast<std::size_t>(written));
-  }
 }
 
 // A process that runs some of the seeds, and says "SEED RESULT" of each, a line each.
@@ -112,7 +104,8 @@ class Workers {
   [[noreturn]] void work(std::uint64_t seed, int descriptor) {
     for (;; seed += jobs_) {
       const sim::RunReport report = sim::run(plan_of_(seed));
-      write_all(descriptor, std::to_string(seed) + " " + sim::to_json(report.result) + "\n");
+      const std::string line = std::to_string(seed) + " " + sim::to_json(report.result) + "\n";
+      if (!net::write_fully(descriptor, line)) ::_exit(1);  // nobody reads any more
       if (!after(seed)) ::_exit(0);
     }
   }

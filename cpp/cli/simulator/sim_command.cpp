@@ -412,20 +412,15 @@ Result<ExitCode> simulate(const CommonOptions& options, const SimArguments& argu
                   !arguments.save_file.empty())) {
     return wrong("--trace, --minimize, --play and --save are about one seed or case");
   }
-  sim::Plan plan;
-  if (arguments.case_file.empty()) {
-    const bool is_quiet = arguments.play && arguments.seeds.empty();
-    plan = is_quiet ? quiet_plan() : sim::Plan::draw(range->first);
-  } else {
-    auto read = read_case(arguments.case_file);
-    if (!read) return read.error();
-    plan = std::move(*read);
-  }
-  if (const auto applied = apply_options(arguments, plan); !applied) {
+  const bool is_quiet = arguments.play && arguments.seeds.empty();
+  Result<sim::Plan> plan = is_quiet ? quiet_plan() : sim::Plan::draw(range->first);
+  if (!arguments.case_file.empty()) plan = read_case(arguments.case_file);
+  if (!plan) return plan.error();
+  if (const auto applied = apply_options(arguments, *plan); !applied) {
     return applied.error();
   }
-  if (arguments.play) return play(options, arguments, std::move(plan));
-  return single ? run_one(options, arguments, plan) : run_many(options, arguments, *range);
+  if (arguments.play) return play(options, arguments, std::move(*plan));
+  return single ? run_one(options, arguments, *plan) : run_many(options, arguments, *range);
 }
 
 }  // namespace
