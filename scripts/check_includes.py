@@ -37,7 +37,7 @@ ROWS = {
     "client/compat": CLIENT,
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
-    "client/keys": f"{CLIENT} client/transport client/proofs",
+    "client/keys": f"{CLIENT} client/transport client/proofs client/compat",
     "members": "base kv client config",
     "terminal": f"base {NET} client config members",
     "node": "base ledger paxos kv engine wire storage history net config members "
@@ -58,6 +58,7 @@ MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 # The module `compat`, and a subfolder of that name in another module, serve old releases.
 # Outside of them, only these files call them, each through one header.
 COMPAT_HOOKS = {
+    "client/keys/scan.cpp": "client/compat/old_scan.hpp",
     "client/transport/dispatcher_replies.cpp": "client/compat/old_reasons.hpp",
     "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",
     "cli/application.cpp": "cli/compat/old_names.hpp",

@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "client/compat/old_scan.hpp"
 #include "client/keys/reads.hpp"
 #include "client/proofs/verifier.hpp"
 #include "kv/transactions/transaction_results.hpp"
@@ -34,7 +35,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
         restarts_(restarts) {}
 
   void ask() {
-    if (!query_.verifier && !is_old_) return ask_for_view();
+    if (!query_.verifier && !old_) return ask_for_view();
     const CallOptions call{call_.deadline, endpoint_ ? endpoint_ : call_.endpoint, call_.tie};
     const auto self = shared_from_this();
     if (query_.verifier) {
@@ -43,14 +44,13 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
         return query_.verifier->prove_at(result_.height, result_.note, ranges_.front(), call, done);
       return query_.verifier->prove(ranges_.front(), call, done);
     }
-    const bool is_local = endpoint_ || query_.mode == kv::Consistency::local;
-    client_.scan({.consistency = is_local ? kv::Consistency::local : kv::Consistency::linearizable,
-                  .prefix = SharedBytes(query_.prefix),
-                  .after = last_key_,
-                  .count_max = static_cast<std::uint32_t>(std::min(wanted_, kPageItemsMax)),
-                  .at = result_.height},
-                 call, [self](Result<wire::ScanReply> page, std::size_t endpoint) {
-                   self->take_plain(std::move(page), endpoint);
+    client_.scan(old_->next(query_.prefix, query_.mode, std::min(wanted_, kPageItemsMax)), call,
+                 [self](Result<wire::ScanReply> page, std::size_t endpoint) {
+                   const auto follows = page ? self->old_->advance(*page) : page.error();
+                   if (!follows) return self->fail(follows.error());
+                   self->endpoint_ = endpoint;
+                   self->result_.height = page->height;
+                   self->keep({std::move(page->items), {}}, page->more);
                  });
   }
 
@@ -76,7 +76,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
   void take_view(const SharedBytes& transaction, const Outcome& outcome) {
     if (is_too_old(outcome.error()) && !endpoint_ && !query_.reverse && !query_.revision &&
         query_.bounds == kv::KeyRange()) {
-      is_old_ = true;
+      old_.emplace();
       return ask();
     }
     const auto results = outcome.ok() ? kv::decode_results(transaction.view(), outcome.value.view())
@@ -95,18 +95,6 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
     if (page.more && query_.reverse) rest_.to = items.back().key.view();
     if (page.more && !query_.reverse) rest_.from = std::string(items.back().key.view()) + '\0';
     keep({std::move(items), {}}, page.more);
-  }
-
-  void take_plain(Result<wire::ScanReply> page, std::size_t endpoint) {
-    if (!page) return fail(page.error());
-    if ((endpoint_ && page->height != result_.height) ||
-        (page->more && page->items.back().key.view() <= last_key_.view())) {
-      return fail({ErrorCode::bad_request, "the node gave a page that does not follow the last"});
-    }
-    endpoint_ = endpoint;
-    result_.height = page->height;
-    if (page->more) last_key_ = page->items.back().key;
-    keep({std::move(page->items), {}}, page->more);
   }
 
   void take_proven(Result<Proven> proven) {
@@ -141,7 +129,7 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
     if (!pages) return;
     if (auto kept = pages->push(std::move(page)); !kept) return fail(kept.error());
     if (!more || wanted_ == 0) return is_streaming() ? pages->finish() : done_(std::move(result_));
-    if (query_.streams && !is_streaming() && !query_.verifier && !is_old_) {
+    if (query_.streams && !is_streaming() && !query_.verifier && !old_) {
       pages->keep_open();
       std::exchange(done_, nullptr)(
           Scanned{result_.height, result_.revision, {}, std::exchange(result_.pages, nullptr)});
@@ -171,11 +159,10 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
   Scanned result_{.pages = std::make_shared<Spool>()};
   std::weak_ptr<Spool> pages_ = result_.pages;
   bool has_page_ = false;
-  bool is_old_ = false;  // the nodes have no views
+  std::optional<OldScan> old_;  // if the nodes have no views
   kv::KeyRange rest_ = kv::KeyRange::of_prefix(query_.prefix).intersection(query_.bounds);
   std::size_t wanted_ = query_.limit;
   std::optional<std::size_t> endpoint_;                  // that gave the first page
-  SharedBytes last_key_;                                 // of old nodes
   std::deque<kv::KeyRange> ranges_ = ranges_of(query_);  // what is left to prove
 };
 
