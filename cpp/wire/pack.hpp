@@ -4,10 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <msgpack.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/digest.hpp"
+#include "base/time.hpp"
 
 namespace paxledger::wire {
 
@@ -52,6 +54,53 @@ class Packer {
   Sink sink_;
   msgpack::packer<Sink> packer_;
 };
+
+// Takes the place of a Packer, to tell how many bytes that would write at most.
+struct SizeBound {
+  std::size_t size = 0;
+
+  void array(std::size_t /*items*/) { size += 5; }
+  void number(std::uint64_t /*value*/) { size += 9; }
+  void boolean(bool /*value*/) { size += 1; }
+  void bytes(std::string_view data) { size += 5 + data.size(); }
+  void text(std::string_view data) { bytes(data); }
+};
+
+struct Text {
+  std::string_view text;
+};
+
+// Writes one item by its type. A string is bytes, an optional an array of no or one item, and a
+// function writes the item itself.
+template <class Out, class T>
+void pack(Out& out, const T& item) {
+  if constexpr (std::is_same_v<T, bool>) {
+    out.boolean(item);
+  } else if constexpr (std::is_scalar_v<T>) {
+    out.number(static_cast<std::uint64_t>(item));
+  } else if constexpr (requires { typename T::rep; }) {
+    out.number(item.value());
+  } else if constexpr (std::is_same_v<T, Timestamp>) {
+    out.number(item.microseconds());
+  } else if constexpr (std::is_same_v<T, Text>) {
+    out.text(item.text);
+  } else if constexpr (std::is_same_v<T, std::string>) {
+    out.bytes(item);
+  } else if constexpr (requires { item.view(); }) {
+    out.bytes(item.view());
+  } else if constexpr (requires { item.has_value(); }) {
+    out.array(item ? 1 : 0);
+    if (item) pack(out, *item);
+  } else {
+    item(out);
+  }
+}
+
+template <class Out, class... Items>
+void pack_array(Out& out, const Items&... items) {
+  out.array(sizeof...(items));
+  (pack(out, items), ...);
+}
 
 // For an array whose length is known only after its items: begin_counted_array() writes a header of
 // fixed size (array 16) and returns its offset, end_counted_array() sets the length.

@@ -32,27 +32,34 @@ inline constexpr std::size_t kMessageBytesMax =
 // Accepted by the nodes of any cluster.
 inline constexpr ClusterId kAnyCluster{0};
 
-// --- client -----------------------------------------------------------------------------------
-
-// Encodes requests for one node. add() returns false if the packet is full: finish() it and add the
-// request again. Precondition: every request is within the limits.
-class RequestWriter {
+// What both writers share. Their add() returns false if the packet is full: finish() it and add the
+// item again.
+class PacketWriter {
  public:
-  explicit RequestWriter(ClusterId cluster);
-
-  [[nodiscard]] bool add(const ClientRequest& request);
   [[nodiscard]] bool empty() const { return count_ == 0; }
   [[nodiscard]] std::size_t count() const { return count_; }
   [[nodiscard]] std::size_t size() const { return packet_.size(); }
   [[nodiscard]] std::string finish();  // and starts the next packet
 
- private:
-  void begin();
+ protected:
+  PacketWriter(ClusterId cluster, std::optional<NodeId> node) : cluster_(cluster), node_(node) {}
+  bool make_room(std::size_t items, std::size_t bytes);
 
-  ClusterId cluster_;
   std::string packet_;
+
+ private:
+  ClusterId cluster_;
+  std::optional<NodeId> node_;
   std::size_t count_at_ = 0;
   std::size_t count_ = 0;
+};
+
+// --- client -----------------------------------------------------------------------------------
+
+// Encodes requests for one node. Precondition: every request is within the limits.
+struct RequestWriter : PacketWriter {
+  explicit RequestWriter(ClusterId cluster) : PacketWriter(cluster, std::nullopt) {}
+  [[nodiscard]] bool add(const ClientRequest& request);
 };
 
 struct ReplyPacket {
@@ -81,26 +88,10 @@ struct RequestPacket {
 // request to answer.
 [[nodiscard]] Result<RequestPacket> decode_requests(const SharedBytes& frame, ClusterId own);
 
-// Encodes replies for one connection. add() returns false if the packet is full: finish() it and
-// add the reply again. Truncates lists at kArrayItemsMax and sets ScanReply::more.
-class ReplyWriter {
- public:
-  ReplyWriter(ClusterId cluster, NodeId node);
-
+// Encodes replies for one connection. Truncates lists at kArrayItemsMax and sets ScanReply::more.
+struct ReplyWriter : PacketWriter {
+  ReplyWriter(ClusterId cluster, NodeId node) : PacketWriter(cluster, node) {}
   [[nodiscard]] bool add(const ClientReply& reply);
-  [[nodiscard]] bool empty() const { return count_ == 0; }
-  [[nodiscard]] std::size_t count() const { return count_; }
-  [[nodiscard]] std::size_t size() const { return packet_.size(); }
-  [[nodiscard]] std::string finish();  // and starts the next packet
-
- private:
-  void begin();
-
-  ClusterId cluster_;
-  NodeId node_;
-  std::string packet_;
-  std::size_t count_at_ = 0;
-  std::size_t count_ = 0;
 };
 
 // The id of the request or reply.

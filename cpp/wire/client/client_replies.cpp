@@ -3,8 +3,8 @@
 #include <variant>
 
 #include "wire/client/client_codec.hpp"
-#include "wire/client/client_history.hpp"
 #include "wire/client/client_kinds.hpp"
+#include "wire/client/client_place.hpp"
 #include "wire/pack.hpp"
 
 namespace paxledger::wire {
@@ -35,94 +35,78 @@ std::size_t item_bytes(const SharedBytes& block) {
   return kReplyItemBytes + block.size();
 }
 
-// How many of the items go into one reply, and the bound of its size then.
-struct Fitting {
-  std::size_t count = 0;
-  std::size_t bytes = kReplyFixedBytes;
-};
+// How many of the items go into one reply.
 template <class Items>
-Fitting fitting(const Items& items) {
-  Fitting result;
-  for (const auto& item : items) {
-    const std::size_t bytes = item_bytes(item);
-    if (result.bytes + bytes > kReplyBytesMax || result.count == kArrayItemsMax) break;
-    result.bytes += bytes;
-    ++result.count;
+std::size_t fitting(const Items& items) {
+  std::size_t count = 0;
+  for (std::size_t bytes = kReplyFixedBytes; count < std::min(items.size(), kArrayItemsMax);
+       ++count) {
+    bytes += item_bytes(items[count]);
+    if (bytes > kReplyBytesMax) break;
   }
-  return result;
+  return count;
 }
 
-void begin(Packer& out, ReplyKind kind, std::size_t fields, std::uint64_t id) {
-  out.array(2 + fields);
-  out.number(static_cast<std::uint64_t>(kind));
-  out.number(id);
+void put_item(auto& out, const SharedBytes& bytes) {
+  pack(out, bytes);
+}
+void put_item(auto& out, const kv::ScanItem& m) {
+  pack_array(out, m.key, m.value, m.revision);
+}
+void put_item(auto& out, const kv::PastChange& m) {
+  pack_array(out, m.key, m.value.value_or(SharedBytes()), m.revision, m.created, m.version,
+             m.height, m.time, m.user, m.lease, m.expired);
 }
 
-void put(Packer& out, const ValueReply& m) {
-  begin(out, ReplyKind::value, 6, m.id);
-  out.number(static_cast<std::uint64_t>(m.code));
-  out.id(m.revision);
-  out.id(m.height);
-  out.bytes(m.value.view());
-  out.text(shortened(m.message));
-  out.id(m.leader);
+// For pack().
+auto first_of(const auto& items, std::size_t count) {
+  return [&items, count](auto& out) {
+    out.array(count);
+    for (std::size_t i = 0; i < count; ++i) put_item(out, items[i]);
+  };
 }
-void put(Packer& out, const ScanReply& m) {
-  const std::size_t count = fitting(m.items).count;
-  begin(out, ReplyKind::scan, 3, m.id);
-  out.id(m.height);
-  out.boolean(m.more || count < m.items.size());
-  out.array(count);
-  for (std::size_t i = 0; i < count; ++i) {
-    out.array(3);
-    out.bytes(m.items[i].key.view());
-    out.bytes(m.items[i].value.view());
-    out.id(m.items[i].revision);
+
+void put(auto& out, const ValueReply& m) {
+  pack_array(out, ReplyKind::value, m.id, m.code, m.revision, m.height, m.value,
+             Text{shortened(m.message)}, m.leader);
+}
+void put(auto& out, const ScanReply& m) {
+  const std::size_t count = fitting(m.items);
+  const bool more = m.more || count < m.items.size();
+  pack_array(out, ReplyKind::scan, m.id, m.height, more, first_of(m.items, count));
+}
+void put(auto& out, const ChainReply& m) {
+  const std::size_t count = fitting(m.blocks);
+  const auto blocks = first_of(m.blocks, count);
+  if (!m.outcomes) return pack_array(out, ReplyKind::chain, m.id, m.first, m.head, blocks);
+  pack_array(out, ReplyKind::chain_with_outcomes, m.id, m.first, m.head, blocks,
+             first_of(*m.outcomes, count));
+}
+void put(auto& out, const HistoryReply& m) {
+  const auto changes = first_of(m.page.changes, m.page.changes.size());
+  pack_array(out, ReplyKind::history, m.id, m.height, packed(m.page.next), changes);
+}
+void put(auto& out, const ChangesReply& m) {
+  pack_array(out, ReplyKind::changes, m.id, m.height, m.page.changes, packed(m.page.next));
+}
+
+kv::PastPage get_past_page(Unpacker& in) {
+  kv::PastPage page{.next = get_place(in)};
+  for (std::size_t left = in.array(); left > 0 && !in.failed(); --left) {
+    in.array_of(10);
+    kv::PastChange& change = page.changes.emplace_back(
+        kv::PastChange{in.bytes(), in.bytes(), in.position<Revision>(), in.position<Revision>(),
+                       in.number(), in.position<Height>(), Timestamp(in.number()),
+                       std::string(in.bytes_view()), in.id<LeaseId>(), in.boolean()});
+    if (change.version == 0) change.value.reset();
   }
-}
-void put(Packer& out, const ChainReply& m) {
-  const std::size_t count = fitting(m.blocks).count;
-  begin(out, m.outcomes ? ReplyKind::chain_with_outcomes : ReplyKind::chain, m.outcomes ? 4 : 3,
-        m.id);
-  out.id(m.first);
-  out.id(m.head);
-  out.array(count);
-  for (std::size_t i = 0; i < count; ++i) out.bytes(m.blocks[i].view());
-  if (!m.outcomes) return;
-  out.array(count);
-  for (std::size_t i = 0; i < count; ++i) out.bytes((*m.outcomes)[i].view());
-}
-void put(Packer& out, const HistoryReply& m) {
-  begin(out, ReplyKind::history, 1 + kPastPageFields, m.id);
-  out.id(m.height);
-  wire::put(out, m.page);
+  return page;
 }
 
-void put(Packer& out, const ChangesReply& m) {
-  begin(out, ReplyKind::changes, 1 + kChangePageFields, m.id);
-  out.id(m.height);
-  wire::put(out, m.page);
-}
-
-std::size_t size_bound(const ChangesReply& m) {
-  return kReplyFixedBytes + m.page.changes.size() + m.page.next.key.size();
-}
-std::size_t size_bound(const ValueReply& m) {
-  return kReplyFixedBytes + m.value.size() + shortened(m.message).size();
-}
-std::size_t size_bound(const ScanReply& m) {
-  return fitting(m.items).bytes;
-}
-std::size_t size_bound(const ChainReply& m) {
-  return fitting(m.blocks).bytes + (m.outcomes ? fitting(*m.outcomes).bytes : 0);
-}
-std::size_t size_bound(const HistoryReply& m) {
-  std::size_t bytes = kReplyFixedBytes + (m.page.next ? m.page.next->key.size() : 0);
-  for (const kv::PastChange& change : m.page.changes) {
-    bytes += 3 * kReplyItemBytes + change.key.size() + change.user.size() +
-             (change.value ? change.value->size() : 0);
-  }
-  return bytes;
+kv::ChangePage get_change_page(Unpacker& in) {
+  kv::ChangePage page{in.bytes(), get_place(in).value_or(kv::PastPlace())};
+  if (page.next.revision == Revision(0)) in.fail("the next place");
+  return page;
 }
 
 ClientReply get_value(Unpacker& in, std::uint64_t id) {
@@ -180,10 +164,10 @@ ClientReply get_reply(Unpacker& in) {
       arity(4);
       return get_chain(in, id, true);
     case ReplyKind::history:
-      arity(1 + kPastPageFields);
+      arity(3);
       return HistoryReply{id, in.position<Height>(), get_past_page(in)};
     case ReplyKind::changes:
-      arity(1 + kChangePageFields);
+      arity(3);
       return ChangesReply{id, in.position<Height>(), get_change_page(in)};
   }
   in.fail("a known kind of reply");
@@ -192,42 +176,17 @@ ClientReply get_reply(Unpacker& in) {
 
 }  // namespace
 
-ReplyWriter::ReplyWriter(ClusterId cluster, NodeId node) : cluster_(cluster), node_(node) {
-  begin();
-}
-
-void ReplyWriter::begin() {
-  packet_.clear();
-  count_ = 0;
-  Packer out(packet_);
-  out.array(4);
-  out.number(kClientProtocolVersion);
-  out.id(cluster_);
-  out.id(node_);
-  count_at_ = begin_counted_array(packet_);
-}
-
 bool ReplyWriter::add(const ClientReply& reply) {
-  const std::size_t bound = std::visit([](const auto& m) { return size_bound(m); }, reply);
-  const bool past_goal = packet_.size() + bound > kClientPacketBytesGoal;
+  SizeBound bound;
+  std::visit([&bound](const auto& m) { put(bound, m); }, reply);
   const auto* const value = std::get_if<ValueReply>(&reply);
   const bool has_reason = value != nullptr && value->reason != Reason::none && value->id != 0;
-  const std::size_t count = count_ + (has_reason ? 2 : 1);
-  if (!empty() && (past_goal || count > kClientPacketItemsMax)) return false;
-  packet_.reserve(packet_.size() + bound);
+  if (!make_room(has_reason ? 2 : 1, bound.size)) return false;
   Packer out(packet_);
   std::visit([&out](const auto& m) { put(out, m); }, reply);
   if (has_reason)
     put(out, ValueReply{0, kCodeOfReason, Revision(static_cast<std::uint8_t>(value->reason))});
-  count_ = count;
   return true;
-}
-
-std::string ReplyWriter::finish() {
-  end_counted_array(packet_, count_at_, count_);
-  std::string packet = std::move(packet_);
-  begin();
-  return packet;
 }
 
 Result<ReplyPacket> decode_replies(const SharedBytes& frame) {

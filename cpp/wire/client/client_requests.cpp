@@ -6,117 +6,74 @@
 
 #include "kv/commands/command.hpp"
 #include "wire/client/client_codec.hpp"
-#include "wire/client/client_history.hpp"
 #include "wire/client/client_kinds.hpp"
+#include "wire/client/client_place.hpp"
 #include "wire/pack.hpp"
 
 namespace paxledger::wire {
 
 namespace {
 
-constexpr std::size_t kRequestFixedBytes = 64;  // at most, beside its bytes and texts
 constexpr std::size_t kCommandBytesMax =
     kv::kCommandHeaderBytes + kv::kKeyBytesMax + kv::kValueBytesMax;
 constexpr std::uint32_t kScanCountMax = 4096;
 constexpr std::size_t kRequestItemsMax = 16;  // more fields than any request has
 
-void begin(Packer& out, RequestKind kind, std::size_t fields, std::uint64_t id,
-           std::uint32_t budget_ms) {
-  out.array(3 + fields);
-  out.number(static_cast<std::uint64_t>(kind));
-  out.number(id);
-  out.number(budget_ms);
+void put(auto& out, const ExecuteRequest& m) {
+  pack_array(out, RequestKind::execute, m.id, m.budget_ms, m.command);
+}
+void put(auto& out, const GetRequest& m) {
+  pack_array(out, RequestKind::get, m.id, m.budget_ms, m.consistency, m.key);
+}
+void put(auto& out, const ScanRequest& m) {
+  pack_array(out, RequestKind::scan, m.id, m.budget_ms, m.consistency, m.prefix, m.after,
+             m.count_max, m.at);
+}
+void put(auto& out, const ProveRequest& m) {
+  pack_array(out, RequestKind::prove, m.id, m.budget_ms, m.from, m.to, m.known, m.at);
+}
+void put(auto& out, const ChainRequest& m) {
+  pack_array(out, m.with_outcomes ? RequestKind::chain_with_outcomes : RequestKind::chain, m.id,
+             m.budget_ms, m.first, m.bytes_max);
+}
+void put(auto& out, const ViewRequest& m) {
+  pack_array(out, RequestKind::view, m.id, m.budget_ms, m.consistency, m.transaction, m.revision,
+             m.is_page);
+}
+void put(auto& out, const HistoryRequest& m) {
+  pack_array(out, RequestKind::history, m.id, m.budget_ms, m.query.range.from, m.query.range.to,
+             packed(m.query.from), m.query.time, m.query.after, m.query.count_max,
+             m.query.is_lookup);
+}
+void put(auto& out, const WatchRequest& m) {
+  pack_array(out, RequestKind::watch, m.id, m.budget_ms, m.query.range.from, m.query.range.to,
+             packed(m.query.from), m.query.previous, m.wait_ms);
+}
+void put(auto& out, const LeasesRequest& m) {
+  pack_array(out, RequestKind::leases, m.id, m.budget_ms, m.query.first, m.query.count_max,
+             m.query.keys_max);
+}
+void put(auto& out, const AdminRequest& m) {
+  pack_array(out, RequestKind::admin, m.id, m.budget_ms, Text{m.action}, Text{m.argument});
 }
 
-void put(Packer& out, const ExecuteRequest& m) {
-  begin(out, RequestKind::execute, 1, m.id, m.budget_ms);
-  out.bytes(m.command.view());
-}
-void put(Packer& out, const GetRequest& m) {
-  begin(out, RequestKind::get, 2, m.id, m.budget_ms);
-  out.number(static_cast<std::uint64_t>(m.consistency));
-  out.bytes(m.key.view());
-}
-void put(Packer& out, const ScanRequest& m) {
-  begin(out, RequestKind::scan, 5, m.id, m.budget_ms);
-  out.number(static_cast<std::uint64_t>(m.consistency));
-  out.bytes(m.prefix.view());
-  out.bytes(m.after.view());
-  out.number(m.count_max);
-  out.id(m.at);
-}
-void put(Packer& out, const ProveRequest& m) {
-  begin(out, RequestKind::prove, 4, m.id, m.budget_ms);
-  out.bytes(m.from.view());
-  out.bytes(m.to.view());
-  out.id(m.known);
-  out.id(m.at);
-}
-void put(Packer& out, const ChainRequest& m) {
-  begin(out, m.with_outcomes ? RequestKind::chain_with_outcomes : RequestKind::chain, 2, m.id,
-        m.budget_ms);
-  out.id(m.first);
-  out.number(m.bytes_max);
-}
-void put(Packer& out, const ViewRequest& m) {
-  begin(out, RequestKind::view, 4, m.id, m.budget_ms);
-  out.number(static_cast<std::uint64_t>(m.consistency));
-  out.bytes(m.transaction.view());
-  put_optional(out, m.revision ? std::optional(m.revision->value()) : std::nullopt);
-  out.boolean(m.is_page);
-}
-void put(Packer& out, const HistoryRequest& m) {
-  begin(out, RequestKind::history, kPastQueryFields, m.id, m.budget_ms);
-  wire::put(out, m.query);
-}
-void put(Packer& out, const WatchRequest& m) {
-  begin(out, RequestKind::watch, kChangeQueryFields + 1, m.id, m.budget_ms);
-  wire::put(out, m.query);
-  out.number(m.wait_ms);
-}
-void put(Packer& out, const LeasesRequest& m) {
-  begin(out, RequestKind::leases, 3, m.id, m.budget_ms);
-  out.id(m.query.first);
-  out.number(m.query.count_max);
-  out.number(m.query.keys_max);
-}
-void put(Packer& out, const AdminRequest& m) {
-  begin(out, RequestKind::admin, 2, m.id, m.budget_ms);
-  out.text(m.action);
-  out.text(m.argument);
+std::optional<std::uint64_t> get_optional(Unpacker& in) {
+  if (in.array(1) == 0) return std::nullopt;
+  return in.number();
 }
 
-std::size_t size_bound(const ExecuteRequest& m) {
-  return kRequestFixedBytes + m.command.size();
+kv::PastQuery get_past_query(Unpacker& in) {
+  kv::PastQuery query{{std::string(in.bytes_view()), std::string(in.bytes_view())}, get_place(in)};
+  if (const auto time = get_optional(in)) query.time = Timestamp(*time);
+  query.after = in.position<Revision>();
+  query.count_max = in.integer<std::uint32_t>();
+  query.is_lookup = in.boolean();
+  return query;
 }
-std::size_t size_bound(const GetRequest& m) {
-  return kRequestFixedBytes + m.key.size();
-}
-std::size_t size_bound(const ScanRequest& m) {
-  return kRequestFixedBytes + m.prefix.size() + m.after.size();
-}
-std::size_t size_bound(const ProveRequest& m) {
-  return kRequestFixedBytes + m.from.size() + m.to.size();
-}
-std::size_t size_bound(const ChainRequest& /*m*/) {
-  return kRequestFixedBytes;
-}
-std::size_t size_bound(const ViewRequest& m) {
-  return kRequestFixedBytes + m.transaction.size();
-}
-std::size_t size_bound(const HistoryRequest& m) {
-  return 2 * kRequestFixedBytes + m.query.range.from.size() + m.query.range.to.size() +
-         (m.query.from ? m.query.from->key.size() : 0);
-}
-std::size_t size_bound(const WatchRequest& m) {
-  return kRequestFixedBytes + m.query.range.from.size() + m.query.range.to.size() +
-         (m.query.from ? m.query.from->key.size() : 0);
-}
-std::size_t size_bound(const LeasesRequest& /*m*/) {
-  return kRequestFixedBytes;
-}
-std::size_t size_bound(const AdminRequest& m) {
-  return kRequestFixedBytes + m.action.size() + m.argument.size();
+
+kv::ChangeQuery get_change_query(Unpacker& in) {
+  return {
+      {std::string(in.bytes_view()), std::string(in.bytes_view())}, get_place(in), in.boolean()};
 }
 
 kv::Consistency get_consistency(Unpacker& in) {
@@ -233,10 +190,10 @@ ClientRequest get_request(Unpacker& in) {
       return m;
     }
     case RequestKind::history:
-      arity(kPastQueryFields);
+      arity(7);
       return HistoryRequest{id, budget_ms, get_past_query(in)};
     case RequestKind::watch:
-      arity(kChangeQueryFields + 1);
+      arity(5);
       return WatchRequest{id, budget_ms, get_change_query(in), in.integer<std::uint32_t>()};
     case RequestKind::leases:
       arity(3);
@@ -293,36 +250,34 @@ void refuse_all(RequestPacket& packet, Defect defect, const std::string& message
 
 }  // namespace
 
-RequestWriter::RequestWriter(ClusterId cluster) : cluster_(cluster) {
-  begin();
-}
-
-void RequestWriter::begin() {
-  packet_.clear();
-  count_ = 0;
-  Packer out(packet_);
-  out.array(3);
-  out.number(kClientProtocolVersion);
-  out.id(cluster_);
-  count_at_ = begin_counted_array(packet_);
-}
-
-bool RequestWriter::add(const ClientRequest& request) {
-  const std::size_t bound = std::visit([](const auto& m) { return size_bound(m); }, request);
-  const bool past_goal = packet_.size() + bound > kClientPacketBytesGoal;
-  if (!empty() && (past_goal || count_ == kClientPacketItemsMax)) return false;
-  packet_.reserve(packet_.size() + bound);
-  Packer out(packet_);
-  std::visit([&out](const auto& m) { put(out, m); }, request);
-  ++count_;
+bool PacketWriter::make_room(std::size_t items, std::size_t bytes) {
+  if (empty()) {
+    Packer out(packet_);
+    const auto list = [this](Packer&) { count_at_ = begin_counted_array(packet_); };
+    node_ ? pack_array(out, kClientProtocolVersion, cluster_, *node_, list)
+          : pack_array(out, kClientProtocolVersion, cluster_, list);
+  } else if (packet_.size() + bytes > kClientPacketBytesGoal ||
+             count_ + items > kClientPacketItemsMax) {
+    return false;
+  }
+  packet_.reserve(packet_.size() + bytes);
+  count_ += items;
   return true;
 }
 
-std::string RequestWriter::finish() {
-  end_counted_array(packet_, count_at_, count_);
-  std::string packet = std::move(packet_);
-  begin();
-  return packet;
+std::string PacketWriter::finish() {
+  if (empty()) make_room(0, 0);
+  end_counted_array(packet_, count_at_, std::exchange(count_, 0));
+  return std::exchange(packet_, {});
+}
+
+bool RequestWriter::add(const ClientRequest& request) {
+  SizeBound bound;
+  std::visit([&bound](const auto& m) { put(bound, m); }, request);
+  if (!make_room(1, bound.size)) return false;
+  Packer out(packet_);
+  std::visit([&out](const auto& m) { put(out, m); }, request);
+  return true;
 }
 
 Result<RequestPacket> decode_requests(const SharedBytes& frame, ClusterId own) {

@@ -57,15 +57,7 @@ std::size_t size_bound(const Message& message) {
 
 template <class T>
 void put(Packer& out, const T& value) {
-  if constexpr (Is<T, bool>) {
-    out.boolean(value);
-  } else if constexpr (std::is_scalar_v<T>) {
-    out.number(static_cast<std::uint64_t>(value));
-  } else if constexpr (Is<T, SharedBytes, Digest>) {
-    out.bytes(value.view());
-  } else if constexpr (requires { typename T::rep; }) {
-    out.id(value);
-  } else if constexpr (Is<T, std::vector<SharedBytes>>) {
+  if constexpr (Is<T, std::vector<SharedBytes>>) {
     const std::size_t count = blocks_that_fit(value);
     out.array(count);
     for (std::size_t i = 0; i < count; ++i) put(out, value[i]);
@@ -75,6 +67,8 @@ void put(Packer& out, const T& value) {
       out.array(kPeerFields(item).kItems);
       put(out, item);
     }
+  } else if constexpr (!requires { kPeerFields(value); }) {
+    pack(out, value);
   } else {
     const auto its = kPeerFields(value);
     if (its.kKind != 0) {
