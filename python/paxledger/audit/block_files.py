@@ -22,20 +22,18 @@ BLOCK_BYTES_MAX = 1 << 28
 # ---- CRC-32C (Castagnoli), reflected, two bytes at a step
 
 
-def _crc_table() -> list[int]:
-    byte_table = []
-    for crc in range(256):
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-        byte_table.append(crc)
-    # What two bytes do to a register that held nothing else: the lower one passes twice.
-    return [
-        byte_table[(byte_table[pair & 0xFF] ^ (pair >> 8)) & 0xFF] ^ (byte_table[pair & 0xFF] >> 8)
-        for pair in range(65536)
-    ]
+def _shifted(crc: int) -> int:
+    """The register after its lowest byte has passed."""
+    for _ in range(8):
+        crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc
 
 
-_CRC_OF_TWO = _crc_table()
+_CRC_OF_ONE = [_shifted(byte) for byte in range(256)]
+# What two bytes do to a register that held nothing else: the lower one passes twice.
+_CRC_OF_TWO = [
+    _CRC_OF_ONE[(low ^ high) & 0xFF] ^ (low >> 8) for high in range(256) for low in _CRC_OF_ONE
+]
 
 
 def crc32c(data: bytes) -> int:
@@ -53,9 +51,7 @@ def crc32c(data: bytes) -> int:
     for pair in pairs:
         crc = table[(crc ^ pair) & 0xFFFF] ^ (crc >> 16)
     for byte in data[even:]:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+        crc = _shifted(crc ^ byte)
     return crc ^ 0xFFFFFFFF
 
 

@@ -114,10 +114,8 @@ def decode_block(data: bytes) -> Block:
     """Reads a block and checks all that can be checked from it alone. Raises Damage."""
     if len(data) < HEADER.size:
         raise Damage(f"a block of {len(data)} bytes, expected at least {HEADER.size}")
-    version, work_bits, reserved, op_count, height, nonce, timestamp, *rest = HEADER.unpack_from(
-        data
-    )
-    round_, leader, leader_time_us, previous, ops_root = rest
+    version, work_bits, reserved, op_count, *fields = HEADER.unpack_from(data)
+    height, nonce, *_, ops_root = fields
     if version != FORMAT_VERSION:
         raise Damage(f"block format version {version}, expected {FORMAT_VERSION}", 0, height)
     if reserved != 0:
@@ -136,19 +134,8 @@ def decode_block(data: bytes) -> Block:
     if not has_work(ops_root, nonce, work_bits):
         raise Damage(f"nonce {nonce} does not do the work of {work_bits} bits", 16, height)
     block_hash = tagged_sha256("paxledger/block/2", data[: HEADER.size])
-    return Block(
-        work_bits,
-        height,
-        nonce,
-        timestamp,
-        round_,
-        leader,
-        leader_time_us,
-        previous,
-        ops_root,
-        block_hash,
-        commands,
-    )
+    fields += [block_hash, commands]  # `Block` has the order of the header
+    return Block(work_bits, *fields)
 
 
 @dataclass(frozen=True)

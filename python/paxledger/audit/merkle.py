@@ -58,24 +58,29 @@ class Frontier:
         return digest
 
 
+def _climb(start: bytes, node: int, last: int, proof: Sequence[bytes]) -> list[bytes]:
+    """The roots over all up to `node` and up to `last`; none if `proof` has a wrong length."""
+    old = new = start
+    for sibling in proof:
+        if last == 0:
+            return []
+        if node % 2 == 1 or node == last:
+            old, new = merkle_node(sibling, old), merkle_node(sibling, new)
+            while node % 2 == 0 and node != 0:
+                node, last = node >> 1, last >> 1
+        else:
+            new = merkle_node(new, sibling)
+        node, last = node >> 1, last >> 1
+    return [old, new] if last == 0 else []
+
+
 def verify_inclusion(
     leaf: bytes, index: int, size: int, proof: Sequence[bytes], root: bytes
 ) -> bool:
     """Whether `proof` shows `leaf` to be number `index` of `size` under `root`."""
     if not 0 <= index < size:
         return False
-    node, last, found = index, size - 1, leaf
-    for sibling in proof:
-        if last == 0:
-            return False
-        if node % 2 == 1 or node == last:
-            found = merkle_node(sibling, found)
-            while node % 2 == 0 and node != 0:
-                node, last = node >> 1, last >> 1
-        else:
-            found = merkle_node(found, sibling)
-        node, last = node >> 1, last >> 1
-    return last == 0 and found == root
+    return _climb(leaf, index, size - 1, proof)[1:] == [root]
 
 
 def verify_consistency(
@@ -96,15 +101,4 @@ def verify_consistency(
         rest.insert(0, old_root)
     if not rest:
         return False
-    old = new = rest.pop(0)
-    for sibling in rest:
-        if last == 0:
-            return False
-        if node % 2 == 1 or node == last:
-            old, new = merkle_node(sibling, old), merkle_node(sibling, new)
-            while node % 2 == 0 and node != 0:
-                node, last = node >> 1, last >> 1
-        else:
-            new = merkle_node(new, sibling)
-        node, last = node >> 1, last >> 1
-    return last == 0 and old == old_root and new == new_root
+    return _climb(rest[0], node, last, rest[1:]) == [old_root, new_root]

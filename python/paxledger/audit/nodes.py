@@ -170,17 +170,13 @@ def _audit_identity(audit: NodeAudit) -> None:
     lines, last = data[: data.rfind(b"\n", 0, -1) + 1], data.split(b"\n")[-2:-1]
     if last != [f"crc32c {crc32c(lines):08x}".encode()] or not data.endswith(b"\n"):
         audit.problems.append(Problem(path, 0, 0, "the checksum of the identity is wrong"))
-        return
-    found = re.search(rb"^cluster-id ([0-9a-f]{16})$", lines, re.MULTILINE)
-    if found is None:
+    elif not (found := re.search(rb"^cluster-id ([0-9a-f]{16})$", lines, re.MULTILINE)):
         audit.problems.append(Problem(path, 0, 0, "the identity names no cluster"))
-        return
-    cluster = int(found[1], 16)
-    if audit.cluster is not None and audit.cluster != cluster:
-        text = f"of cluster {cluster:016x}, expected {audit.cluster:016x}"
+    elif audit.cluster is None:
+        audit.cluster = int(found[1], 16)
+    elif audit.cluster != int(found[1], 16):
+        text = f"of cluster {found[1].decode()}, expected {audit.cluster:016x}"
         audit.problems.append(Problem(path, found.start(1), 0, text))
-        return
-    audit.cluster = cluster
 
 
 def _audit_snapshots(audit: NodeAudit, listed: NodeFiles) -> None:
