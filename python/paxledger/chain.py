@@ -89,23 +89,14 @@ class Operation:
             found = audit.parse_command(command)
         except ValueError:
             return cls("refused", value=command, outcome=outcome)
-        return cls(
-            found.kind,
-            found.key,
-            found.value,
-            found.session,
-            found.sequence,
-            found.argument,
-            found.receipt,
-            outcome,
-        )
+        fields = {name: each for name, each in vars(found).items() if name != "acknowledged"}
+        return cls(**fields, outcome=outcome)
 
     def __repr__(self) -> str:
         outcome = self.outcome
-        is_done = outcome is None or (
-            outcome.result == "ok" and outcome.succeeded and not outcome.repeated
-        )
-        return self._text() if is_done or outcome is None else f"{self._text()} [{outcome.text}]"
+        if outcome and (outcome.result != "ok" or not outcome.succeeded or outcome.repeated):
+            return f"{self._text()} [{outcome.text}]"
+        return self._text()
 
     def _text(self) -> str:
         if self.kind == "transaction":

@@ -3,26 +3,26 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
 from paxledger import _core, display
 
-_COLUMNS = (
-    "node",
-    "state",
-    "votes",
-    "role",
-    "leader",
-    "ballot",
-    "height",
-    "lag",
-    "keys",
-    "head",
-    "problem",
-)
+_COLUMNS: dict[str, Callable[[NodeStatus], str]] = {
+    "node": lambda node: str(node.id),
+    "state": lambda node: node.state,
+    "votes": lambda node: {True: "yes", False: "no", None: ""}[node.votes],
+    "role": lambda node: node.role or "",
+    "leader": lambda node: str(node.leader or ""),
+    "ballot": lambda node: node.ballot or "",
+    "height": lambda node: "" if node.height is None else f"{node.height:,}",
+    "lag": lambda node: "" if node.lag is None else f"{node.lag:,}",
+    "keys": lambda node: "" if node.keys is None else f"{node.keys:,}",
+    "head": lambda node: (node.head or "")[:8],
+    "problem": lambda node: node.problem,
+}
 
 
 @dataclass(frozen=True)
@@ -171,33 +171,18 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         serving = all(node.head is not None and not node.problem for node in nodes)
         return serving and len({node.head for node in nodes}) == 1
 
-    def _rows(self) -> list[list[str]]:
-        return [
-            [
-                str(node.id),
-                node.state,
-                {True: "yes", False: "no", None: ""}[node.votes],
-                node.role or "",
-                str(node.leader or ""),
-                node.ballot or "",
-                "" if node.height is None else f"{node.height:,}",
-                "" if node.lag is None else f"{node.lag:,}",
-                "" if node.keys is None else f"{node.keys:,}",
-                (node.head or "")[:8],
-                node.problem,
-            ]
-            for node in self
-        ]
+    def _table(self) -> tuple[list[str], list[list[str]]]:
+        return list(_COLUMNS), [[cell(node) for cell in _COLUMNS.values()] for node in self]
 
     def __repr__(self) -> str:
-        return f"{display.text_table(_COLUMNS, self._rows())}\n{self.summary}"
+        return f"{display.text_table(*self._table())}\n{self.summary}"
 
     def _repr_html_(self) -> str:
         return display.page("", self.to_html())
 
     def to_html(self) -> str:
         """Return an HTML table, and the verdict."""
-        return f"{display.html_table(_COLUMNS, self._rows())}<p>{display.text(self.summary)}</p>"
+        return f"{display.html_table(*self._table())}<p>{display.text(self.summary)}</p>"
 
 
 def _unlisted_voters(
