@@ -36,7 +36,7 @@ class Pipelined(Operations):
 class Client(Pipelined, AsyncClient):
     """A client for asyncio."""
 
-    scan = property(lambda self: OPERATIONS.of_instance(self, "scan"))
+    scan = property(lambda self: OPERATIONS.find(self, "scan"))
     chain = takes_deadline(AsyncClient.chain)
 
     def __init__(self, connection: Connection, codec: str | Codec = "bytes") -> None:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
+from collections.abc import Iterator
 from functools import partial
 from typing import Any
 
@@ -43,17 +45,14 @@ class Script:
             self._player._at(time, partial(self._perform, time, step))
 
     def _perform(self, due: float, step: Step) -> None:
-        row = self._begin(due, step.action, target=", ".join(map(_words, step.arguments)))
-        try:
+        with self._row(due, step.action, target=", ".join(map(_words, step.arguments))) as row:
             arguments = step.arguments if step.action == "call" else self._resolve(step)
             nodes = Step(0, "", arguments).nodes()
             row["nodes"] = _words(tuple(node for node in nodes if isinstance(node, int)))
             row["text"] = _text(step, arguments)
             fault = self._call(step, arguments)
-        except Exception as failure:
-            self._end(row, failure)
+        if row["error"]:
             return
-        self._end(row, None)
         if step.action in _REQUESTS:
             self.rows.pop()
         elif isinstance(fault, Fault) and step.action != "call":
@@ -66,26 +65,24 @@ class Script:
     def _undo(self, due: float, broken: Row, fault: Fault) -> None:
         if fault.end is not None:
             return
-        row = self._begin(due, "undo", nodes=broken["nodes"], text=f"undo {broken['text']}")
-        try:
+        with self._row(due, "undo", nodes=broken["nodes"], text=f"undo {broken['text']}"):
             fault.undo()
-        except Exception as failure:
-            self._end(row, failure)
-        else:
-            self._end(row, None)
 
-    def _begin(self, due: float, action: str, **columns: str) -> Row:
+    @contextlib.contextmanager
+    def _row(self, due: float, action: str, **columns: str) -> Iterator[Row]:
+        """Record an action. Its failure is noted, not raised."""
         now = self._player._now()
-        row = {"planned": due, "start": now, "end": now, "cleared": math.nan, "breaks": False}
+        times = {"planned": due, "start": now, "end": now, "cleared": math.nan}
         texts = {"action": action, "text": action, "target": "", "nodes": ""}
-        self.rows.append({**row, **texts, **columns, "error": "interrupted"})
-        return self.rows[-1]
-
-    def _end(self, row: Row, failure: Exception | None) -> None:
-        row["end"] = self._player._now()
-        row["error"] = "" if failure is None else f"{type(failure).__name__}: {failure}"
-        if failure is not None:
+        row: Row = {**times, "breaks": False, **texts, **columns, "error": "interrupted"}
+        self.rows.append(row)
+        try:
+            yield row
+            row["error"] = ""
+        except Exception as failure:
+            row["error"] = f"{type(failure).__name__}: {failure}"
             self._player.failures.append(f"{row['text']} at {row['start']:.2f} s: {row['error']}")
+        row["end"] = self._player._now()
         for broken, fault in self._broken:
             if fault.end is not None:
                 broken["cleared"] = row["end"]

@@ -19,21 +19,18 @@ from paxledger.transport.connection import whole
 KINDS = ("get", "put", "delete", "compare_and_put")
 _CONSISTENCIES = ("linearizable", "local", "ledger")
 _KEYS_MAX = 1_000_000
-_OPERATION_DEFAULTS = {"revision": 0, "consistency": "linearizable", "node": None}
-_WORKLOAD_DEFAULTS = {"codec": "bytes", "outstanding_max": 4096}
+_OPERATION_DEFAULTS: dict[str, Any] = {"revision": 0, "consistency": "linearizable", "node": None}
+_WORKLOAD_DEFAULTS: dict[str, Any] = {"codec": "bytes", "outstanding_max": 4096}
 
 OPERATION = OldNames("Operation")
 WORKLOAD = OldNames("Workload", deadline="timeout", next_operation="operation")
 
-
-def _default(table: OldNames, successor: str, name: str, value: Any) -> None:
-    table.add(successor, property, name=name)(lambda _: value)
-
-
-for _name, _value in _OPERATION_DEFAULTS.items():
-    _default(OPERATION, "Workload(consistency=, nodes=)", _name, _value)
-for _name, _value in _WORKLOAD_DEFAULTS.items():
-    _default(WORKLOAD, "a Workload without it", _name, _value)
+for _table, _successor, _defaults in (
+    (OPERATION, "Workload(consistency=, nodes=)", _OPERATION_DEFAULTS),
+    (WORKLOAD, "a Workload without it", _WORKLOAD_DEFAULTS),
+):
+    for _name, _value in _defaults.items():
+        _table.add(_successor, property, name=_name)(lambda _, value=_value: value)
 WORKLOAD.add("model_dump()", name="describe")(lambda self: self.model_dump(mode="json"))
 WORKLOAD.add("a new Workload for each run", name="begin")(lambda self: None)
 

@@ -57,26 +57,13 @@ class OldNames:
     def __contains__(self, name: str) -> bool:
         return name in self.successors
 
-    def of_module(self, module: ModuleType, name: str) -> Any:
-        """Warn, and return an old attribute of a module."""
-        self._warn(name)
-        if name in self.adapters:
-            return self.adapters[name]
-        return getattr(module, self.successors[name])
-
-    def of_instance(self, instance: object, name: str) -> Any:
-        """Warn, and return an old member of an object."""
-        self._warn(name)
-        if name in self.adapters:
-            return self.adapters[name].__get__(instance, type(instance))
-        return getattr(instance, self.successors[name])
-
-    def of_class(self, cls: type, name: str) -> Any:
-        """Warn, and return an old member of a class."""
-        self._warn(name)
-        if name in self.adapters:
-            return self.adapters[name].__get__(None, cls)
-        return getattr(cls, self.successors[name])
-
-    def _warn(self, name: str) -> None:
+    def find(self, owner: object, name: str) -> Any:
+        """Warn, and return an old attribute of a module, a class or an object."""
         warn(f"{self.owner}.{name}", self.successors[name])
+        if name not in self.adapters:
+            return getattr(owner, self.successors[name])
+        if isinstance(owner, ModuleType):
+            return self.adapters[name]
+        if isinstance(owner, type):
+            return self.adapters[name].__get__(None, owner)
+        return self.adapters[name].__get__(owner, type(owner))

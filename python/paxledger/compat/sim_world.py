@@ -49,8 +49,8 @@ class Workload:
 
 
 class _Members(OldNames):
-    def of_instance(self, instance: Any, name: str) -> Any:
-        return super().of_instance(OldWorld.of(instance), name)
+    def find(self, owner: object, name: str) -> Any:
+        return super().find(OldWorld.of(owner) if isinstance(owner, World) else owner, name)
 
 
 WORLD = _Members("World", fail_node="kill", fail_link="cut", fix_link="reconnect")

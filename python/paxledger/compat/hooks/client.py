@@ -58,7 +58,7 @@ def _notes_node(current: Callable[..., Any]) -> Callable[..., Any]:
 
 def _block_of(cls: type[Block], block: Any) -> Any:
     """Deprecated; use `decode`."""
-    return adapter("chain.BLOCK").of_class(cls, "of")(block)
+    return adapter("chain.BLOCK").find(cls, "of")(block)
 
 
 def install() -> None:

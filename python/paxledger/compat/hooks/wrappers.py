@@ -44,7 +44,7 @@ def old_names(owner: ModuleType, table: str) -> None:
         if name.isidentifier() and not name.startswith("_"):
             is_module = hasattr(owner, "__path__") and importlib.util.find_spec(f"{module}.{name}")
             if not is_module and name in adapter(table):
-                return adapter(table).of_module(owner, name)
+                return adapter(table).find(owner, name)
         raise AttributeError(f"module {module!r} has no attribute {name!r}", name=name, obj=owner)
 
     vars(owner)["__getattr__"] = find
@@ -54,7 +54,7 @@ def old_members(table: str, *special: str) -> Callable[[C], C]:
     """Give the instances of a class the members of a table, and special methods of these names."""
 
     def forward(name: str) -> Callable[..., Any]:
-        return lambda self, *args: adapter(table).of_instance(self, name)(*args)
+        return lambda self, *args: adapter(table).find(self, name)(*args)
 
     def decorate(cls: C) -> C:
         inherited = (vars(base).get("__getattr__") for base in cls.__mro__)
@@ -66,7 +66,7 @@ def old_members(table: str, *special: str) -> Callable[[C], C]:
             except AttributeError:
                 if name.startswith("_") or name not in adapter(table):
                     raise
-            return adapter(table).of_instance(self, name)
+            return adapter(table).find(self, name)
 
         hooks = {"_old_members": table, "__getattr__": find, **{n: forward(n) for n in special}}
         for name, hook in hooks.items():
@@ -85,7 +85,7 @@ class OldClassMembers(ABCMeta):
 
         def __getattr__(cls, name: str) -> Any:
             if not name.startswith("_") and name in (table := adapter(cls._old_members)):
-                return table.of_class(cls, name)
+                return table.find(cls, name)
             return type.__getattribute__(cls, name)
 
 
