@@ -63,10 +63,10 @@ class AsyncClient(BaseClient):
         self._core.check()
         return await self._bridge().run(call)
 
-    def _await(self, step: Wait | Call[Any] | None) -> Awaitable[Any]:
-        if step is None:
-            return asyncio.sleep(0)
-        return self._bridge().wait(step) if isinstance(step, Wait) else self._run(step)
+    def _await(self, step: Wait | Call[Any] | Awaitable[Any] | None) -> Awaitable[Any]:
+        if isinstance(step, Call):
+            return self._run(step)
+        return self._bridge().wait(step) if isinstance(step, Wait) else step or asyncio.sleep(0)
 
     async def transact(
         self,

@@ -283,3 +283,22 @@ def test_a_receipt_covers_the_writes_that_ran(db, serving, tmp_path, capsys):
         file.write_bytes(forged)
         assert serving.command("verify", file, "--keys", public).returncode == 7
         assert paxledger.audit.main([str(file), "--keys", str(public)]) != 0
+
+
+def test_tasks_of_one_transaction_see_the_writes_of_each_other(db):
+    async def add(txn):
+        txn.put("n", await txn.get("n", 0) + 1)
+
+    async def append(txn):
+        txn.put(f"row/{len(await txn.scan('row/'))}", 0)
+
+    async def reset(txn):
+        txn.put("n", 10)
+
+    async def main():
+        async with paxledger.AsyncClient(db.endpoints, codec="json") as adb:
+            tasks = add, reset, add, append, append
+            await adb.transact(lambda txn: asyncio.gather(*(each(txn) for each in tasks)))
+
+    asyncio.run(main())
+    assert (db["n"], db.count("row/")) == (b"12", 2)

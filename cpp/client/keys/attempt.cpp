@@ -141,7 +141,9 @@ std::string Attempt::encode() const {
     writer.then(
         {.kind = kind, .keys = {key}, .value = value.view(), .lease = lease, .ttl_ms = ttl_ms});
   }
-  for (const auto& [name, part] : parts_) writer.then({Kind::transaction, {}, part.transaction});
+  for (const auto& [name, part] : parts_) {
+    kv::for_each_step(part.transaction, {}, [&](const kv::Step& step) { writer.then(step); });
+  }
   return writer.encode();
 }
 

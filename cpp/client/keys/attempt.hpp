@@ -31,7 +31,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 
   // A put, or a delete of a key or a range.
   void write(const kv::Step& step);
-  // A transaction that is committed with it, once for each guard.
+  // The steps of a transaction whose conditions the guard implies. Once for each guard.
   struct Part {
     Guard guard;
     std::string transaction;

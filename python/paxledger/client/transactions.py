@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import inspect
 from collections.abc import Callable, Iterable, Iterator
@@ -34,6 +35,7 @@ class Workspace:
     ) -> None:
         self._client, self._codec, self._timeout, self._core = client, codec, timeout, core
         self._has_ended = self._is_outdated = False
+        self._writes = 0
 
     @waits
     def get(self, key: Key, default: Any = None, *, codec: str | Codec | None = None) -> Steps[Any]:
@@ -72,7 +74,7 @@ class Workspace:
     ) -> None:
         """Store a value when the transaction commits. Later reads of it see the value."""
         data = encode_value(self._choose(codec), key, value)
-        self._open.write(key_bytes(key), data, *lease_and_ttl(lease, ttl))
+        self._for_write().write(key_bytes(key), data, *lease_and_ttl(lease, ttl))
 
     def ack(self, message: BaseMessage) -> None:
         """Acknowledge a message of a group with the writes, so that they happen exactly once.
@@ -87,15 +89,15 @@ class Workspace:
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""
-        self._open.write(key_bytes(key), None, 0, 0)
+        self._for_write().write(key_bytes(key), None, 0, 0)
 
     def delete_prefix(self, prefix: Key) -> None:
         """Delete all keys that begin with `prefix` when the transaction commits; warn if empty."""
-        self._open.remove_range(op.delete(prefix=key_bytes(prefix)).keys.bounds)
+        self._for_write().remove_range(op.delete(prefix=key_bytes(prefix)).keys.bounds)
 
     def delete_all(self) -> None:
         """Delete all keys when the transaction commits."""
-        self._open.remove_range((b"", b""))
+        self._for_write().remove_range((b"", b""))
 
     @property
     def _open(self) -> _core.Attempt:
@@ -103,18 +105,24 @@ class Workspace:
             raise BadRequest("the transaction has ended; use it only inside its function")
         return self._core
 
+    def _for_write(self) -> _core.Attempt:
+        self._writes += 1
+        return self._open
+
     def _choose(self, codec: str | Codec | None) -> Codec:
         return self._codec if codec is None else find_codec(codec)
 
     def _read(self, send: Callable[..., Any]) -> Steps[Outcome]:
+        call = self._client._call("transact", None, send, lambda end: end, self._timeout)
         try:
-            found: Outcome = yield self._client._call(
-                "transact", None, send, lambda end: end, self._timeout
-            )
+            while True:
+                writes = self._writes
+                found: Outcome = yield call
+                if writes == self._writes:  # else another task has written meanwhile
+                    return found
         except Pruned as error:
             self._is_outdated = True
             raise Outdated(error.message) from None
-        return found
 
     @contextlib.contextmanager
     def _until_outdated(self) -> Iterator[None]:
@@ -168,6 +176,15 @@ class AsyncTransaction(Workspace):
     """
 
     _style = Async()
+
+    def _read(self, send: Callable[..., Any]) -> Steps[Outcome]:
+        """Tasks take turns, so that each sees what the one before wrote after its read."""
+        turn = vars(self).setdefault("_turn", asyncio.Lock())
+        yield turn.acquire()
+        try:
+            return (yield from super()._read(send))
+        finally:
+            turn.release()
 
 
 def _first_attempt(
