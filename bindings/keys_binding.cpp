@@ -7,7 +7,8 @@ namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
 
-using Guards = const std::vector<Handle<client::Hold>*>&;
+// The first fields of recipes::Claim.
+using Guards = const std::vector<std::tuple<py::bytes, Revision, LeaseId, py::bytes>>&;
 using Receipt = const std::optional<std::filesystem::path>&;
 using MaybeRevision = std::optional<Revision>;
 
@@ -18,7 +19,8 @@ kv::Consistency mode_of(std::uint8_t number) {
 
 client::WriteTerms terms_of(ClientBinding& self, Guards guards, Receipt receipt) {
   client::WriteTerms terms{{}, self.verifier_if(receipt.has_value()), receipt};
-  for (const auto* hold : guards) terms.guards.push_back(client::guard_of((*hold)->claim()));
+  for (const auto& [key, token, lease, open_key] : guards)
+    terms.guards.push_back(client::guard_of({key, token, lease, open_key}));
   return terms;
 }
 

@@ -271,8 +271,8 @@ message = subscription.next()
 with db.lock("l", {LONG}) as lock, db.lease({LONG}) as lease, db.watch("k") as watch, subscription:
     if os.fork() == 0:
         assert not (lock.held or lease.held or message.held or db.lock("l").acquire(0))
-        writes = lambda: db.put("k", "", guard=lock), lambda: db.put("k", "", lease=lease)
-        for use in *writes, lock.check, lease.revoke, watch.next, message.ack, subscription.next:
+        db.put("for the parent", "", guard=lock, lease=lease)
+        for use in lock.check, lease.revoke, watch.next, message.ack, subscription.next:
             try:
                 use()
             except paxledger.ForkedError:
@@ -285,5 +285,5 @@ with db.lock("l", {LONG}) as lock, db.lease({LONG}) as lease, db.watch("k") as w
 """
     before = lease_ids(db)
     with program(db, tmp_path, source) as parent:
-        assert finish_script(parent) == "refused\n" * 7 + "k\n"
+        assert finish_script(parent) == "refused\n" * 5 + "k\n"
     assert lease_ids(db) <= before

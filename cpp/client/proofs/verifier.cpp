@@ -1,5 +1,7 @@
 #include "client/proofs/verifier.hpp"
 
+#include <pthread.h>
+
 #include <utility>
 
 #include "client/proofs/signer_keys.hpp"
@@ -10,6 +12,15 @@ namespace paxledger::client {
 namespace {
 
 constexpr Duration kLockRetry = std::chrono::milliseconds(1);
+
+// Never held for long, and by no thread during a fork: the child reads what was published.
+std::mutex& published_mutex() {
+  static std::mutex mutex;
+  const auto unlock = [] { mutex.unlock(); };
+  static const int failure = ::pthread_atfork([] { mutex.lock(); }, unlock, unlock);
+  invariant(failure == 0, "there is memory for a fork handler");
+  return mutex;
+}
 
 Error refused_proof(const Client& client, std::size_t endpoint, const std::string& why) {
   return {ErrorCode::unverified,
@@ -85,24 +96,22 @@ Verifier::Verifier(Client& client, std::optional<ledger::ClusterKeys> keys,
 
 std::shared_ptr<Verifier> Verifier::successor(Client& client) const {
   auto next = std::make_shared<Verifier>(client, keys_given_, file_);
-  // If a thread of the parent held the mutex at the fork, nobody will release it.
-  const std::unique_lock lock(published_mutex_, std::try_to_lock);
-  if (lock && file_.empty()) next->published_ = next->trust_ = published_;
+  if (file_.empty()) next->published_ = next->trust_ = trust();
   return next;
 }
 
 Trust Verifier::trust() const {
-  const std::lock_guard lock(published_mutex_);
+  const std::lock_guard lock(published_mutex());
   return published_;
 }
 
 std::vector<std::string> Verifier::evidence() const {
-  const std::lock_guard lock(published_mutex_);
+  const std::lock_guard lock(published_mutex());
   return evidence_;
 }
 
 void Verifier::publish() {
-  const std::lock_guard lock(published_mutex_);
+  const std::lock_guard lock(published_mutex());
   published_ = trust_;
 }
 
@@ -350,7 +359,7 @@ Result<void> Verifier::reload() {
 
 // python/paxledger/errors.py finds the two notes by their headings.
 Error Verifier::conflict(const Trust& known, const Proven& proven) {
-  const std::lock_guard lock(published_mutex_);
+  const std::lock_guard lock(published_mutex());
   evidence_ = {known.note, proven.note};
   const Height before = known.checkpoint.height;
   const Height now = proven.checkpoint.height;

@@ -117,8 +117,8 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   std::function<void(const Error&)> warn_;
   std::vector<Answered> awaiting_lock_;  // the file thread's
 
-  mutable std::mutex published_mutex_;  // never held for long
-  Trust published_;                     // a copy of trust_
+  // Under a mutex of all verifiers.
+  Trust published_;  // a copy of trust_
   std::vector<std::string> evidence_;
 
   std::mutex mutex_;  // guards what follows; held while the file is read or written

@@ -10,7 +10,7 @@ from numbers import Real
 from typing import Any, NamedTuple
 
 from paxledger import _core
-from paxledger.errors import BadRequest, ForkedError
+from paxledger.errors import BadRequest
 from paxledger.transport.arguments import U64_MAX, Key, key_bytes
 from paxledger.transport.calls import Caller, Outcome, error_from
 from paxledger.transport.connection import whole
@@ -112,8 +112,6 @@ def lease_id(lease: Held | int) -> int:
         return whole(lease, "lease", 1, U64_MAX)
     if not lease._claim.lease:
         raise BadRequest("the lease is not granted yet; use `await` or `async with`")
-    if lease._hold is not None and lease._hold.forked:
-        raise ForkedError("the lease belongs to the process before the fork")
     return lease._claim.lease
 
 
@@ -124,16 +122,16 @@ def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
     return 0 if lease is None else lease_id(lease), 0 if ttl is None else ttl_ms(ttl)
 
 
-def guard_of(guard: Held) -> _core.Hold:
+def guard_of(guard: Held) -> tuple[bytes, int, int, bytes]:
     """Return the argument `guard` for the C++ client."""
     if not isinstance(guard, Held):
         raise TypeError(f"guard must be a lock or a message, not {type(guard).__qualname__}")
-    if guard._hold is None or not guard._claim.key:
+    if not guard._claim.key:
         raise BadRequest("guard must be a lock that was acquired, or a message of a group")
-    return guard._hold
+    return guard._claim[:4]
 
 
-def guards_of(guard: Held | Iterable[Held] | None) -> list[_core.Hold]:
+def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int, bytes]]:
     """The same for any number of them."""
     if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
         return list(map(guard_of, guard))

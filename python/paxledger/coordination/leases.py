@@ -63,7 +63,7 @@ class BaseLease(Held):
     @property
     def id(self) -> int:
         """Its number in the cluster."""
-        return self._claim.lease or lease_id(self)
+        return lease_id(self)
 
     @waits
     def revoke(self) -> Steps[None]:
