@@ -24,6 +24,9 @@ void Cache::load(const Client::Callback& done) {
   watch->start([self = shared_from_this(), watch, done](const Outcome& started) {
     if (!started.ok()) return done(started);
     self->later([self, watch, done] {
+      const auto present = watch->take(true);
+      if (!present) return done(Outcome::of(present.error()));
+      self->apply(*present, watch->through());
       if (const std::lock_guard lock(self->mutex_); !self->error_) self->watch_ = watch;
       self->follow();
       done({});
@@ -81,7 +84,7 @@ void Cache::end(const Error& error) {
 
 void Cache::when_reached(Revision revision, std::function<void()> reached) {
   const std::lock_guard lock(mutex_);
-  error_ || copy_.revision >= revision ? reached() : waiters_.add(std::move(reached));
+  error_ || copy_.revision >= revision ? reached() : waiters_.add(std::move(reached), 65'536);
 }
 
 }  // namespace paxledger::client

@@ -23,10 +23,9 @@ void Background::stop() {
   if (timers_) timers_->stop();
 }
 
-void Waiters::add(std::function<void()> waiter) {
-  constexpr std::size_t kWaitersMax = 64;
+void Waiters::add(std::function<void()> waiter, std::size_t most) {
   waiters_.push_back(std::move(waiter));
-  if (waiters_.size() <= kWaitersMax) return;
+  if (waiters_.size() <= most) return;
   const auto oldest = std::move(waiters_.front());
   waiters_.erase(waiters_.begin());
   oldest();

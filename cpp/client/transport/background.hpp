@@ -55,11 +55,11 @@ class Background : public std::enable_shared_from_this<Background> {
   return is_refusal(code) || code == ErrorCode::timeout || code == ErrorCode::io;
 }
 
-// Callbacks that wait for one thing. A caller that gave up leaves its callback here, so beyond a
-// few the oldest is called early. Callers must look again.
+// Callbacks that wait for one thing. A caller that gave up leaves its callback here, so beyond
+// `most` the oldest is called early. Callers must look again.
 class Waiters {
  public:
-  void add(std::function<void()> waiter);
+  void add(std::function<void()> waiter, std::size_t most = 64);
   void wake();
 
  private:
