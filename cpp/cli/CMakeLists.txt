@@ -1,4 +1,4 @@
-paxledger_module(cli FOLDERS keys coordination history cluster members recovery compat
+paxledger_module(cli FOLDERS keys import coordination history cluster members recovery compat
                  DEPS base kv recipes engine ledger client compat control console config storage terminal
                  PRIVATE_LIBS paxledger::json paxledger::log paxledger::cli11 paxledger::zstd OpenSSL::Crypto Threads::Threads)
 target_compile_definitions(paxledger_cli PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")

@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/keys/import_filter.hpp"
+#include "cli/import/import_filter.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/put_batch.hpp"
 

@@ -1,4 +1,4 @@
-#include "cli/keys/import_filter.hpp"
+#include "cli/import/import_filter.hpp"
 
 #include <fmt/format.h>
 
