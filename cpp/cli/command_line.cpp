@@ -87,7 +87,7 @@ CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& targ
 CLI::Option* add_ttl(CLI::App& app, const std::string& name, std::uint64_t& target,
                      const std::string& description) {
   const auto parse = [&target, name](const std::string& text) {
-    const auto duration = config::parse_duration(text);
+    const auto duration = config::parse_duration_or_seconds(text);
     if (!duration) throw CLI::ValidationError(name, duration.error().message);
     target = static_cast<std::uint64_t>(*duration / std::chrono::milliseconds(1));
     if (!kv::check_ttl(target))

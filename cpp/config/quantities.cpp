@@ -19,8 +19,13 @@ struct Unit {
 };
 
 constexpr std::array kDurationUnits{
-    Unit{"us", 1'000},           Unit{"ms", 1'000'000},        Unit{"s", 1'000'000'000},
-    Unit{"min", 60'000'000'000}, Unit{"h", 3'600'000'000'000}, Unit{"d", 86'400'000'000'000},
+    Unit{"us", 1'000},
+    Unit{"ms", 1'000'000},
+    Unit{"s", 1'000'000'000},
+    Unit{"min", 60'000'000'000},
+    Unit{"h", 3'600'000'000'000},
+    Unit{"d", 86'400'000'000'000},
+    Unit{"w", 604'800'000'000'000},
 };
 constexpr std::array kSizeUnits{
     Unit{"B", 1},
@@ -35,14 +40,14 @@ constexpr std::array kSizeUnits{
 };
 
 // How people also spell units, in lower case.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 26> kSpellings{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 28> kSpellings{{
     {"µs", "us"},           {"μs", "us"},      {"msec", "ms"},     {"sec", "s"},
     {"secs", "s"},          {"second", "s"},   {"seconds", "s"},   {"m", "min"},
     {"mins", "min"},        {"minute", "min"}, {"minutes", "min"}, {"hr", "h"},
     {"hrs", "h"},           {"hour", "h"},     {"hours", "h"},     {"day", "d"},
     {"days", "d"},          {"byte", "b"},     {"bytes", "b"},     {"ki", "kib"},
     {"mi", "mib"},          {"gi", "gib"},     {"ti", "tib"},      {"millisecond", "ms"},
-    {"milliseconds", "ms"}, {"usec", "us"},
+    {"milliseconds", "ms"}, {"usec", "us"},    {"week", "w"},      {"weeks", "w"},
 }};
 
 // Null if there is none. M is not a minute: it can mean a month, or megabytes.
@@ -130,6 +135,13 @@ Result<Duration> parse_duration(std::string_view text, std::string_view expected
   return refusal(text, nanoseconds.error(), expected);
 }
 
+Result<Duration> parse_duration_or_seconds(std::string_view text) {
+  const std::string number(trimmed(text));
+  const bool is_bare =
+      !number.empty() && number.find_first_not_of("0123456789._") == std::string::npos;
+  return is_bare ? parse_duration(number + "s") : parse_duration(text);
+}
+
 Result<std::uint64_t> parse_size(std::string_view text, std::string_view expected) {
   auto bytes = parse(text, kSizeUnits, true);
   if (bytes) return bytes;
@@ -138,7 +150,8 @@ Result<std::uint64_t> parse_size(std::string_view text, std::string_view expecte
 
 std::string format_duration(Duration duration) {
   const auto nanoseconds = static_cast<std::uint64_t>(duration.count());
-  const std::string text = format(nanoseconds, kDurationUnits);
+  // Without weeks, which older programs cannot read.
+  const std::string text = format(nanoseconds, std::span(kDurationUnits).first(6));
   return text.empty() ? std::to_string(nanoseconds / 1'000) + "us" : text;
 }
 

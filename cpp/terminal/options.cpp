@@ -45,7 +45,7 @@ CLI::Option* add_connection_options(CLI::App& app, CommonOptions& common) {
 CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& target,
                           const std::string& description) {
   const auto parse = [&target, name](const std::string& text) {
-    const auto duration = config::parse_duration(text);
+    const auto duration = config::parse_duration_or_seconds(text);
     if (!duration) throw CLI::ValidationError(name, duration.error().message);
     target = *duration;
   };
@@ -53,6 +53,14 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, Duration& targ
   option->type_name("DURATION");
   if (target > Duration::zero()) option->default_str(config::format_duration(target));
   return option;
+}
+
+CLI::Option* add_delay(CLI::App& app, const std::string& name, Duration& target,
+                       const std::string& description) {
+  return add_duration(app, name, target, description)->check([](const std::string& text) {
+    const auto delay = config::parse_duration(text);
+    return delay ? std::string() : delay.error().message;
+  });
 }
 
 }  // namespace paxledger::terminal

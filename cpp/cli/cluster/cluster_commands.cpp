@@ -353,8 +353,8 @@ void add_fault_commands(CommandLine& line) {
     setting.delay_ms = 1000 * seconds_of(link->delay);
     setting.jitter_ms = 1000 * seconds_of(link->jitter);
   });
-  add_duration(*delay, "time", link->delay, "E.g. 50ms")->required();
-  add_duration(*delay, "--jitter", link->jitter, "Additional random delay, up to this");
+  add_delay(*delay, "time", link->delay, "E.g. 50ms")->required();
+  add_delay(*delay, "--jitter", link->jitter, "Additional random delay, up to this");
   const auto add_random = [&](const char* name, const char* description, double Setting::*member) {
     add_link(name, description, [=](Setting& setting) { setting.*member = link->probability; })
         ->add_option("probability", link->probability)

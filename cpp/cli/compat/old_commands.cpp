@@ -204,8 +204,8 @@ void add_old_link_command(CommandLine& line) {
   for (CLI::Option* const milder :
        {add_share("--drop", link->setting.drop), add_share("--duplicate", link->setting.duplicate),
         add_share("--reorder", link->setting.reorder),
-        add_duration(*app, "--delay", link->delay, "E.g. 50ms"),
-        add_duration(*app, "--jitter", link->jitter, "Additional random delay, up to this")}) {
+        add_delay(*app, "--delay", link->delay, "E.g. 50ms"),
+        add_delay(*app, "--jitter", link->jitter, "Additional random delay, up to this")}) {
     milder->each([link](const std::string&) { link->setting.block = false; });
   }
 }

@@ -55,7 +55,7 @@ TEST(CommandLine, RefusesAWrongCommandLine) {
            {"fault"},
            {"fault", "cut", "1"},
            {"fault", "drop", "1", "2", "2"},
-           {"get", "key", "--timeout", "5"},
+           {"get", "key", "--timeout", "5M"},
            {"down", "--endpoint", "127.0.0.1:1"},
            {"bench", "--workload", "delete"},
            {"bench", "--outstanding", "0"},

@@ -1,0 +1,72 @@
+#include "config/moments.hpp"
+
+#include <gtest/gtest.h>
+
+#include "config/quantities.hpp"
+
+namespace paxledger::config {
+namespace {
+
+constexpr std::uint64_t kMonday = 1'770'000'000'000'000;  // 2026-02-02 02:40:00 UTC
+
+void expect_time(std::uint64_t expected, std::initializer_list<const char*> texts) {
+  const std::chrono::system_clock::time_point now{std::chrono::microseconds(kMonday)};
+  for (const char* text : texts) {
+    const auto time = parse_time(text, now);
+    ASSERT_TRUE(time.ok()) << time.error().message;
+    EXPECT_EQ(time->microseconds(), expected) << text;
+  }
+}
+
+TEST(Moments, AWholeSecondIncludesItsEndInEverySpelling) {
+  expect_time(kMonday + 999'999, {"2026-02-02T02:40:00Z", "2026-02-02 02:40:00",
+                                  "2026-02-02T03:40:00+0100", "2026-02-02 03:40:00 +01",
+                                  "2026-02-01T23:10:00-03:30", "Mon 2026-02-02 03:40:00 CET",
+                                  "Mon Feb  2 02:40:00 UTC 2026", "Sun Feb  1 09:40:00 PM EST 2026",
+                                  "Mon Feb 2 03:40:00 2026 +0100", "Mon, 02 Feb 2026 02:40:00 GMT",
+                                  "2026-02-02 08:10:00 +0530 IST", "02:40:00Z", " @1770000000\n"});
+}
+
+TEST(Moments, OtherTimesAreExact) {
+  expect_time(kMonday, {"now", "2026-02-02 02:40", "2026/2/2 2:40", "2026-02-02T02:40:00.Z"});
+  expect_time(kMonday + 120'000, {"@1770000000.12", "2026-02-02T02:40:00,120000999+00:00"});
+  expect_time(kMonday - 9'600'000'000,
+              {"2026-02-02", "today", "12:00 AM", "2h 40m ago", "-160min"});
+  expect_time(kMonday - 86'400'000'000, {"yesterday 02:40", "1 day ago"});
+  expect_time(0, {"1969-12-31", "0000-01-01", "9000w ago"});
+}
+
+TEST(Moments, RefusesWithTheCause) {
+  for (const auto& [text, cause] : std::initializer_list<std::pair<const char*, const char*>>{
+           {"", "date is missing"},
+           {"01/02/2026", "year first"},
+           {"2026-02-30", "no such day"},
+           {"2026-02-02 24:00", "out of range"},
+           {"2026-02-02 12:00 CST", "offset"},
+           {"Feb 02 12:00:00", "needs a year"},
+           {"Tue 2026-02-02", "day of the week"},
+           {"1770000000", "with @"},
+           {"@1770000000000", "milliseconds"},
+           {"10m", "needs \"ago\""},
+           {"10 ago", "unit is missing"},
+           {"1M ago", "unknown"},
+           {"12:00 13:00", "twice"}}) {
+    const auto time = parse_time(text);
+    ASSERT_FALSE(time.ok()) << text;
+    EXPECT_NE(time.error().message.find(cause), std::string::npos) << time.error().message;
+  }
+}
+
+TEST(Moments, ANumberAloneIsARevision) {
+  EXPECT_EQ(parse_moment("811")->revision, Revision(811));
+  EXPECT_EQ(parse_moment("@811.0")->time, Timestamp(811'000'000));
+}
+
+TEST(Moments, DurationsMayBeWeeksOrBareSeconds) {
+  EXPECT_EQ(format_duration(*parse_duration_or_seconds("1w")), "7d");
+  EXPECT_EQ(format_duration(*parse_duration_or_seconds("1.5")), "1500ms");
+  EXPECT_FALSE(parse_duration_or_seconds("1h30").ok());
+}
+
+}  // namespace
+}  // namespace paxledger::config
