@@ -8,6 +8,7 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
+#include "config/moments.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -113,13 +114,9 @@ Result<client::Outcome> read_key(const CommonOptions& options, const KeyArgument
                                  Json& json) {
   client::Moment moment{arguments.read.past(), {}};
   if (arguments.at) {
-    const auto time = parse_time(*arguments.at);
-    if (!time)
-      return Error{ErrorCode::configuration,
-                   fmt::format("invalid --at: \"{}\"; expected a time such as \"2026-02-01 12:00\" "
-                               "(UTC), or with an offset such as +01:00",
-                               shorten(*arguments.at))};
-    moment.time = Timestamp(*time);
+    const auto at = config::parse_moment(*arguments.at);
+    if (!at) return Error{ErrorCode::configuration, "invalid --at: " + at.error().message};
+    moment = {at->revision, at->time};
   }
   auto connection = connect(options);
   if (!connection) return connection.error();
@@ -188,8 +185,7 @@ void add_key_commands(CommandLine& line) {
 
   get_app->add_flag("--raw", keys->raw, "Print the bytes of the value and nothing else");
   add_read_options(line, *get_app, keys->read, "What the key had at this revision");
-  get_app
-      ->add_option("--at", keys->at, "What it had at this time, such as \"2026-02-01 12:00\" (UTC)")
+  get_app->add_option("--at", keys->at, "What it had then: \"10m ago\", \"2026-02-01 12:00\" (UTC)")
       ->excludes("--revision", "--verify", "--consistency");
 
   auto* delete_app =
