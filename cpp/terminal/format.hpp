@@ -27,9 +27,5 @@ using Rows = std::vector<std::vector<std::string>>;
 [[nodiscard]] std::string format_size(std::uint64_t bytes);
 // Microseconds since 1970 as "2026-01-31T12:00:00.123456Z".
 [[nodiscard]] std::string format_time(std::uint64_t microseconds);
-// Reads that, with a blank for the T, an offset for the Z, or without its last parts; UTC unless it
-// has an offset. A time with whole seconds is the end of that second, so that it includes the
-// changes that `history` shows with it.
-[[nodiscard]] std::optional<std::uint64_t> parse_time(const std::string& text);
 
 }  // namespace paxledger::terminal
