@@ -18,6 +18,8 @@
 #include <vector>
 
 #include "config/configuration.hpp"
+#include "config/moments.hpp"
+#include "config/quantities.hpp"
 #include "control/local_cluster.hpp"
 #include "errors.hpp"
 #include "waiting.hpp"
@@ -30,6 +32,18 @@ using control::FaultRecord;
 using control::LinkFaultSetting;
 using control::LocalCluster;
 using control::ProcessStatus;
+
+double parse_duration(const std::string& text) {
+  const auto duration = config::parse_duration_or_seconds(text);
+  if (!duration) throw py::value_error(duration.error().message);
+  return std::chrono::duration<double>(*duration).count();
+}
+
+std::uint64_t parse_time(const std::string& text) {
+  const auto time = config::parse_time(text);
+  if (!time) throw py::value_error(time.error().message);
+  return time->microseconds();
+}
 
 Duration seconds(double count) {
   if (!(count >= 0) || count > 86400) throw py::value_error("a wait is 0 to 86400 seconds");
@@ -358,6 +372,10 @@ void define_cluster(py::module_& module) {
              return list;
            })
       .def("processes", &processes, "[(node, \"stopped\" | \"running\" | \"paused\", pid)…]");
+  module.def("parse_duration", &parse_duration, py::arg("text"),
+             "Seconds of a text such as '1h30m' or '60'. Raises ValueError.");
+  module.def("parse_time", &parse_time, py::arg("text"),
+             "Microseconds since 1970 of a text such as '10m ago'. Raises ValueError.");
 }
 
 }  // namespace paxledger::bindings
