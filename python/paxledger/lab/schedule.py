@@ -14,13 +14,14 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
+from paxledger import _core
+
 # Methods of a cluster that a schedule may call. Those of the first line can be undone.
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
 ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal".split()]
 ACTIONS += ["disk_fault", "clock_fault"]  # of simulated clusters
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
-_UNITS = {"": 1, "us": 1e-6, "ms": 1e-3, "s": 1, "%": 0.01}
 
 
 class Action(BaseModel):
@@ -119,11 +120,15 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
 
 
 def _value(word: str) -> Any:
-    found = re.fullmatch(r"(-?\d+(\.\d+)?)(us|ms|s|%|)", word)
+    found = re.fullmatch(r"(-?\d+(\.\d+)?)(.*)", word)
     if found is None:
         return word
     number, fraction, unit = found.groups()
-    return float(number) * _UNITS[unit] if fraction or unit else int(number)
+    if unit == "%":
+        return float(number) * 0.01
+    if unit:
+        return math.copysign(_core.parse_duration(word.removeprefix("-")), float(number))
+    return float(number) if fraction else int(number)
 
 
 class Player:
