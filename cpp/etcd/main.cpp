@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "config/argument_checks.hpp"
+#include "config/quantities.hpp"
 #include "etcd/server/server.hpp"
 #include "etcd/service/front.hpp"
 #include "net/input_file.hpp"
@@ -39,6 +40,9 @@ struct Flags {
 
 void add_flags(CLI::App& app, Flags& flags) {
   terminal::add_connection_options(app, flags.common);
+  app.get_option("--timeout")
+      ->description("How long to wait for an answer [" + config::format_duration(kRequestTime) +
+                    "]");
   app.add_option("--listen", flags.listen,
                  "Address for clients of etcd; off loopback it needs TLS and client certificates")
       ->type_name("HOST:PORT")
