@@ -65,7 +65,7 @@ def test_scan_and_import_carry_any_bytes(cluster, tmp_path):
     assert {key: client.get(key).value for key in items} == items
 
 
-def test_import_writes_all_before_a_broken_line_and_says_so(cluster):
+def test_a_streamed_import_writes_all_before_a_broken_line_and_says_so(cluster):
     lines = [json.dumps({"key": f"k{i:04}", "value": "v"}) for i in range(3000)]
     for broken, words in [
         ('{"key": "x"', "expected JSON"),
@@ -74,9 +74,10 @@ def test_import_writes_all_before_a_broken_line_and_says_so(cluster):
         ('{"key": "x", "value_base64": "a=bc"}', "is not base64"),
         ("x" * 13_000_000, "longer than any key"),
     ]:
-        run = cluster.command("import", "-", input_text="\r\n".join([*lines, "", broken, lines[0]]))
+        text = "\r\n".join([*lines, "", broken, lines[0]])
+        run = cluster.command("import", "-", "--stream", input_text=text)
         assert run.returncode == 8 and "line 3002: " in run.stderr and words in run.stderr
-        assert "the lines up to 3000 were written" in run.stderr
+        assert "the first 3000 keys were written, up to line 3000" in run.stderr
         assert cluster.json("delete", "--prefix", "k")["deleted"] == 3000
 
 

@@ -52,8 +52,9 @@ Result<bool> ImportFilter::admit(std::string_view key, std::string_view value, b
 // A new message is numbered by its revision, and must sort after all messages and cursors.
 Result<void> ImportFilter::check_message_number(std::string_view key, Revision number) {
   if (number <= reached_) return {};
+  if (!connection_) return connection_.error();
   const auto read = client::as_future<client::Outcome>([&](auto done) {
-                      client::count(*client_, kv::KeyRange::of_key(key),
+                      client::count(*connection_->client, kv::KeyRange::of_key(key),
                                     kv::Consistency::linearizable, {}, {}, done);
                     }).get();
   if (!read.ok()) return read.error();

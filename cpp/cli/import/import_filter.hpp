@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/transport/client.hpp"
+#include "cli/connection.hpp"
 
 namespace paxledger::cli {
 
@@ -19,8 +19,9 @@ class ImportFilter {
     std::string topics;
   };
 
-  ImportFilter(client::Client& client, Choices choices)
-      : client_(&client), choices_(std::move(choices)) {}
+  // Only the keys of topics need the connection, so a dry run mostly works without a cluster.
+  ImportFilter(const Result<Connection>& connection, Choices choices)
+      : connection_(connection), choices_(std::move(choices)) {}
 
   // Whether to write the key. Errors: bad_request, if its topic would lose later messages; those of
   // a read.
@@ -41,7 +42,7 @@ class ImportFilter {
 
   [[nodiscard]] Result<void> check_message_number(std::string_view key, Revision number);
 
-  client::Client* client_;
+  const Result<Connection>& connection_;
   Choices choices_;
   Revision reached_;  // by the cluster, at least
   std::uint64_t skipped_ = 0;
