@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <iostream>
 #include <set>
@@ -18,6 +17,7 @@
 #include "cli/connection.hpp"
 #include "cli/history/block_view.hpp"
 #include "cli/terminal.hpp"
+#include "config/quantities.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 
@@ -31,9 +31,7 @@ constexpr auto kPollInterval = std::chrono::milliseconds(50);
 // A node by its id, or the one that leads now. Errors: configuration, no_quorum.
 Result<NodeId> find_node(const CommonOptions& options, const std::string& name) {
   if (name != "leader") {
-    std::uint32_t id = 0;
-    const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id);
-    if (error == std::errc() && end == name.data() + name.size()) return NodeId(id);
+    if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);
     return Error{ErrorCode::configuration,
                  fmt::format("invalid node '{}': expected an id or 'leader'", name)};
   }

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include "base/text.hpp"
 #include "cli/terminal.hpp"
+#include "config/quantities.hpp"
 #include "kv/user.hpp"
 #include "members/node_list.hpp"
 #include "net/sockets/curve.hpp"
@@ -21,19 +21,12 @@ constexpr std::uint64_t kTokenMicroseconds = 3'600'000'000;
 constexpr const char* kTokenUser = "new-node";
 constexpr std::string_view kTokenStart = "pax.";  // a cluster's name may begin with a dash
 
-std::optional<std::uint32_t> token_node(std::string_view text) {
-  std::uint32_t node = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), node);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return node;
-}
-
 std::optional<Token> parse_token(std::string_view text) {
   if (!text.starts_with(kTokenStart)) return std::nullopt;
   text.remove_prefix(kTokenStart.size());
   const std::size_t first = text.find('.');
   const std::size_t last = text.rfind('.');
-  const auto node = token_node(text.substr(0, first));
+  const auto node = config::parse_decimal<std::uint32_t>(text.substr(0, first));
   const auto keys = from_hex(text.substr(last + 1));
   if (first == last || !node || !keys || keys->size() != 2 * net::kKeyBytes) return std::nullopt;
   return Token{std::string(text.substr(first + 1, last - first - 1)), *node,
@@ -46,7 +39,7 @@ std::optional<Token> parse_z85_token(std::string_view text) {
   const std::size_t slash = text.find('/');
   const std::size_t keys = text.find('/', slash + 1) + 1;
   if (keys == 0 || text.size() != keys + 2 * kKeyCharacters) return std::nullopt;
-  const auto node = token_node(text.substr(slash + 1, keys - slash - 2));
+  const auto node = config::parse_decimal<std::uint32_t>(text.substr(slash + 1, keys - slash - 2));
   if (!node) return std::nullopt;
   return Token{std::string(text.substr(0, slash)), *node,
                std::string(text.substr(keys, kKeyCharacters)),
