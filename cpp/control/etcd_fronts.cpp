@@ -23,7 +23,6 @@ using std::chrono::steady_clock;
 
 constexpr auto kFrontListenTimeout = std::chrono::seconds(30);
 constexpr auto kFrontEndTimeout = std::chrono::seconds(10);
-constexpr std::size_t kFrontLogLinesShown = 8;
 
 std::filesystem::path front_file(const config::Configuration& configuration, NodeId node,
                                  const char* extension) {
@@ -182,12 +181,9 @@ Result<void> await_front(const EtcdFronts& fronts, NodeId node, const Process& p
                                : "does not listen";
   (void)end_fronts(fronts, {front_file(fronts.configuration, node, "pid")}, true);
   const auto log = front_file(fronts.configuration, node, "log");
-  std::string lines = last_lines(log, kFrontLogLinesShown, log_begin);
-  lines.erase(lines.find_last_not_of('\n') + 1);
   return Error{ErrorCode::io,
-               fmt::format("the etcd front of node {} at {} {}. Its log {}{}", node.value(),
-                           etcd_url(fronts.configuration, node), what, log.string(),
-                           lines.empty() ? " is empty" : ":\n" + lines)};
+               fmt::format("the etcd front of node {} at {} {}. {}", node.value(),
+                           etcd_url(fronts.configuration, node), what, quote_log(log, log_begin))};
 }
 
 Result<void> start_front(const EtcdFronts& fronts, const std::filesystem::path& program,

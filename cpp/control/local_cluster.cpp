@@ -9,8 +9,6 @@
 #include <chrono>
 #include <csignal>
 #include <cstring>
-#include <fstream>
-#include <iterator>
 #include <nlohmann/json.hpp>
 #include <thread>
 #include <utility>
@@ -33,7 +31,6 @@ constexpr auto kKillTimeout = seconds(5);
 constexpr auto kAnswerTimeout = seconds(30);
 constexpr auto kMajorityTimeout = seconds(3);
 constexpr auto kAllReadyTimeout = seconds(10);  // of `up`, once a node is ready
-constexpr std::size_t kLogLinesShown = 8;
 
 std::string name(NodeId node) {
   return names({node});
@@ -120,10 +117,8 @@ EtcdFronts LocalCluster::fronts() const {
 
 Result<void> LocalCluster::check_identity(NodeId node) const {
   const storage::DirectoryPaths paths{configuration_.node_directory(node).string()};
-  std::ifstream in(paths.identity(), std::ios::binary);
   // A node whose identity is missing or damaged can be stopped.
-  const auto identity =
-      storage::decode_identity(std::string(std::istreambuf_iterator<char>(in), {}));
+  const auto identity = storage::decode_identity(read_all(paths.identity()));
   if (!identity || identity->cluster == configuration_.cluster_id) return {};
   return Error{ErrorCode::bad_request,
                fmt::format("{} in {} belongs to the cluster \"{}\", but {} describes \"{}\"",
@@ -343,12 +338,8 @@ std::vector<std::string> LocalCluster::take_ended() {
   std::erase_if(started_, [&](const Started& each) {
     if (each.process.state() != ProcessState::stopped) return false;
     const auto how = each.process.reap();
-    const std::string log = log_file(each.node).string();
-    std::string lines = last_lines(log, kLogLinesShown, each.log_begin);
-    lines.erase(lines.find_last_not_of('\n') + 1);
-    ended.push_back(fmt::format("{} ended{}. Its log {}{}", name(each.node),
-                                how ? " with " + *how : "", log,
-                                lines.empty() ? " is empty" : ":\n" + lines));
+    ended.push_back(fmt::format("{} ended{}. {}", name(each.node), how ? " with " + *how : "",
+                                quote_log(log_file(each.node), each.log_begin)));
     return true;
   });
   return ended;

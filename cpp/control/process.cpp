@@ -32,11 +32,6 @@ Error io_error(const std::string& what, int number) {
   return {ErrorCode::io, what + ": " + std::strerror(number)};
 }
 
-std::string read_all(const std::filesystem::path& file) {
-  std::ifstream in(file, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
-}
-
 std::string boot_id() {
   std::string id = read_all("/proc/sys/kernel/random/boot_id");
   id.erase(std::min(id.find('\n'), id.size()));
@@ -312,6 +307,18 @@ std::string last_lines(const std::filesystem::path& file, std::size_t lines, std
   std::string text;
   for (const std::string& line : last) text += line;
   return text;
+}
+
+std::string quote_log(const std::filesystem::path& log, std::uintmax_t from) {
+  constexpr std::size_t kLinesShown = 8;
+  std::string lines = last_lines(log, kLinesShown, from);
+  lines.erase(lines.find_last_not_of('\n') + 1);
+  return "Its log " + log.string() + (lines.empty() ? " is empty" : ":\n" + lines);
+}
+
+std::string read_all(const std::filesystem::path& file) {
+  std::ifstream in(file, std::ios::binary);
+  return {std::istreambuf_iterator<char>(in), {}};
 }
 
 Result<ControlLock> ControlLock::acquire(const std::filesystem::path& file, bool wait) {

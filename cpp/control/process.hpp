@@ -76,6 +76,10 @@ std::uintmax_t rotate_log(const std::filesystem::path& log);
 [[nodiscard]] Result<pid_t> spawn(const DaemonArguments& arguments,
                                   const std::filesystem::path& log);
 
+// Empty if it cannot be read.
+[[nodiscard]] std::string read_all(const std::filesystem::path& file);
+// The end of a log, for the message about a process that failed.
+[[nodiscard]] std::string quote_log(const std::filesystem::path& log, std::uintmax_t from);
 // The last lines of a text file, from offset `from` on; empty if it cannot be read.
 [[nodiscard]] std::string last_lines(const std::filesystem::path& file, std::size_t lines,
                                      std::uintmax_t from = 0);

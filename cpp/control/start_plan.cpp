@@ -8,6 +8,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "control/process.hpp"
 #include "storage/directory.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "wire/peer/peer_messages.hpp"
@@ -24,8 +25,7 @@ std::string mark_of(const config::Configuration& configuration, NodeId node) {
 }
 
 bool is_marked(const config::Configuration& configuration, NodeId node) {
-  std::ifstream in(paths_of(configuration, node).never_started(), std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(in), {}) == mark_of(configuration, node);
+  return read_all(paths_of(configuration, node).never_started()) == mark_of(configuration, node);
 }
 
 // Files that a node does not make, such as lost+found, do not count. A directory that cannot be
