@@ -9,6 +9,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "cli/connection.hpp"
 #include "cli/terminal.hpp"
 #include "net/input_file.hpp"
 #include "terminal/options.hpp"
@@ -24,6 +25,22 @@ struct CommandLine {
 
   // Adds a command to `parent`, which is `app` or a group of commands.
   CLI::App* add(CLI::App& parent, const char* name, const char* description, Action action);
+
+  // The same for `run(options, *values...)`, with the values that its options fill in. If its
+  // second parameter is a Connection, it gets one to the cluster.
+  template <class... Parameters, class... Values>
+  CLI::App* add(CLI::App& parent, const char* name, const char* description,
+                Result<ExitCode> (*run)(const CommonOptions&, Parameters...),
+                const std::shared_ptr<Values>&... values) {
+    return add(parent, name, description, [=](const CommonOptions& options) -> Result<ExitCode> {
+      if constexpr (sizeof...(Parameters) == sizeof...(Values)) {
+        return run(options, *values...);
+      } else {
+        auto connection = connect(options);
+        return connection ? run(options, *connection, *values...) : connection.error();
+      }
+    });
+  }
 
   // Adds a command that leaves all its options, --help too, to another program.
   void add_delegate(const char* name, const char* description, Action action);

@@ -112,18 +112,17 @@ Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
   return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes", nodes));
 }
 
-Result<ExitCode> queue(const CommonOptions& options, const std::optional<std::uint32_t>& node) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto endpoints = connection->select(node);
+Result<ExitCode> queue(const CommonOptions& options, Connection& connection,
+                       const std::optional<std::uint32_t>& node) {
+  const auto endpoints = connection.select(node);
   if (!endpoints) return endpoints.error();
-  const auto answers = connection->ask("queue", *endpoints);
+  const auto answers = connection.ask("queue", *endpoints);
   Rows rows = {{"NODE", "STAGE", "SLOT", "SESSION", "SEQUENCE", "WHAT"}};
   Json nodes = Json::array();
   bool complete = true;
   for (std::size_t i = 0; i < endpoints->size(); ++i) {
-    const std::string name = connection->name((*endpoints)[i]);
-    Json& each = nodes.emplace_back(connection->identity((*endpoints)[i]));
+    const std::string name = connection.name((*endpoints)[i]);
+    Json& each = nodes.emplace_back(connection.identity((*endpoints)[i]));
     if (!answers[i].ok()) {
       complete = false;
       each["error"] = no_answer_reason(answers[i].error());
@@ -291,9 +290,8 @@ void add_cluster_commands(CommandLine& line) {
   const auto is_new = std::make_shared<bool>(false);
   const auto node = std::make_shared<std::optional<std::uint32_t>>();
   const auto count = std::make_shared<std::optional<std::uint32_t>>();
-  auto* up_app =
-      line.add(line.app, "up", "Start the nodes of cluster.yaml and wait until ready",
-               [=](const CommonOptions& options) { return up(options, *wait, *is_new, *count); });
+  auto* up_app = line.add(line.app, "up", "Start the nodes of cluster.yaml and wait until ready",
+                          up, wait, is_new, count);
   up_app->add_option("--nodes", *count, "If there is no cluster.yaml, write one with so many nodes")
       ->check(CLI::Range(1, 9));
   add_duration(*up_app, "--wait", *wait, "How long to wait");
@@ -301,14 +299,13 @@ void add_cluster_commands(CommandLine& line) {
                    "No node of the cluster has ever run: needed once if they are on several "
                    "machines");
   line.add(line.app, "down", "Stop the nodes of cluster.yaml; the data stays", down);
-  auto* restart_app = line.add(
-      line.app, "restart", "Restart the nodes one after another; the cluster serves meanwhile",
-      [=](const CommonOptions& options) { return restart(options, *wait); });
+  auto* restart_app =
+      line.add(line.app, "restart",
+               "Restart the nodes one after another; the cluster serves meanwhile", restart, wait);
   restart_app->add_flag("--rolling")->description("One after another, which is the default");
   add_duration(*restart_app, "--wait", *wait, "How long to wait for each node");
   add_status_command(line);
-  line.add(line.app, "queue", "Show the requests that wait to be decided",
-           [=](const CommonOptions& options) { return queue(options, *node); })
+  line.add(line.app, "queue", "Show the requests that wait to be decided", queue, node)
       ->add_option("--node", *node, "Only this node");
 }
 
@@ -368,7 +365,7 @@ void add_fault_commands(CommandLine& line) {
 
   const auto wait = std::make_shared<Duration>(std::chrono::seconds(60));
   auto* heal = line.add(fault, "heal", "Clear all faults and wait until all nodes are ready",
-                        [=](const CommonOptions& options) { return fault_heal(options, *wait); });
+                        fault_heal, wait);
   add_duration(*heal, "--wait", *wait, "How long to wait");
   line.add(fault, "list", "Show all faults", fault_list);
 }

@@ -83,7 +83,7 @@ void add_console_command(CommandLine& line) {
   const auto arguments = std::make_shared<ConsoleArguments>();
   auto* app =
       line.add(line.app, "console", "Show the cluster live in a browser, and break it there",
-               [=](const CommonOptions& options) { return run_console(options, *arguments); });
+               run_console, arguments);
   app->add_option("--port", arguments->port, "Port on 127.0.0.1; 0: any that is free");
   app->add_option("--listen", arguments->listen,
                   "Another address, HOST:PORT, for people who may only watch");

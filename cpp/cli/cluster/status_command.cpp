@@ -92,10 +92,8 @@ std::string status_table(const Connection& connection, const std::vector<Json>& 
   return format_table(rows);
 }
 
-Result<ExitCode> show_status(const CommonOptions& options) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto nodes = node_status(*connection);
+Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
+  const auto nodes = node_status(connection);
   for (const Json& node : nodes) {
     if (!get_or(node, "reachable", false)) continue;
     const auto fits = control::check_peer_protocol(NodeId(get_or(node, "node", 0U)), node.dump());
@@ -113,8 +111,7 @@ Result<ExitCode> show_status(const CommonOptions& options) {
   }
   json.update(parse(control::to_json(health)));
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
-  print(options, json,
-        status_table(*connection, nodes, health) + "\n" + version + health.summary());
+  print(options, json, status_table(connection, nodes, health) + "\n" + version + health.summary());
   return std::any_of(nodes.begin(), nodes.end(), is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 

@@ -190,10 +190,9 @@ void add_old_kv_command(CommandLine& line, std::shared_ptr<const Duration> deadl
 
 void add_old_link_command(CommandLine& line) {
   const auto link = std::make_shared<OldLinkArguments>();
-  auto* app =
-      line.add(*line.app.get_subcommand("fault"), "link",
-               "Replace the faults of a link; cut it unless an option names others",
-               [link](const CommonOptions& options) { return set_old_link(options, *link); });
+  auto* app = line.add(*line.app.get_subcommand("fault"), "link",
+                       "Replace the faults of a link; cut it unless an option names others",
+                       set_old_link, link);
   app->add_option("a", link->a, "A node")->required();
   app->add_option("b", link->b, "Another node")->required();
   app->add_flag("--one-way", link->one_way, "Only messages from a to b");

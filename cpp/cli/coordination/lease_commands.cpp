@@ -14,11 +14,10 @@ struct LeaseArguments {
   bool full = false;
 };
 
-Result<ExitCode> grant_lease(const CommonOptions& options, const LeaseArguments& arguments) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
+Result<ExitCode> grant_lease(const CommonOptions& options, Connection& connection,
+                             const LeaseArguments& arguments) {
   const client::Outcome outcome =
-      connection->client->execute(kv::GrantLease(arguments.ttl_ms)).get();
+      connection.client->execute(kv::GrantLease(arguments.ttl_ms)).get();
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   const std::uint64_t id = ByteReader(outcome.value.view()).number<std::uint64_t>();
   return print(options, {{"lease", id}, {"ttl_ms", arguments.ttl_ms}}, std::to_string(id));
@@ -30,10 +29,9 @@ Result<ExitCode> use_lease(const CommonOptions& options, const LeaseArguments& a
   if (!connection) return connection.error();
   client::Client& client = *connection->client;
   const LeaseId id(arguments.id);
-  const auto outcome =
-      client::as_future<client::Outcome>([&](auto done) {
-        revokes ? client.execute(kv::RevokeLease(id), {}, done) : client.renew(id, {}, done);
-      }).get();
+  const auto outcome = client::await([&](auto done) {
+    revokes ? client.execute(kv::RevokeLease(id), {}, done) : client.renew(id, {}, done);
+  });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   Json json{{"lease", arguments.id}};
   if (revokes) json["revision"] = outcome.revision.value();
@@ -63,18 +61,16 @@ void list_lease(const kv::LeaseInfo& lease, const LeaseArguments& arguments, Lis
                    lease.owner.empty() ? "-" : shorten(lease.owner), names.empty() ? "-" : names});
 }
 
-Result<ExitCode> list_all_leases(const CommonOptions& options, const LeaseArguments& arguments) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
+Result<ExitCode> list_all_leases(const CommonOptions& options, Connection& connection,
+                                 const LeaseArguments& arguments) {
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "leases");
   kv::LeaseQuery query;
   if (arguments.full) query.keys_max = kv::kLeaseKeysMax;
   std::size_t count = 0;
   do {
-    const auto page = client::as_future<Result<kv::LeasePage>>([&](auto done) {
-                        connection->client->leases(query, {}, done);
-                      }).get();
+    const auto page = client::await<Result<kv::LeasePage>>(
+        [&](auto done) { connection.client->leases(query, {}, done); });
     if (!page) return listing.fail(page.error());
     for (const kv::LeaseInfo& lease : page->leases) {
       if (count++ == 0) listing.add_row({"LEASE", "TTL", "LEFT", "OWNER", "KEYS"});
@@ -95,8 +91,7 @@ void add_lease_commands(CommandLine& line) {
   CLI::App* group = line.app.add_subcommand("lease", "Grant, renew, revoke and list leases");
   group->require_subcommand(1);
   auto* grant =
-      line.add(*group, "grant", "Print the id of a new lease, for put --lease",
-               [lease](const CommonOptions& options) { return grant_lease(options, *lease); });
+      line.add(*group, "grant", "Print the id of a new lease, for put --lease", grant_lease, lease);
   add_ttl(*grant, "ttl", lease->ttl_ms, "It ends so long after its last renewal")->required();
   for (const bool revokes : {false, true}) {
     line.add(*group, revokes ? "revoke" : "renew",
@@ -107,8 +102,7 @@ void add_lease_commands(CommandLine& line) {
         ->add_option("id", lease->id)
         ->required();
   }
-  line.add(*group, "list", "Show the leases with their keys",
-           [lease](const CommonOptions& options) { return list_all_leases(options, *lease); })
+  line.add(*group, "list", "Show the leases with their keys", list_all_leases, lease)
       ->add_flag("--full", lease->full, "Name all keys, and do not cut them");
 }
 

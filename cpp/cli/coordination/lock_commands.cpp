@@ -150,9 +150,8 @@ void add_lock_commands(CommandLine& line) {
     add_ttl(*app, "--ttl", lock->ttl_ms, "Others get it so long after this process has died");
     add_duration(*app, "--wait", lock->wait, "Give up after this time [never]")->default_str("");
   }
-  auto* leader_app =
-      line.add(line.app, "leader", "Show who leads an election, or holds a lock",
-               [lock](const CommonOptions& options) { return show_leader(options, *lock); });
+  auto* leader_app = line.add(line.app, "leader", "Show who leads an election, or holds a lock",
+                              show_leader, lock);
   leader_app->add_option("name", lock->name)->required();
   leader_app->add_flag("--follow", lock->follow, "And each later one");
 }

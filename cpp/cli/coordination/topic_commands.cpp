@@ -130,9 +130,7 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicArguments& 
 void add_topic_commands(CommandLine& line) {
   const auto topic = std::make_shared<TopicArguments>();
   const auto add = [&](const char* name, const char* description, auto run) {
-    CLI::App* app =
-        line.add(line.app, name, description,
-                 [topic, run](const CommonOptions& options) { return run(options, *topic); });
+    CLI::App* app = line.add(line.app, name, description, run, topic);
     app->add_option("topic", topic->name)->required();
     return app;
   };

@@ -72,9 +72,8 @@ Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& 
 
 void add_watch_command(CommandLine& line) {
   const auto watch = std::make_shared<WatchArguments>();
-  auto* app =
-      line.add(line.app, "watch", "Print each change of some keys as it happens",
-               [watch](const CommonOptions& options) { return watch_keys(options, *watch); });
+  auto* app = line.add(line.app, "watch", "Print each change of some keys as it happens",
+                       watch_keys, watch);
   auto* prefix = app->add_option("prefix", watch->prefix, "All keys that start with this");
   auto* start = app->add_option("--start", watch->bounds.from, "Only keys from this one on");
   auto* stop = app->add_option("--stop", watch->bounds.to, "Only keys below this one");

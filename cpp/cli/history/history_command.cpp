@@ -101,9 +101,8 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
 
 void add_history_command(CommandLine& line) {
   const auto history = std::make_shared<HistoryArguments>();
-  auto* app =
-      line.add(line.app, "history", "Show who changed a key, when, and to what",
-               [history](const CommonOptions& options) { return show_history(options, *history); });
+  auto* app = line.add(line.app, "history", "Show who changed a key, when, and to what",
+                       show_history, history);
   auto* key = app->add_option("key", history->key, "It need not exist any more");
   app->add_option("--prefix", history->prefix, "All keys that start with this")->excludes(key);
   app->add_option("--revision", history->revision, "Only changes up to this revision");

@@ -190,8 +190,7 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
 
 void add_log_commands(CommandLine& line) {
   const auto log = std::make_shared<LogArguments>();
-  auto* log_app = line.add(line.app, "log", "Show the history as a chain of blocks",
-                           [=](const CommonOptions& options) { return show_log(options, *log); });
+  auto* log_app = line.add(line.app, "log", "Show the history as a chain of blocks", show_log, log);
   log_app->add_option("--node", log->node, "Ask only this node");
   const CLI::Range heights(std::uint64_t{1}, std::uint64_t{1} << 62, "HEIGHT");
   auto* from = log_app->add_option("--from", log->from, "First height")->check(heights);

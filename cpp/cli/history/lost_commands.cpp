@@ -72,21 +72,19 @@ Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
   return true;
 }
 
-Result<ExitCode> show_lost(const CommonOptions& options) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  if (!connection->configuration || connection->data_dir.empty()) {
+Result<ExitCode> show_lost(const CommonOptions& options, Connection& connection) {
+  if (!connection.configuration || connection.data_dir.empty()) {
     return Error{ErrorCode::configuration,
                  "this command reads the files of a node; run it on that machine, with its "
                  "cluster.yaml"};
   }
-  const auto nodes = node_status(*connection);
-  const auto here = connection->configuration->nodes_here();
+  const auto nodes = node_status(connection);
+  const auto here = connection.configuration->nodes_here();
   Listing listing(options);
   listing.open(Json::object(), "nodes");
   bool has_any = false;
   for (const NodeId node : here) {
-    const auto found = list_lost_of(options, *connection, nodes, node, listing);
+    const auto found = list_lost_of(options, connection, nodes, node, listing);
     if (!found) return listing.fail(found.error());
     has_any |= *found;
   }
@@ -102,10 +100,9 @@ Result<ExitCode> show_lost(const CommonOptions& options) {
   return listing.finish();
 }
 
-Result<ExitCode> dismiss_lost(const CommonOptions& options, std::uint32_t node) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto nodes = node_status(*connection);
+Result<ExitCode> dismiss_lost(const CommonOptions& options, Connection& connection,
+                              std::uint32_t node) {
+  const auto nodes = node_status(connection);
   const auto found = std::ranges::find(
       nodes, node, [](const Json& each) { return get_or(each, "node", std::uint32_t{0}); });
   if (found == nodes.end()) {
@@ -113,7 +110,7 @@ Result<ExitCode> dismiss_lost(const CommonOptions& options, std::uint32_t node) 
                  fmt::format("unknown node {}; `paxledger status` shows the nodes", node)};
   }
   const client::CallOptions call{.endpoint = static_cast<std::size_t>(found - nodes.begin())};
-  const auto answer = connection->client->admin("dismiss", {}, call).get();
+  const auto answer = connection.client->admin("dismiss", {}, call).get();
   if (!answer.ok()) return answer.error();
   const bool dismissed = get_or(parse(answer.value.view()), "dismissed", false);
   return print(options, {{"node", node}, {"dismissed", dismissed}},
@@ -129,8 +126,7 @@ void add_lost_commands(CommandLine& line) {
   line.add(lost, "show", "Show the blocks that this machine's nodes had and the majority lacks",
            show_lost);
   const auto node = std::make_shared<std::uint32_t>();
-  line.add(lost, "dismiss", "End the warning of a node, and give up its blocks",
-           [=](const CommonOptions& options) { return dismiss_lost(options, *node); })
+  line.add(lost, "dismiss", "End the warning of a node, and give up its blocks", dismiss_lost, node)
       ->add_option("node", *node, "Its id")
       ->required();
 }

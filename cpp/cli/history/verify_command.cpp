@@ -431,7 +431,7 @@ void add_verify_command(CommandLine& line) {
   const auto arguments = std::make_shared<VerifyArguments>();
   auto* app =
       line.add(line.app, "verify", "Verify the history of every node, a receipt or a backup",
-               [=](const CommonOptions& options) { return verify(options, *arguments); });
+               verify, arguments);
   auto* node = app->add_option("--node", arguments->node, "Only this node");
   auto* data_dir =
       add_path(*app, "--data-dir", arguments->data_dir, "Data directory of nodes that do not run")

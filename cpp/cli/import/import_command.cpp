@@ -84,9 +84,7 @@ class ImportWriter {
   Result<void> send() {
     const std::size_t count = batch_.size();
     if (count == 0) return {};
-    const auto outcome = client::as_future<client::Outcome>([this](auto done) {
-                           batch_.send(client_, {}, done);
-                         }).get();
+    const auto outcome = client::await([this](auto done) { batch_.send(client_, {}, done); });
     is_unknown = outcome.outcome_unknown;
     if (!outcome.ok()) {
       return Error{outcome.code, fmt::format("the batch up to line {} failed ({})", batch_line_,
@@ -194,9 +192,7 @@ Result<ExitCode> import_keys(const CommonOptions& options, const ImportArguments
 
 void add_import_command(CommandLine& line) {
   const auto arguments = std::make_shared<ImportArguments>();
-  auto* app = line.add(
-      line.app, "import", "Write the keys of a file",
-      [arguments](const CommonOptions& options) { return import_keys(options, *arguments); });
+  auto* app = line.add(line.app, "import", "Write the keys of a file", import_keys, arguments);
   line.add_input(*app, "from", arguments->file,
                  "CSV, .env, JSON, YAML, or an export; - is standard input")
       ->required();

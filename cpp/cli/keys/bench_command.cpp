@@ -140,9 +140,8 @@ void print_progress(const LoadProgress& progress) {
                            sum_text(progress.counts));
 }
 
-Result<ExitCode> bench(const CommonOptions& options, const BenchArguments& arguments) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
+Result<ExitCode> bench(const CommonOptions& options, Connection& connection,
+                       const BenchArguments& arguments) {
   LoadPlan plan = arguments.plan;
   plan.workload =
       static_cast<Workload>(std::ranges::find(kWorkloads, arguments.workload) - kWorkloads.begin());
@@ -155,9 +154,9 @@ Result<ExitCode> bench(const CommonOptions& options, const BenchArguments& argum
                              arguments.workload, kBatchKeys, kManyValueBytesMax)};
   }
   // A cluster that cannot serve fails here, before the load.
-  const client::Outcome first = fill(*connection->client, plan);
+  const client::Outcome first = fill(*connection.client, plan);
   if (!first.ok()) return report(options, first.error(), first.outcome_unknown);
-  const auto clients = open_clients(*connection, arguments);
+  const auto clients = open_clients(connection, arguments);
   if (!clients) return clients.error();
   const LoadResult result = run_load(*clients, plan, print_progress);
   for (const auto& client : *clients) client->begin_close();  // all at the same time
@@ -171,8 +170,7 @@ Result<ExitCode> bench(const CommonOptions& options, const BenchArguments& argum
 
 void add_bench_command(CommandLine& line) {
   const auto arguments = std::make_shared<BenchArguments>();
-  auto* app = line.add(line.app, "bench", "Measure throughput and latency",
-                       [=](const CommonOptions& options) { return bench(options, *arguments); });
+  auto* app = line.add(line.app, "bench", "Measure throughput and latency", bench, arguments);
   app->add_option("--workload,--operation", arguments->workload, "Kind of requests")
       ->check(CLI::IsMember(std::vector<std::string>(kWorkloads.begin(), kWorkloads.end())));
   auto* outstanding = app->add_option("--outstanding", arguments->plan.outstanding,

@@ -97,11 +97,9 @@ Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments&
                            outcome.revision.value()));
 }
 
-Result<ExitCode> increment(const CommonOptions& options, const KeyArguments& arguments) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto sum =
-      connection->client->execute(kv::Increment{arguments.key, arguments.amount}).get();
+Result<ExitCode> increment(const CommonOptions& options, Connection& connection,
+                           const KeyArguments& arguments) {
+  const auto sum = connection.client->execute(kv::Increment{arguments.key, arguments.amount}).get();
   if (!sum.ok()) return report(options, sum.error(), sum.outcome_unknown);
   Json json{{"revision", sum.revision.value()}, {"height", sum.height.value()}};
   set_bytes(json, "key", arguments.key);
@@ -177,8 +175,7 @@ void add_key_commands(CommandLine& line) {
   add_guard_option(*put_app, keys->guard);
   add_receipt_options(line, *put_app, keys->receipt);
 
-  auto* get_app = line.add(line.app, "get", "Read a value",
-                           [keys](const CommonOptions& options) { return get(options, *keys); });
+  auto* get_app = line.add(line.app, "get", "Read a value", get, keys);
   get_app->add_option("key", keys->key)->required();
   get_app->add_option("--consistency", keys->read.consistency, "How fresh the value must be")
       ->check(CLI::IsMember({"linearizable", "local", "ledger"}));
@@ -208,8 +205,7 @@ void add_key_commands(CommandLine& line) {
   add_guard_option(*delete_app, keys->guard);
 
   auto* increment_app =
-      line.add(line.app, "increment", "Add to a number, and print the result",
-               [keys](const CommonOptions& options) { return increment(options, *keys); });
+      line.add(line.app, "increment", "Add to a number, and print the result", increment, keys);
   increment_app->add_option("key", keys->key, "If it does not exist, it counts as 0")->required();
   increment_app->add_option("amount", keys->amount, "May be negative");
 }

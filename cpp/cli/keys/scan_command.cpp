@@ -24,10 +24,9 @@ struct ScanArguments {
 Result<ExitCode> count_keys(const CommonOptions& options, const ScanArguments& arguments,
                             client::Client& client, const client::CallOptions& call) {
   const auto range = kv::KeyRange::of_prefix(arguments.prefix).intersection(arguments.bounds);
-  const auto counted =
-      client::as_future<client::Outcome>([&](auto done) {
-        client::count(client, range, arguments.read.mode(), arguments.read.past(), call, done);
-      }).get();
+  const auto counted = client::await([&](auto done) {
+    client::count(client, range, arguments.read.mode(), arguments.read.past(), call, done);
+  });
   if (!counted.ok()) return counted.error();
   return print(options,
                {{"count", counted.count},
@@ -56,12 +55,11 @@ void list_item(const CommonOptions& options, const ScanArguments& arguments,
                    known(item.created.value()), known(item.version)});
 }
 
-Result<ExitCode> scan_keys(const CommonOptions& options, const ScanArguments& arguments) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.read.node);
+Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
+                           const ScanArguments& arguments) {
+  const auto call = connection.call_to(arguments.read.node);
   if (!call) return call.error();
-  if (arguments.count) return count_keys(options, arguments, *connection->client, *call);
+  if (arguments.count) return count_keys(options, arguments, *connection.client, *call);
   client::Query query{.prefix = arguments.prefix,
                       .mode = arguments.read.mode(),
                       .limit = arguments.limit.value_or(SIZE_MAX),
@@ -71,11 +69,11 @@ Result<ExitCode> scan_keys(const CommonOptions& options, const ScanArguments& ar
                       .revision = arguments.read.past(),
                       .streams = true};
   if (arguments.read.verify) {
-    const auto verifier = connection->verifier(arguments.read.keys);
+    const auto verifier = connection.verifier(arguments.read.keys);
     if (!verifier) return verifier.error();
     query.verifier = *verifier;
   }
-  const auto scanned = client::scan(*connection->client, std::move(query), *call);
+  const auto scanned = client::scan(*connection.client, std::move(query), *call);
   if (!scanned) return scanned.error();
   Listing listing(options, Listing::Lines::allowed);
   listing.open({{"height", scanned->height.value()}}, "items");
@@ -98,8 +96,7 @@ Result<ExitCode> scan_keys(const CommonOptions& options, const ScanArguments& ar
 
 void add_scan_command(CommandLine& line) {
   const auto scan = std::make_shared<ScanArguments>();
-  auto* app = line.add(line.app, "scan", "List keys",
-                       [scan](const CommonOptions& options) { return scan_keys(options, *scan); });
+  auto* app = line.add(line.app, "scan", "List keys", scan_keys, scan);
   app->add_option("prefix", scan->prefix, "Only keys that start with this");
   app->add_option("--start", scan->bounds.from, "Only keys from this one on");
   app->add_option("--stop", scan->bounds.to, "Only keys below this one");

@@ -90,9 +90,7 @@ Result<ExitCode> run_transaction(const CommonOptions& options,
 
 void add_transaction_command(CommandLine& line) {
   const auto arguments = std::make_shared<TransactionArguments>();
-  auto* app = line.add(
-      line.app, "txn", "Run a transaction",
-      [arguments](const CommonOptions& options) { return run_transaction(options, *arguments); });
+  auto* app = line.add(line.app, "txn", "Run a transaction", run_transaction, arguments);
   line.add_input(*app, "from", arguments->file,
                  "JSON with when, then and otherwise [standard input]")
       ->default_str("");

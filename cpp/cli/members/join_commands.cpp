@@ -404,16 +404,15 @@ void add_join_commands(CommandLine& line) {
     machine->ports.add_options(app);
   };
   auto* init_app =
-      line.add(line.app, "init", "Create a cluster on this machine, which others can join",
-               [=](const CommonOptions& options) { return init(options, *machine, *name); });
+      line.add(line.app, "init", "Create a cluster on this machine, which others can join", init,
+               machine, name);
   add_common(*init_app);
   init_app->add_option("--name", *name, "Of the cluster")->capture_default_str();
 
   const auto server = std::make_shared<std::string>();
   const auto token = std::make_shared<std::string>();
-  auto* join_app = line.add(
-      line.app, "join", "Join a cluster as a new node",
-      [=](const CommonOptions& options) { return join(options, *machine, *server, *token); });
+  auto* join_app =
+      line.add(line.app, "join", "Join a cluster as a new node", join, machine, server, token);
   join_app->add_option("address", *server, "Of a node, for clients: HOST:7101")->required();
   join_app->add_option("token", *token, "That `paxledger member add` printed")->required();
   add_common(*join_app);

@@ -29,10 +29,8 @@ Duration patience_of(const CommonOptions& options) {
   return options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(5);
 }
 
-Result<ExitCode> list(const CommonOptions& options) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  auto leader = control::find_leader(*connection->client);
+Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
+  auto leader = control::find_leader(*connection.client);
   if (!leader) return leader.error();
   const auto [leads, heard, height] = leader->nodes.front();
   std::sort(leader->nodes.begin(), leader->nodes.end());
@@ -51,14 +49,12 @@ Result<ExitCode> list(const CommonOptions& options) {
   return print(options, {{"epoch", leader->epoch}, {"members", members}}, format_table(rows));
 }
 
-Result<ExitCode> print_keys(const CommonOptions& options) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto keys = client::fetch_keys(*connection->client);
+Result<ExitCode> print_keys(const CommonOptions& options, Connection& connection) {
+  const auto keys = client::fetch_keys(*connection.client);
   if (!keys) return keys.error();
   const std::string text = ledger::to_text(*keys);
   std::set<std::string> in_use;
-  for (const auto& status : connection->ask("status", *connection->select(std::nullopt))) {
+  for (const auto& status : connection.ask("status", *connection.select(std::nullopt))) {
     in_use.insert(get_or(parse(status.value.view()), "signing_key", std::string()));
   }
   Json json{{"keys", Json::array()}, {"unconfirmed", Json::array()}, {"text", text}};
@@ -182,14 +178,12 @@ Result<ExitCode> replace(const CommonOptions& options, std::uint32_t node) {
   return print_invitation(options, *connection, node);
 }
 
-Result<ExitCode> remove(const CommonOptions& options, std::uint32_t node) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  if (auto checked = check_elsewhere(*connection, node); !checked) return checked.error();
+Result<ExitCode> remove(const CommonOptions& options, Connection& connection, std::uint32_t node) {
+  if (auto checked = check_elsewhere(connection, node); !checked) return checked.error();
   auto removed = change(options, [=](Voters& voters, const auto&) { voters.erase(node); });
   if (!removed) return removed;
-  if (!connection->configuration || !connection->configuration->has_keys()) return removed;
-  if (auto forgotten = forget(*connection, node); !forgotten) return forgotten.error();
+  if (!connection.configuration || !connection.configuration->has_keys()) return removed;
+  if (auto forgotten = forget(connection, node); !forgotten) return forgotten.error();
   return removed;
 }
 
@@ -250,8 +244,7 @@ void add_member_commands(CommandLine& line) {
            print_keys);
   const auto trust = std::make_shared<TrustArguments>();
   CLI::App* const trusting =
-      line.add(member, "trust", "Replace the keys that verified reads remember",
-               [=](const CommonOptions& options) { return trust_keys(options, *trust); });
+      line.add(member, "trust", "Replace the keys that verified reads remember", trust_keys, trust);
   line.add_input(*trusting, "keys", trust->keys, "File of `paxledger member keys`")->required();
   add_path(*trusting, "--trust-file", trust->file, "That of a Python client [the command's own]");
   const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
@@ -263,14 +256,13 @@ void add_member_commands(CommandLine& line) {
   const auto node = std::make_shared<std::uint32_t>(0);
   line.add(member, "replace",
            "Cut a node off, and print the command with which another machine takes its place",
-           [=](const CommonOptions& options) { return replace(options, *node); })
+           replace, node)
       ->add_option("node", *node, "Its id")
       ->required();
   add_move_command(line, member);
   line.add(member, "renew-key", "Give the node of this machine a new secret key, and restart it",
            renew_key);
-  line.add(member, "remove", "Remove a node from the cluster",
-           [=](const CommonOptions& options) { return remove(options, *node); })
+  line.add(member, "remove", "Remove a node from the cluster", remove, node)
       ->add_option("node", *node, "Its id")
       ->required();
 }

@@ -239,7 +239,7 @@ void add_move_command(CommandLine& line, CLI::App& member) {
   const auto arguments = std::make_shared<MoveArguments>();
   CLI::App* const app =
       line.add(member, "move", "Change the addresses of nodes, also while the cluster is down",
-               [=](const CommonOptions& options) { return move_nodes(options, *arguments); });
+               move_nodes, arguments);
   app->add_option("moves", arguments->nodes, "Each NODE=HOST, such as 3=10.0.1.3")->required();
   arguments->ports.add_options(*app);
 }

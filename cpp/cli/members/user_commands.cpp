@@ -72,10 +72,8 @@ Result<std::vector<KnownUser>> read_users(client::Client& client) {
   }
 }
 
-Result<ExitCode> list_users(const CommonOptions& options) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto users = read_users(*connection->client);
+Result<ExitCode> list_users(const CommonOptions& options, Connection& connection) {
+  const auto users = read_users(*connection.client);
   if (!users) return users.error();
   Rows rows = {{"USER", "ROLE", "KEYS"}};
   Json json = Json::array();
@@ -165,7 +163,7 @@ void add_user_commands(CommandLine& line) {
   const auto file = std::make_shared<std::string>();
   auto* const keygen_app = line.add(
       line.app, "keygen", "Write a secret key to a file if there is none, and print its public key",
-      [=](const CommonOptions& options) { return keygen(options, *file); });
+      keygen, file);
   line.add_output(*keygen_app, "file", *file, "For node 1 data/node-1.key")->required();
 
   auto& group = *line.app.add_subcommand("user", "Show and change who may use the cluster");

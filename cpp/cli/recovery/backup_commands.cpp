@@ -184,13 +184,12 @@ Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& fil
 void add_backup_commands(CommandLine& line) {
   const auto arguments = std::make_shared<BackupArguments>();
   auto* const backup_app =
-      line.add(line.app, "backup", "Save all keys and users, with their proofs, to a file",
-               [=](const CommonOptions& options) { return backup(options, *arguments); });
+      line.add(line.app, "backup", "Save all keys and users, with their proofs, to a file", backup,
+               arguments);
   line.add_output(*backup_app, "backup", arguments->file, "The file; - is standard output")
       ->required();
   auto* const restore_app =
-      line.add(line.app, "restore", "Make a new cluster of a backup",
-               [=](const CommonOptions& options) { return restore(options, *arguments); });
+      line.add(line.app, "restore", "Make a new cluster of a backup", restore, arguments);
   line.add_input(*restore_app, "backup", arguments->file, "The file; - is standard input")
       ->required();
   for (CLI::App* const app : {backup_app, restore_app}) {

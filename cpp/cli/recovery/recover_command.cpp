@@ -260,9 +260,9 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
 
 void add_recover_command(CommandLine& line) {
   const auto arguments = std::make_shared<RecoverArguments>();
-  CLI::App* app = line.add(
-      line.app, "recover", "Make a new cluster of one node's data, after a majority was lost",
-      [=](const CommonOptions& options) { return recover(options, *arguments); });
+  CLI::App* app = line.add(line.app, "recover",
+                           "Make a new cluster of one node's data, after a majority was lost",
+                           recover, arguments);
   app->add_flag("--yes", arguments->confirmed, "Give up the old cluster");
   app->add_flag("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
 }

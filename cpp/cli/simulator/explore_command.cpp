@@ -62,8 +62,8 @@ Result<ExitCode> explore(const CommonOptions& options, sim::ExploreOptions wante
 
 void add_explore_command(CommandLine& line) {
   const auto wanted = std::make_shared<sim::ExploreOptions>();
-  auto* app = line.add(line.app, "explore", "Check every interleaving of a small cluster",
-                       [=](const CommonOptions& options) { return explore(options, *wanted); });
+  auto* app =
+      line.add(line.app, "explore", "Check every interleaving of a small cluster", explore, wanted);
   sim::SmallWorldBounds& bounds = wanted->bounds;
   app->add_option("--nodes", bounds.nodes, "Nodes");
   app->add_option("--leaders", bounds.leaders, "Nodes that may become leader");

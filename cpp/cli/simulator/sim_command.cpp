@@ -428,7 +428,7 @@ Result<ExitCode> simulate(const CommonOptions& options, const SimArguments& argu
 void add_sim_command(CommandLine& line) {
   const auto arguments = std::make_shared<SimArguments>();
   auto* app = line.add(line.app, "sim", "Simulate whole clusters under faults, each from its seed",
-                       [=](const CommonOptions& options) { return simulate(options, *arguments); });
+                       simulate, arguments);
   auto* seed = app->add_option("--seed,--seeds", arguments->seeds, "A seed, or A..B");
   app->add_option("--jobs", arguments->jobs, "Parallel processes")->check(CLI::Range(1, 256));
   app->add_option("--nodes", arguments->nodes, "Number of nodes")->check(CLI::Range(1, 9));
