@@ -23,7 +23,7 @@ struct Call : client::CallOptions {
 // -1 is the default of both.
 [[nodiscard]] inline client::CallOptions options_of(double timeout_s, int endpoint = -1) {
   client::CallOptions call;
-  if (timeout_s != -1) call.deadline = duration_of(timeout_s, "timeout");
+  if (timeout_s != -1) call.deadline = pybind11::float_(timeout_s).cast<Duration>();
   if (endpoint >= 0) call.endpoint = static_cast<std::size_t>(endpoint);
   return call;
 }

@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "base/strong_id.hpp"
+#include "base/time.hpp"
 #include "kv/key_range.hpp"
 
 namespace pybind11::detail {
@@ -18,6 +19,18 @@ struct type_caster<paxledger::StrongId<Tag, Rep>> {
   bool load(handle number, bool /*convert*/) { return value = Id(number.cast<Rep>()), true; }
   static handle cast(Id id, return_value_policy /*policy*/, handle /*parent*/) {
     return int_(id.value()).release();
+  }
+};
+
+// Seconds.
+template <>
+struct type_caster<paxledger::Duration> {
+  PYBIND11_TYPE_CASTER(paxledger::Duration, const_name("float"));
+  bool load(handle number, bool /*convert*/) {
+    const std::chrono::duration<double> seconds(number.cast<double>());
+    if (!(seconds.count() >= 0) || seconds.count() > 86400)
+      throw value_error("a wait is 0 to 86400 seconds");
+    return value = std::chrono::duration_cast<paxledger::Duration>(seconds), true;
   }
 };
 

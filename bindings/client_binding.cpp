@@ -149,12 +149,12 @@ void ClientBinding::close() {
 namespace {
 
 std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
-                                           std::optional<std::uint64_t> cluster, double timeout_s,
+                                           std::optional<std::uint64_t> cluster, Duration timeout,
                                            const std::optional<std::filesystem::path>& file,
                                            const std::optional<std::filesystem::path>& keys_file,
                                            const std::optional<std::filesystem::path>& trust_file,
-                                           std::optional<double> session_ttl_s,
-                                           std::optional<double> attempt_timeout_s) {
+                                           std::optional<Duration> session_ttl,
+                                           std::optional<Duration> attempt_timeout) {
   client::Options options;
   if (file) {
     const auto configuration = value_or_raise(config::read_configuration(*file));
@@ -162,11 +162,10 @@ std::shared_ptr<ClientBinding> make_client(std::vector<std::string> endpoints,
   }
   options.endpoints = std::move(endpoints);
   if (cluster) options.cluster = ClusterId(*cluster);
-  options.deadline = duration_of(timeout_s, "timeout");
+  options.deadline = timeout;
   options.outstanding_max = kOutstandingMax;
-  if (session_ttl_s) options.session_ttl = duration_of(*session_ttl_s, "session_ttl");
-  if (attempt_timeout_s)
-    options.attempt_timeout = duration_of(*attempt_timeout_s, "attempt_timeout");
+  if (session_ttl) options.session_ttl = *session_ttl;
+  if (attempt_timeout) options.attempt_timeout = *attempt_timeout;
   std::optional<ledger::ClusterKeys> keys;
   if (keys_file) keys = value_or_raise(client::read_keys(*keys_file));
   return std::make_shared<ClientBinding>(std::move(options), std::move(keys),

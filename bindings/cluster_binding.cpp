@@ -1,8 +1,6 @@
 #include "cluster_binding.hpp"
 
 #include <pybind11/functional.h>
-#include <pybind11/stl.h>
-#include <pybind11/stl/filesystem.h>
 
 #include <algorithm>
 #include <atomic>
@@ -17,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "casters.hpp"
 #include "config/configuration.hpp"
 #include "config/moments.hpp"
 #include "config/quantities.hpp"
@@ -43,11 +42,6 @@ std::uint64_t parse_time(const std::string& text) {
   const auto time = config::parse_time(text);
   if (!time) throw py::value_error(time.error().message);
   return time->microseconds();
-}
-
-Duration seconds(double count) {
-  if (!(count >= 0) || count > 86400) throw py::value_error("a wait is 0 to 86400 seconds");
-  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(count));
 }
 
 // A path as Python's os functions give it: bytes that are no text stand as lone surrogates.
@@ -97,23 +91,17 @@ py::dict to_python(const LinkFaultSetting& fault) {
   return all;
 }
 
-std::set<std::uint32_t> values_of(const std::set<NodeId>& nodes) {
-  std::set<std::uint32_t> values;
-  for (const NodeId node : nodes) values.insert(node.value());
-  return values;
-}
-
 py::dict to_python(const FaultRecord& record, const std::vector<ProcessStatus>& processes) {
   py::list links;
   for (const LinkFaultSetting& fault : record.links) links.append(to_python(fault));
   py::dict all;
   all["links"] = links;
-  all["killed"] = values_of(record.killed);
+  all["killed"] = record.killed;
   std::set<NodeId> paused;
   for (const ProcessStatus& each : processes) {
     if (each.state == control::ProcessState::paused) paused.insert(each.node);
   }
-  all["paused"] = values_of(paused);
+  all["paused"] = paused;
   return all;
 }
 
@@ -269,14 +257,12 @@ class ClusterBinding {
   LocalCluster observer_;
 };
 
-NodeId id(std::uint32_t node) {
-  return NodeId(node);
-}
-
-// A method of LocalCluster that takes a node and returns Result<void>.
-template <Result<void> (LocalCluster::*Method)(NodeId)>
-void on_node(ClusterBinding& self, std::uint32_t node) {
-  self.run([&](LocalCluster& cluster) { return (cluster.*Method)(id(node)); });
+// A method of LocalCluster that changes the cluster.
+template <class... Arguments>
+auto changing(Result<void> (LocalCluster::*method)(Arguments...)) {
+  return [method](ClusterBinding& self, Arguments... arguments) {
+    self.run([&](LocalCluster& cluster) { return (cluster.*method)(arguments...); });
+  };
 }
 
 std::vector<ProcessStatus> processes_of(ClusterBinding& self) {
@@ -293,17 +279,12 @@ py::list processes(ClusterBinding& self) {
   return list;
 }
 
-using Link = std::tuple<std::uint32_t, std::uint32_t, bool, double, double, double, double, double>;
-
-LinkFaultSetting fault_of(const Link& link) {
-  const auto& [from, to, block, drop, delay_ms, jitter_ms, duplicate, reorder] = link;
-  return {id(from), id(to), block, drop, delay_ms, jitter_ms, duplicate, reorder};
-}
+using Link = std::tuple<NodeId, NodeId, bool, double, double, double, double, double>;
 
 void inject(ClusterBinding& self, const std::vector<Link>& links) {
   std::vector<LinkFaultSetting> faults;
   faults.reserve(links.size());
-  for (const Link& link : links) faults.push_back(fault_of(link));
+  for (const Link& link : links) faults.push_back(std::make_from_tuple<LinkFaultSetting>(link));
   self.run([&](LocalCluster& cluster) { return cluster.inject(faults); });
 }
 
@@ -320,40 +301,24 @@ void define_cluster(py::module_& module) {
       .def(py::init<const std::filesystem::path&, const std::filesystem::path&,
                     const ClusterBinding::Progress&>(),
            py::arg("file"), py::arg("daemon"), py::arg("progress"))
-      .def(
-          "up",
-          [](ClusterBinding& self, double patience) {
-            self.run([&](LocalCluster& cluster) { return cluster.up(seconds(patience)); });
-          },
-          py::arg("patience"))
+      .def("up", changing(&LocalCluster::up), py::arg("patience"), py::arg("is_new") = false)
       .def("down", &ClusterBinding::down)
-      .def("start", &on_node<&LocalCluster::start>, py::arg("node"))
-      .def("stop", &on_node<&LocalCluster::stop>, py::arg("node"))
-      .def("kill", &on_node<&LocalCluster::kill>, py::arg("node"))
-      .def("pause", &on_node<&LocalCluster::pause>, py::arg("node"))
-      .def("resume", &on_node<&LocalCluster::resume>, py::arg("node"))
-      .def("restart", &on_node<&LocalCluster::restart>, py::arg("node"))
-      .def("wipe", &on_node<&LocalCluster::wipe>, py::arg("node"))
-      .def(
-          "set_vote",
-          [](ClusterBinding& self, std::uint32_t node, bool votes, double patience) {
-            self.run([&](LocalCluster& cluster) {
-              return cluster.set_vote(id(node), votes, seconds(patience));
-            });
-          },
-          py::arg("node"), py::arg("votes"), py::arg("patience"))
+      .def("start", changing(&LocalCluster::start), py::arg("node"))
+      .def("stop", changing(&LocalCluster::stop), py::arg("node"))
+      .def("kill", changing(&LocalCluster::kill), py::arg("node"))
+      .def("pause", changing(&LocalCluster::pause), py::arg("node"))
+      .def("resume", changing(&LocalCluster::resume), py::arg("node"))
+      .def("restart", changing(&LocalCluster::restart), py::arg("node"))
+      .def("wipe", changing(&LocalCluster::wipe), py::arg("node"))
+      .def("set_vote", changing(&LocalCluster::set_vote), py::arg("node"), py::arg("votes"),
+           py::arg("patience"))
       .def("inject", &inject, py::arg("links"),
            "All at once: [(from, to, block, drop, delay_ms, jitter_ms, duplicate, reorder)…]")
       .def_property_readonly("owned", &ClusterBinding::is_owned,
                              "Whether the nodes die with this interpreter.")
       .def("end", &ClusterBinding::end, py::arg("kill"),
            "Ends every call, and the nodes if they are owned.")
-      .def(
-          "heal",
-          [](ClusterBinding& self, double patience) {
-            self.run([&](LocalCluster& cluster) { return cluster.heal(seconds(patience)); });
-          },
-          py::arg("patience"))
+      .def("heal", changing(&LocalCluster::heal), py::arg("patience"))
       .def("faults",
            [](ClusterBinding& self) {
              const auto record =

@@ -16,7 +16,6 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr double kDayS = 86400;
 // Every call ends by its deadline; this is far beyond it.
 constexpr Clock::time_point kNever = Clock::time_point::max();
 
@@ -197,22 +196,14 @@ CompletionQueue::Drained CompletionQueue::drain() {
   return all;
 }
 
-Duration duration_of(double seconds, const char* what) {
-  if (!(seconds >= 0) || seconds > kDayS) {
-    throw py::value_error(std::string(what) + " must be 0 to 86400 seconds, not " +
-                          std::to_string(seconds));
-  }
-  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
-}
-
 void define_completions(py::module_& module) {
   py::class_<Operation, std::shared_ptr<Operation>>(module, "Operation",
                                                     "A call under way, to be waited for.")
       .def("done", &Operation::done, "Whether the call has ended.")
       .def(
           "wait",
-          [](Operation& self, std::optional<double> seconds) {
-            return self.wait(seconds ? Clock::now() + duration_of(*seconds, "timeout") : kNever);
+          [](Operation& self, std::optional<Duration> seconds) {
+            return self.wait(seconds ? Clock::now() + *seconds : kNever);
           },
           py::arg("seconds") = py::none(), "Waits; returns whether the call has ended.")
       .def(

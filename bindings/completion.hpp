@@ -114,9 +114,6 @@ class CompletionQueue {
   std::deque<std::pair<std::uint64_t, Completion>> completed_;  // under mutex_
 };
 
-// Seconds as Python counts them. Not a number, or out of all reason: ValueError.
-[[nodiscard]] Duration duration_of(double seconds, const char* what);
-
 void define_completions(pybind11::module_& module);
 
 }  // namespace paxledger::bindings

@@ -89,17 +89,13 @@ void define_cache(py::module_& module) {
 
 // --- leases and locks ---------------------------------------------------------------------------
 
-std::optional<Duration> patience_of(std::optional<double> seconds) {
-  return seconds ? std::optional(duration_of(*seconds, "timeout")) : std::nullopt;
-}
-
 void hold_lease(Hold& self, const Call& call, std::uint64_t ttl_ms) {
   self->grant(ttl_ms, call, call.done);
 }
 
 void hold_lock(Hold& self, const Call& call, Key name, const std::optional<py::bytes>& value,
-               std::uint64_t ttl_ms, std::optional<double> patience) {
-  client::acquire(*self, name, value, ttl_ms, patience_of(patience), call.done);
+               std::uint64_t ttl_ms, std::optional<Duration> patience) {
+  client::acquire(*self, name, value, ttl_ms, patience, call.done);
 }
 
 py::tuple claim_of(Hold& self) {
@@ -161,8 +157,8 @@ Member make_member(ClientBinding& owner, Key topic, Key group, std::uint64_t ttl
 }
 
 void take_message(Member& self, const Call& call, Hold& hold, bool only_joins,
-                  std::optional<double> patience) {
-  self->take(*hold, only_joins, patience_of(patience), call.done);
+                  std::optional<Duration> patience) {
+  self->take(*hold, only_joins, patience, call.done);
 }
 
 void close_member(Member& self, const Call& call) {

@@ -115,9 +115,9 @@ struct Attempt {
   Handle<client::Attempt> core;
 };
 
-Attempt first_attempt(const std::shared_ptr<ClientBinding>& owner, Guards guards, double retry_for,
-                      double timeout) {
-  const auto until = client::Clock::now() + duration_of(retry_for, "retry_for");
+Attempt first_attempt(const std::shared_ptr<ClientBinding>& owner, Guards guards,
+                      Duration retry_for, double timeout) {
+  const auto until = client::Clock::now() + retry_for;
   return {owner, Handle<client::Attempt>(std::make_shared<client::Attempt>(
                      terms_of(*owner, guards, {}).guards, until, options_of(timeout)))};
 }
