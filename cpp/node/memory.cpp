@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <fstream>
 #include <sstream>
-#include <string_view>
 #include <vector>
 
 namespace paxledger::node {

@@ -5,9 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iostream>
-#include <set>
 #include <thread>
-#include <utility>
 
 #include "base/text.hpp"
 #include "cli/cluster/first_configuration.hpp"

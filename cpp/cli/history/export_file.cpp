@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <istream>
 #include <ostream>
-#include <utility>
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"

@@ -1,9 +1,7 @@
 // history: the changes of a key, or of all keys with a prefix.
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <memory>
-#include <utility>
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"

@@ -6,7 +6,6 @@
 #include <functional>
 #include <iostream>
 #include <memory>
-#include <utility>
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"

@@ -5,7 +5,6 @@
 #include <iostream>
 #include <memory>
 #include <set>
-#include <utility>
 
 #include "cli/cluster/status_command.hpp"
 #include "cli/commands.hpp"

@@ -7,7 +7,6 @@
 #include <charconv>
 #include <chrono>
 #include <deque>
-#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <map>
@@ -15,7 +14,6 @@
 #include <sstream>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include "base/text.hpp"
 #include "base/time.hpp"

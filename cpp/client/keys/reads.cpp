@@ -33,6 +33,28 @@ void look_up(Client& client, kv::PastQuery query, const Budget& budget, Client::
       });
 }
 
+void read_entry(Client& client, std::string key, kv::Consistency mode, const CallOptions& call,
+                Client::Callback done) {
+  if (mode == kv::Consistency::ledger) return client.get(key, mode, call, std::move(done));
+  SharedBytes get(kv::TransactionWriter().then({.keys = {key}}).encode());
+  client.view({.consistency = mode, .transaction = std::move(get)}, call,
+              [&client, key = std::move(key), mode, budget = Budget(client.options(), call),
+               done = std::move(done)](Outcome outcome) {
+                if (is_too_old(outcome.error())) return client.get(key, mode, budget.left(), done);
+                if (!outcome.ok()) return done(std::move(outcome));
+                const SharedBytes entries = kv::first_entries(outcome.value);
+                done(outcome_of(items_of(entries.view(), entries), outcome.height));
+              });
+}
+
+void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
+                   Client::Callback done) {
+  if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
+  kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};
+  if (moment.revision) query.from = {*moment.revision, {}};
+  look_up(client, std::move(query), Budget(client.options(), call.tied()), std::move(done));
+}
+
 struct ManyKeys : std::enable_shared_from_this<ManyKeys> {
   Client* client = nullptr;
   std::vector<std::string> keys;
@@ -94,28 +116,6 @@ std::vector<kv::ScanItem> items_of(std::string_view entries, const SharedBytes& 
                      entry.version, entry.lease});
   }
   return items;
-}
-
-void read_entry(Client& client, std::string key, kv::Consistency mode, const CallOptions& call,
-                Client::Callback done) {
-  if (mode == kv::Consistency::ledger) return client.get(key, mode, call, std::move(done));
-  SharedBytes get(kv::TransactionWriter().then({.keys = {key}}).encode());
-  client.view({.consistency = mode, .transaction = std::move(get)}, call,
-              [&client, key = std::move(key), mode, budget = Budget(client.options(), call),
-               done = std::move(done)](Outcome outcome) {
-                if (is_too_old(outcome.error())) return client.get(key, mode, budget.left(), done);
-                if (!outcome.ok()) return done(std::move(outcome));
-                const SharedBytes entries = kv::first_entries(outcome.value);
-                done(outcome_of(items_of(entries.view(), entries), outcome.height));
-              });
-}
-
-void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
-                   Client::Callback done) {
-  if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
-  kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};
-  if (moment.revision) query.from = {*moment.revision, {}};
-  look_up(client, std::move(query), Budget(client.options(), call.tied()), std::move(done));
 }
 
 void read_key(Client& client, const KeyRead& read, const CallOptions& call, Client::Callback done) {

@@ -11,17 +11,11 @@
 
 namespace paxledger::client {
 
-// As Client::get(), with Outcome::created and version unless the node is too old to tell them.
-void read_entry(Client& client, std::string key, kv::Consistency mode, const CallOptions& call,
-                Client::Callback done);
-
-// The same at a revision or at a time, from the history. Errors: pruned; bad_request (the future).
+// A read of the past. Errors: pruned; bad_request (the future).
 struct Moment {
   std::optional<Revision> revision;
   std::optional<Timestamp> time;  // without a revision
 };
-void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
-                   Client::Callback done);
 
 // Any read of one key.
 struct KeyRead {

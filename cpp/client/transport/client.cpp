@@ -1,7 +1,6 @@
 #include "client/transport/client.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "client/transport/background.hpp"

@@ -1,7 +1,6 @@
 #include "node/clients/pending_requests.hpp"
 
 #include <string>
-#include <utility>
 
 namespace paxledger::node {
 

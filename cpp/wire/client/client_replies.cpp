@@ -1,5 +1,4 @@
 // Replies: ReplyWriter and decode_replies.
-#include <utility>
 #include <variant>
 
 #include "wire/client/client_codec.hpp"
