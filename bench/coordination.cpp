@@ -139,7 +139,8 @@ class Load {
   static void follow(Client& client, std::function<void(std::string_view)> take) {
     const auto watch = std::make_shared<client::Watch>(
         client, client::WatchQuery{kv::KeyRange::of_prefix("bench/")}, client::CallOptions());
-    const Outcome began = client::as_future<Outcome>([&](auto done) { watch->start(done); }).get();
+    const Outcome began =
+        client::as_future<Outcome>([&](const auto& done) { watch->start(done); }).get();
     require(began.ok(), began.message);
     repeat([watch, take = std::move(take)](const Again& again) {
       for (auto next = watch->take(true); !next || !next->empty(); next = watch->take(true)) {

@@ -182,7 +182,7 @@ Result<Json> get(const Context& context) {
   const std::string key = bytes_of(context.command, "key");
   const client::KeyRead read{.key = key, .moment = {revision_in(context.command)}};
   const auto outcome =
-      client::await([&](auto done) { client::read_key(context.db, read, {}, done); });
+      client::await([&](const auto& done) { client::read_key(context.db, read, {}, done); });
   if (outcome.code == ErrorCode::not_found) return Json::object();
   if (!outcome.ok()) return outcome.error();
   Json entry{{"value", to_hex(outcome.value.view())}, {"revision", outcome.revision.value()}};
@@ -249,7 +249,7 @@ Result<Json> scan(const Context& context) {
   if (context.command.value("count", false)) {
     // Nodes of version 0.1 cannot count.
     const auto rest = kv::KeyRange::of_prefix(prefix).intersection({after + '\0', {}});
-    const auto count_rest = [&](auto done) {
+    const auto count_rest = [&](const auto& done) {
       client::count(context.db, rest, kv::Consistency::linearizable, {}, {}, done);
     };
     const auto unread = has_unread ? client::await(count_rest) : client::Outcome();
@@ -268,7 +268,7 @@ Result<Json> history(const Context& context) {
 
   do {
     auto reply = client::await<Result<wire::HistoryReply>>(
-        [&](auto done) { context.db.history(query, {}, done); });
+        [&](const auto& done) { context.db.history(query, {}, done); });
     if (!reply && (changes.empty() || reply.error().code != ErrorCode::pruned))
       return reply.error();
     if (!reply) return Json{{"changes", changes}, {"below", changes.back()["height"]}};

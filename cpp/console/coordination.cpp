@@ -71,7 +71,7 @@ Result<void> add_topics(client::Client& db, const std::string& prefix, Json& ans
 }  // namespace
 
 Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
-  const auto page = client::await<Result<kv::LeasePage>>([&](auto done) {
+  const auto page = client::await<Result<kv::LeasePage>>([&](const auto& done) {
     db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
   });
   if (!page) return page.error();
@@ -112,7 +112,7 @@ Result<Json> await_changes(client::Client& db, const kv::KeyRange& range,
   if (after) query.from = {after->next(), {}};
   const auto ask = [&db](const kv::ChangeQuery& asked, Duration wait) {
     return client::await<Result<wire::ChangesReply>>(
-        [&](auto done) { db.changes(asked, wait, {}, done); });
+        [&](const auto& done) { db.changes(asked, wait, {}, done); });
   };
   // Not long, for it takes one of the few connections of a browser.
   auto reply = ask(query, after ? std::chrono::seconds(2) : Duration());

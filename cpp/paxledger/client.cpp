@@ -52,7 +52,8 @@ void Client::close() {
     for (const auto& scan : scans) {
       const auto spool = scan.lock();
       if (!spool) continue;
-      client::await<bool>([&](auto done) { spool->when_ready(true, [done] { done(true); }); });
+      client::await<bool>(
+          [&](const auto& done) { spool->when_ready(true, [done] { done(true); }); });
     }
     open.client->close();
   });

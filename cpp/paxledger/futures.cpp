@@ -23,7 +23,7 @@ template <class Convert>
 auto promise_write(ClientState& state, const kv::Step& step, const WriteOptions& options,
                    Convert convert) {
   const auto terms = state.terms(options.guard, options.receipt);
-  const auto start = [&](auto done) {
+  const auto start = [&](const auto& done) {
     client::write_key(state.core(), step, std::optional<Revision>(options.if_revision), terms,
                       {duration_of(options.timeout)}, done);
   };
@@ -44,7 +44,7 @@ auto promise_read(ClientState& state, std::string_view key, const ReadOptions& o
     const auto since = options.at->time_since_epoch() / std::chrono::microseconds(1);
     moment.time = Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0)));
   }
-  const auto start = [&](auto done) {
+  const auto start = [&](const auto& done) {
     client::read_key(
         state.core(),
         {key, mode_of(options.consistency, options.verify), moment, verifier, is_entry},
@@ -94,7 +94,7 @@ std::future<Entry> Futures::entry(std::string_view key, const ReadOptions& optio
 std::future<Commit> Futures::commit(const op::Branches& transaction, const CallOptions& options) {
   const std::string bytes = encode(transaction);
   const auto terms = state_->terms(options.guard, options.receipt);
-  const auto start = [&](auto done) {
+  const auto start = [&](const auto& done) {
     client::commit(state_->core(), bytes, terms, {duration_of(options.timeout)}, done);
   };
   return promised<client::ReceiptOutcome>(start, [=](const client::ReceiptOutcome& end) {

@@ -8,7 +8,8 @@ struct Lease::State {
   explicit State(ClientState& its_owner)
       : owner(its_owner.shared_from_this()), hold(std::make_shared<client::Hold>(owner->core())) {}
   ~State() {
-    if (id != 0 && !hold.is_forked()) client::await([this](auto done) { hold->release(done); });
+    if (id != 0 && !hold.is_forked())
+      client::await([this](const auto& done) { hold->release(done); });
   }
 
   std::shared_ptr<ClientState> owner;
@@ -18,7 +19,8 @@ struct Lease::State {
 
 std::optional<Lock> ClientState::hold(const std::string& context, const StartHold& start) {
   auto state = std::make_shared<Lease::State>(*this);
-  const client::Outcome outcome = client::await([&](auto done) { start(*state->hold, done); });
+  const client::Outcome outcome =
+      client::await([&](const auto& done) { start(*state->hold, done); });
   if (outcome.code == ErrorCode::not_found) return std::nullopt;
   check(outcome, context);
   state->id = state->hold->claim().lease.value();
@@ -45,11 +47,12 @@ Seconds Lease::remaining() const {
 bool Lease::wait_lost(std::optional<Seconds> timeout) const {
   client::Hold& hold = ClientState::hold_of(*this);
   return client::block_until([&] { return hold.ending().has_value(); },
-                             [&](auto ended) { hold.when_ended(ended); }, duration_of(timeout));
+                             [&](const auto& ended) { hold.when_ended(ended); },
+                             duration_of(timeout));
 }
 
 void Lease::revoke() {
-  run("revoke: ", [this](auto done) { ClientState::hold_of(*this).release(done); });
+  run("revoke: ", [this](const auto& done) { ClientState::hold_of(*this).release(done); });
 }
 
 Lease Client::lease(Seconds ttl, const CallOptions& options) {
@@ -60,14 +63,15 @@ Lease Client::lease(Seconds ttl, const CallOptions& options) {
 }
 
 std::uint64_t Client::grant(Seconds ttl, const CallOptions& options) {
-  const auto outcome = run("grant: ", [&](auto done) {
+  const auto outcome = run("grant: ", [&](const auto& done) {
     state()->core().execute(kv::GrantLease(milliseconds_of(ttl)), call_of(options), done);
   });
   return kv::decode_lease_ids(outcome.value.view()).at(0).value();
 }
 
 void Client::renew(std::uint64_t lease, const CallOptions& options) {
-  run("renew: ", [&](auto done) { state()->core().renew(LeaseId(lease), call_of(options), done); });
+  run("renew: ",
+      [&](const auto& done) { state()->core().renew(LeaseId(lease), call_of(options), done); });
 }
 
 bool Client::revoke(std::uint64_t lease, const CallOptions& options) {
@@ -77,8 +81,9 @@ bool Client::revoke(std::uint64_t lease, const CallOptions& options) {
 }
 
 std::vector<LeaseStatus> Client::leases(const CallOptions& options) {
-  auto page = fetch<kv::LeasePage>(
-      "leases: ", [&](auto done) { client::list_leases(state()->core(), call_of(options), done); });
+  auto page = fetch<kv::LeasePage>("leases: ", [&](const auto& done) {
+    client::list_leases(state()->core(), call_of(options), done);
+  });
   std::vector<LeaseStatus> all;
   all.reserve(page.leases.size());
   for (kv::LeaseInfo& lease : page.leases) {
@@ -140,8 +145,8 @@ Lock Election::lead(std::string_view value, const LockOptions& options) const {
 }
 
 std::optional<std::string> Election::leader() const {
-  const auto read =
-      client::await([this](auto done) { client::read_leader(client_->core(), name_, {}, done); });
+  const auto read = client::await(
+      [this](const auto& done) { client::read_leader(client_->core(), name_, {}, done); });
   if (read.code == ErrorCode::not_found) return std::nullopt;
   check(read, context_of("leader", name_));
   return std::string(read.value.view());

@@ -44,7 +44,7 @@ void Client::chain(const std::function<void(const Block&)>& visit, const ChainOp
 
 std::string Client::admin(std::uint32_t node, std::string_view action, std::string_view argument,
                           const CallOptions& options) {
-  const auto answer = run(context_of("admin", action), [&](auto done) {
+  const auto answer = run(context_of("admin", action), [&](const auto& done) {
     state()->core().admin(action, argument, state()->call_to(call_of(options).deadline, node),
                           done);
   });

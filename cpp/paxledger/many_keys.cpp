@@ -110,7 +110,7 @@ void Client::put_many(const std::vector<std::pair<std::string, std::string>>& it
       while (end < items.size() &&
              value_or_throw(batch.add(items[end].first, items[end].second), context))
         ++end;
-      run(context, [&](auto done) { batch.send(client, call_of(options), done); });
+      run(context, [&](const auto& done) { batch.send(client, call_of(options), done); });
     } catch (Exception& error) {
       error.written = written;
       throw;
@@ -121,7 +121,7 @@ void Client::put_many(const std::vector<std::pair<std::string, std::string>>& it
 std::vector<std::optional<std::string>> Client::get_many(const std::vector<std::string>& keys,
                                                          const ReadOptions& options) {
   if (options.verify || options.at) throw BadRequest("get_many takes neither verify nor at");
-  return values_of(fetch<client::Entries>("get_many: ", [&](auto done) {
+  return values_of(fetch<client::Entries>("get_many: ", [&](const auto& done) {
     client::get_many(state()->core(), keys, mode_of(options.consistency, false),
                      std::optional<Revision>(options.revision),
                      state()->call_to(options.timeout, options.node), done);
@@ -131,7 +131,7 @@ std::vector<std::optional<std::string>> Client::get_many(const std::vector<std::
 std::uint64_t Client::count(std::string_view prefix, const ScanOptions& options) {
   if (options.verify) throw BadRequest("a count has no proof");
   const auto range = kv::KeyRange::of_prefix(prefix).intersection({options.start, options.stop});
-  const auto outcome = run(context_of("count", prefix), [&](auto done) {
+  const auto outcome = run(context_of("count", prefix), [&](const auto& done) {
     client::count(state()->core(), range, mode_of(options.consistency, false),
                   std::optional<Revision>(options.revision),
                   state()->call_to(options.timeout, options.node), done);
@@ -145,7 +145,7 @@ void Client::visit_history(const op::Keys& keys, const std::function<void(const 
       std::make_shared<client::History>(range_of(keys), std::optional<Revision>(options.revision),
                                         Revision(options.after), options.limit.value_or(SIZE_MAX));
   const client::CallOptions call = state()->call_to(options.timeout, options.node);
-  const auto next = [&](auto done) { history->next(state()->core(), call, done); };
+  const auto next = [&](const auto& done) { history->next(state()->core(), call, done); };
   while (history->has_more()) {
     for (const auto& change : fetch<client::History::Page>(context_of("history", keys.start), next))
       visit(change_of(change));

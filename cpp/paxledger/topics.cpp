@@ -26,7 +26,7 @@ void Message::ack() {
   if (!claim) return;
   client::Hold& hold = ClientState::hold_of(*claim);
   client::Client& client = ClientState::owner_of(*claim).core();
-  run("ack: ", [&](auto done) { client::acknowledge(client, hold, done); });
+  run("ack: ", [&](const auto& done) { client::acknowledge(client, hold, done); });
 }
 
 void Message::release() {
@@ -48,7 +48,7 @@ std::optional<Message> Subscription::next(std::optional<Seconds> timeout) {
 void Subscription::close() {
   if (state_->watch) return state_->watch->close();
   const Own<client::Member>& member = *state_->member;
-  if (!member.is_forked()) client::await([&](auto done) { member->close(done); });
+  if (!member.is_forked()) client::await([&](const auto& done) { member->close(done); });
 }
 
 Topic Client::topic(std::string_view name) {
@@ -57,7 +57,7 @@ Topic Client::topic(std::string_view name) {
 }
 
 std::uint64_t Topic::publish(std::string_view value, std::optional<Seconds> timeout) const {
-  const auto start = [&](auto done) {
+  const auto start = [&](const auto& done) {
     state_->core.publish(state_->owner->core(), value, {duration_of(timeout)}, done);
   };
   return run(context_of("publish", state_->name), start).revision.value();
@@ -81,11 +81,12 @@ void Topic::retain(const Retention& retention) const {
   if (retention.count == 0U) throw BadRequest("count must be at least 1");
   const recipes::Retention kept{retention.count.value_or(0),
                                 retention.age ? milliseconds_of(*retention.age) : 0};
-  run("retain: ", [&](auto done) { state_->core.retain(state_->owner->core(), kept, done); });
+  run("retain: ",
+      [&](const auto& done) { state_->core.retain(state_->owner->core(), kept, done); });
 }
 
 std::uint64_t Topic::count() const {
-  const auto start = [this](auto done) {
+  const auto start = [this](const auto& done) {
     client::count(state_->owner->core(), state_->core.message_keys(), kv::Consistency::linearizable,
                   {}, {}, done);
   };
@@ -93,7 +94,7 @@ std::uint64_t Topic::count() const {
 }
 
 void Topic::remove() const {
-  run<client::ReceiptOutcome>(context_of("remove", state_->name), [this](auto done) {
+  run<client::ReceiptOutcome>(context_of("remove", state_->name), [this](const auto& done) {
     client::remove_range(state_->owner->core(), state_->core.all_keys(), {}, {}, done);
   });
 }

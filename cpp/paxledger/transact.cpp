@@ -27,7 +27,7 @@ std::optional<std::string> Transaction::get(std::string_view key) {
 std::vector<std::optional<std::string>> Transaction::get_many(
     const std::vector<std::string>& keys) {
   return values_of(attempt_->read(
-      [&](auto done) { attempt_->core->get_many(attempt_->owner.core(), keys, done); }));
+      [&](const auto& done) { attempt_->core->get_many(attempt_->owner.core(), keys, done); }));
 }
 
 std::vector<Entry> Transaction::scan(const op::Keys& keys, const op::Options& options) {
@@ -36,8 +36,8 @@ std::vector<Entry> Transaction::scan(const op::Keys& keys, const op::Options& op
                             .bounds = range_of(keys),
                             .keys_only = options.keys_only,
                             .reverse = options.reverse};
-  const auto found =
-      attempt_->read([&](auto done) { attempt_->core->scan(attempt_->owner.core(), query, done); });
+  const auto found = attempt_->read(
+      [&](const auto& done) { attempt_->core->scan(attempt_->owner.core(), query, done); });
   std::vector<Entry> entries;
   entries.reserve(found.items.size());
   for (const auto& item : found.items) entries.push_back(entry_of(*item, found.height));
@@ -82,7 +82,8 @@ void Client::transact(const std::function<void(Transaction&)>& function,
     } catch (const Transaction::Attempt::Outdated& outdated) {
       if (outdated.of != &attempt) throw;
     }
-    const auto end = client::await([&](auto done) { attempt.core->commit(state()->core(), done); });
+    const auto end =
+        client::await([&](const auto& done) { attempt.core->commit(state()->core(), done); });
     if (!client::Attempt::needs_another(end)) return check(end, "transact: ");
   }
 }

@@ -56,7 +56,7 @@ void Watch::close() {
 Watch ClientState::watch(client::WatchQuery query, const client::CallOptions& call, bool whole) {
   const std::string context = context_of("watch", query.range.from);
   Own<client::Watch> watch(std::make_shared<client::Watch>(core(), std::move(query), call));
-  run(context, [&](auto done) { watch->start(done); });
+  run(context, [&](const auto& done) { watch->start(done); });
   return Watch(std::make_shared<Watch::State>(Watch::State{std::move(watch), whole}));
 }
 
@@ -86,14 +86,16 @@ std::uint64_t Cache::revision() const {
 }
 
 bool Cache::wait(std::uint64_t wanted, std::optional<Seconds> timeout) const {
-  const auto enlist = [&](auto reached) { state_->cache->when_reached(Revision(wanted), reached); };
+  const auto enlist = [&](const auto& reached) {
+    state_->cache->when_reached(Revision(wanted), reached);
+  };
   return client::block_until([&] { return revision() >= wanted; }, enlist, duration_of(timeout));
 }
 
 Cache Client::cache(std::string_view prefix, const CallOptions& options) {
   Own<client::Cache> cache(std::make_shared<client::Cache>(
       state()->core(), kv::KeyRange::of_prefix(prefix), call_of(options)));
-  run(context_of("cache", prefix), [&](auto done) { cache->load(done); });
+  run(context_of("cache", prefix), [&](const auto& done) { cache->load(done); });
   return Cache(std::make_shared<Cache::State>(Cache::State{std::move(cache)}));
 }
 

@@ -29,7 +29,7 @@ Result<ExitCode> use_lease(const CommonOptions& options, const LeaseArguments& a
   if (!connection) return connection.error();
   client::Client& client = *connection->client;
   const LeaseId id(arguments.id);
-  const auto outcome = client::await([&](auto done) {
+  const auto outcome = client::await([&](const auto& done) {
     revokes ? client.execute(kv::RevokeLease(id), {}, done) : client.renew(id, {}, done);
   });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
@@ -70,7 +70,7 @@ Result<ExitCode> list_all_leases(const CommonOptions& options, Connection& conne
   std::size_t count = 0;
   do {
     const auto page = client::await<Result<kv::LeasePage>>(
-        [&](auto done) { connection.client->leases(query, {}, done); });
+        [&](const auto& done) { connection.client->leases(query, {}, done); });
     if (!page) return listing.fail(page.error());
     for (const kv::LeaseInfo& lease : page->leases) {
       if (count++ == 0) listing.add_row({"LEASE", "TTL", "LEFT", "OWNER", "KEYS"});

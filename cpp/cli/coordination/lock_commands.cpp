@@ -61,7 +61,7 @@ Result<ExitCode> keep_lock(const CommonOptions& options, const LockArguments& ar
   print(options, json, escape(claim.key));
   if (auto flushed = flush_output(); !flushed) return flushed.error();
   const auto ended =
-      client::as_future<bool>([&](auto done) { hold.when_ended([done] { done(true); }); });
+      client::as_future<bool>([&](const auto& done) { hold.when_ended([done] { done(true); }); });
   if (await_unless_signalled(ended, signals)) return lock_lost(arguments, hold, "");
   return exit_code_after(signals);
 }

@@ -36,7 +36,7 @@ Result<ExitCode> publish(const CommonOptions& options, const TopicArguments& arg
   if (!connection) return connection.error();
   auto value = value_or_input(arguments.value);
   if (!value) return value.error();
-  const client::Outcome outcome = client::await([&](auto done) {
+  const client::Outcome outcome = client::await([&](const auto& done) {
     client::Topic(arguments.name).publish(*connection->client, *value, {}, done);
   });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
@@ -69,7 +69,8 @@ Result<void> read_in_group(const CommonOptions& options, const TopicArguments& a
     if (written) print_message(options, claim.message, claim.value, claim.attempt);
     if (written) written = flush_output();
     if (!written) return release_hold(*hold), written;
-    const auto acked = client::await([&](auto done) { client::acknowledge(client, *hold, done); });
+    const auto acked =
+        client::await([&](const auto& done) { client::acknowledge(client, *hold, done); });
     if (!acked.ok()) release_hold(*hold);  // the message comes again
   }
   return {};
@@ -98,7 +99,7 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicArguments& 
   if (!connection) return connection.error();
   if (arguments.keep || arguments.keep_for_ms != 0 || arguments.keeps_all) {
     const recipes::Retention retention{arguments.keep.value_or(0), arguments.keep_for_ms};
-    const auto set = client::await([&](auto done) {
+    const auto set = client::await([&](const auto& done) {
       client::Topic(arguments.name).retain(*connection->client, retention, done);
     });
     if (!set.ok()) return report(options, set.error(), set.outcome_unknown);

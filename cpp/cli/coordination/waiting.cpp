@@ -16,7 +16,7 @@ client::Outcome await_hold(client::Hold& hold, EndSignals& signals,
 }
 
 void release_hold(client::Hold& hold) {
-  client::as_future<client::Outcome>([&](auto done) {
+  client::as_future<client::Outcome>([&](const auto& done) {
     hold.release(done);
   }).wait_for(std::chrono::seconds(1));
 }
@@ -32,7 +32,7 @@ Result<void> flush_output() {
 Result<ExitCode> follow_watch(client::Client& client, const Following& following,
                               EndSignals& signals) {
   const auto watch = std::make_shared<client::Watch>(client, following.query, following.call);
-  auto started = client::as_future<client::Outcome>([&](auto done) { watch->start(done); });
+  auto started = client::as_future<client::Outcome>([&](const auto& done) { watch->start(done); });
   if (!await_unless_signalled(started, signals)) return ExitCode::ok;
   if (const client::Outcome outcome = started.get(); !outcome.ok()) return outcome.error();
   for (std::size_t left = following.limit.value_or(SIZE_MAX); left > 0 && signals.arrived() == 0;) {

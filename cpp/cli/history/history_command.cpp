@@ -78,7 +78,7 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   std::size_t count = 0;
   while (history->has_more()) {
     const auto reply = client::await<Result<client::History::Page>>(
-        [&](auto done) { history->next(*connection->client, *call, done); });
+        [&](const auto& done) { history->next(*connection->client, *call, done); });
     if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
     for (const kv::PastChange& change : *reply) {
       if (count++ == 0) listing.add_row(titles);

@@ -84,7 +84,8 @@ class ImportWriter {
   Result<void> send() {
     const std::size_t count = batch_.size();
     if (count == 0) return {};
-    const auto outcome = client::await([this](auto done) { batch_.send(client_, {}, done); });
+    const auto outcome =
+        client::await([this](const auto& done) { batch_.send(client_, {}, done); });
     is_unknown = outcome.outcome_unknown;
     if (!outcome.ok()) {
       return Error{outcome.code, fmt::format("the batch up to line {} failed ({})", batch_line_,

@@ -53,7 +53,7 @@ Result<bool> ImportFilter::admit(std::string_view key, std::string_view value, b
 Result<void> ImportFilter::check_message_number(std::string_view key, Revision number) {
   if (number <= reached_) return {};
   if (!connection_) return connection_.error();
-  const auto read = client::await([&](auto done) {
+  const auto read = client::await([&](const auto& done) {
     client::count(*connection_->client, kv::KeyRange::of_key(key), kv::Consistency::linearizable,
                   {}, {}, done);
   });

@@ -123,7 +123,7 @@ Result<client::Outcome> read_key(const CommonOptions& options, const KeyArgument
   if (!arguments.read.verify) {
     const client::KeyRead read{arguments.key, arguments.read.mode(), moment};
     return client::await(
-        [&](auto done) { client::read_key(*connection->client, read, *call, done); });
+        [&](const auto& done) { client::read_key(*connection->client, read, *call, done); });
   }
   const auto verifier = connection->verifier(arguments.read.keys);
   if (!verifier) return verifier.error();

@@ -88,7 +88,7 @@ Result<client::ReceiptOutcome> run_write(const Connection& connection,
   if (const auto lock = client::guard_of_key(guard)) terms.guards = {*lock};
   const auto put = [&](const std::optional<std::filesystem::path>& file) {
     terms.receipt_file = file;
-    return client::await<client::ReceiptOutcome>([&](auto done) { start(terms, done); });
+    return client::await<client::ReceiptOutcome>([&](const auto& done) { start(terms, done); });
   };
   if (receipt.file.empty()) return put(std::nullopt);
   if (auto checked = check_not_terminal(receipt.file, "a receipt"); !checked) {

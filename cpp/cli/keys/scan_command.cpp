@@ -24,7 +24,7 @@ struct ScanArguments {
 Result<ExitCode> count_keys(const CommonOptions& options, const ScanArguments& arguments,
                             client::Client& client, const client::CallOptions& call) {
   const auto range = kv::KeyRange::of_prefix(arguments.prefix).intersection(arguments.bounds);
-  const auto counted = client::await([&](auto done) {
+  const auto counted = client::await([&](const auto& done) {
     client::count(client, range, arguments.read.mode(), arguments.read.past(), call, done);
   });
   if (!counted.ok()) return counted.error();

@@ -196,7 +196,7 @@ Result<Changes> Watch::wait(bool whole, std::optional<Duration> timeout) {
   Result<Changes> taken = Changes();
   const auto has_any = [&] { return !(taken = take(whole)) || !taken->empty(); };
   block_until(
-      has_any, [this](auto ready) { when_ready(ready); }, timeout);
+      has_any, [this](const auto& ready) { when_ready(ready); }, timeout);
   return taken;
 }
 

@@ -36,7 +36,7 @@ void find_chain_source(Client& client, const CallOptions& call,
 }
 
 ChainSource find_chain_source(Client& client, const CallOptions& call) {
-  return await<ChainSource>([&](auto done) { find_chain_source(client, call, std::move(done)); });
+  return await<ChainSource>([&](const auto& done) { find_chain_source(client, call, done); });
 }
 
 Result<void> read_blocks(Client& client, const CallOptions& call, Height first, Height last,

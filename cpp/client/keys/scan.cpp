@@ -190,7 +190,7 @@ void scan(Client& client, Query query, const CallOptions& call, Done<Scanned> do
 
 Result<Scanned> scan(Client& client, Query query, const CallOptions& call) {
   return await<Result<Scanned>>(
-      [&](auto done) { scan(client, std::move(query), call, std::move(done)); });
+      [&](const auto& done) { scan(client, std::move(query), call, done); });
 }
 
 }  // namespace paxledger::client

@@ -147,7 +147,7 @@ void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKey
 
 Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call) {
   return await<Result<ledger::ClusterKeys>>(
-      [&](auto done) { fetch_keys(client, call, std::move(done)); });
+      [&](const auto& done) { fetch_keys(client, call, done); });
 }
 
 std::vector<NodeId> missing_keys(const ledger::ClusterKeys& keys) {

@@ -132,7 +132,7 @@ void Verifier::get(std::string_view key, const CallOptions& call, Done<Proven> d
 }
 
 Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
-  return await<Result<Proven>>([&](auto done) { get(key, call, std::move(done)); });
+  return await<Result<Proven>>([&](const auto& done) { get(key, call, done); });
 }
 
 void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {

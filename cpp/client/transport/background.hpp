@@ -29,9 +29,9 @@ class Background : public std::enable_shared_from_this<Background> {
   // A callback for the client, which takes the lock first.
   template <class Callback>
   auto locked(Callback callback) {
-    return [self = shared_from_this(), callback = std::move(callback)](auto result) {
+    return [self = shared_from_this(), callback = std::move(callback)](auto&& result) {
       const auto held = self->lock();
-      callback(std::move(result));
+      callback(std::forward<decltype(result)>(result));
     };
   }
 
@@ -72,7 +72,7 @@ bool block_until(Holds holds, Enlist enlist, std::optional<Duration> timeout) {
   const auto until = Clock::now() + timeout.value_or(Duration());
   while (!holds()) {
     if (timeout && Clock::now() >= until) return false;
-    const auto woken = as_future<bool>([&](auto done) { enlist([done] { done(true); }); });
+    const auto woken = as_future<bool>([&](const auto& done) { enlist([done] { done(true); }); });
     timeout ? void(woken.wait_until(until)) : woken.wait();
   }
   return true;
