@@ -266,3 +266,10 @@ def test_every_scan_has_the_same_total_under_faults(make_cluster):
         assert set(totals) == {8 << 40}
         # Each transfer took one revision: none was lost, and none ran twice.
         assert db.put("end", 0) == len(moves) + 2
+
+
+def test_a_time_may_be_a_text(db):
+    db.put("as text", "v")
+    assert [db.get("as text", at=at) for at in ("1w ago", "2126-02-01 12:00")] == [None, b"v"]
+    with pytest.raises(paxledger.BadRequest, match="invalid at"):
+        db.get("as text", at="01/02/2026")

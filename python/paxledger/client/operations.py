@@ -179,7 +179,7 @@ class Operations(Caller):
         default: Any = None,
         *,
         revision: int | None = None,
-        at: datetime | None = None,
+        at: datetime | str | None = None,
         verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,
@@ -192,7 +192,7 @@ class Operations(Caller):
             key: See `put`.
             default: For a key that does not exist.
             revision: What the key had at this revision, as far back as the ledger is kept.
-            at: The same at this time, by the clocks of the leaders.
+            at: The same at this time, by the clocks of the leaders; also as in `"10m ago"`.
             verify: Demand a proof of the value, or that the key does not exist.
             consistency: `"linearizable"` sees every write that was acknowledged before;
                 `"local"` sees what the asked node has applied, maybe long ago; `"ledger"` is
@@ -227,7 +227,7 @@ class Operations(Caller):
         key: Key,
         *,
         revision: int | None = None,
-        at: datetime | None = None,
+        at: datetime | str | None = None,
         verify: bool = False,
         consistency: str = "linearizable",
         node: int | None = None,

@@ -133,12 +133,17 @@ def one_key(key: Key) -> tuple[bytes, bytes]:
     return stored, stored + b"\0"
 
 
-def time_of(at: datetime | None) -> int | None:
-    """A time without a zone is local, as everywhere in Python."""
+def time_of(at: datetime | str | None) -> int | None:
+    """Return the argument `at` in microseconds. A `datetime` without a zone is local."""
     if at is None:
         return None
+    if isinstance(at, str):
+        try:
+            return _core.parse_time(at)
+        except ValueError as failure:
+            raise BadRequest(f"invalid at: {failure}") from None
     if not isinstance(at, datetime):
-        raise TypeError(f"at must be a datetime, not {type(at).__qualname__}")
+        raise TypeError(f"at must be a datetime or a text, not {type(at).__qualname__}")
     if at.year < EPOCH.year:
         return 0
     return max(0, ((at if at.tzinfo else at.astimezone()) - EPOCH) // timedelta(microseconds=1))
