@@ -1,5 +1,5 @@
-// The installed client against real nodes. tests/python/test_cpp_client.py starts them, builds this
-// file as a project of its own, and runs it in their folder.
+// The installed client against real nodes. tests/python/client/test_cpp_client.py starts them,
+// builds this file as a project of its own, and runs it in their folder.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/wait.h>

@@ -3,7 +3,8 @@
 
 namespace paxledger::planted {
 
-// Shows, in a stripped file too, that it has such code. tests/python/test_wheel.py looks for it.
+// Shows, in a stripped file too, that it has such code. tests/python/project/test_wheel.py looks
+// for it.
 [[gnu::used]] inline constexpr char kMark[] = "compiled with planted bugs";
 
 inline constinit thread_local int chosen = 0;  // 0: none

@@ -9,7 +9,15 @@ from pathlib import Path
 
 import pytest
 
-from test_coordination_commands import SHORT, end, is_running, leases, one, start, wait_queue
+from commands.test_coordination_commands import (
+    SHORT,
+    end,
+    is_running,
+    leases,
+    one,
+    start,
+    wait_queue,
+)
 from typed_input import environment, shell
 from waiting import wait_until
 

@@ -22,7 +22,7 @@ from waiting import wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]  # it compiles and installs
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 NOTEBOOKS = sorted(file.name for file in (ROOT / "examples").glob("*.ipynb"))
 OURS = ("PYTHONPATH", "VIRTUAL_ENV", "PAXLEDGER_BIN_DIR", "MPLBACKEND")
 # What a command sees: nothing of the Python that runs the tests.

@@ -12,8 +12,8 @@ import pytest
 import paxledger
 from cluster import strace
 from cluster_fixtures import MakeCluster
+from commands.test_status import wait_verdict
 from console import OpenConsole
-from test_status import wait_verdict
 from waiting import wait_until
 
 

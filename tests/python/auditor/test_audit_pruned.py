@@ -12,7 +12,7 @@ from cluster_fixtures import MakeCluster
 from paxledger import audit
 from paxledger.audit.reader import Reader
 from paxledger.audit.snapshots import SNAPSHOT_FRAME
-from test_snapshots import PRUNING, fill, snapshots, wait_pruned
+from recovery.test_snapshots import PRUNING, fill, snapshots, wait_pruned
 
 
 def forge_snapshot(file: Path, old: bytes, new: bytes) -> None:

@@ -4,7 +4,7 @@ import json
 import subprocess
 
 from cluster import COMMAND
-from test_keys import add_user, run_as
+from security.test_keys import add_user, run_as
 
 BAD_REQUEST = 6
 

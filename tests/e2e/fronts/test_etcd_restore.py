@@ -8,9 +8,9 @@ import shutil
 import pytest
 
 from etcd_front import Gateway
-from test_backup import back_up
-from test_etcd_database import credentials_of
-from test_etcd_up import USAGE, add_fronts  # noqa: F401
+from fronts.test_etcd_database import credentials_of
+from fronts.test_etcd_up import USAGE, add_fronts  # noqa: F401
+from recovery.test_backup import back_up
 from typed_input import shell
 from waiting import scaled, wait_until
 

@@ -9,8 +9,8 @@ import pytest
 from coordination_fixtures import SNAPSHOTS, SOON, as_user, connect, with_async, write_until
 
 import paxledger
+from limits.test_garbage import resident_bytes
 from paxledger import op
-from test_garbage import resident_bytes
 from waiting import wait_until
 
 

@@ -1,4 +1,4 @@
-"""The server of the web console. tests/python/test_console_page.py tests the page."""
+"""The server of the web console. tests/python/control/test_console_page.py tests the page."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ import lint_units
 
 pytestmark = pytest.mark.slow  # it compiles, and only who changes the checks needs it
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 
 
 def write(path: Path, text: str = "") -> Path:

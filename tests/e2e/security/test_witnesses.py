@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 from cluster import ROOT
-from test_backup import MAGIC, audit, back_up, zstd
+from recovery.test_backup import MAGIC, audit, back_up, zstd
 
 # A key id, a timestamp and an Ed25519 signature, as in c2sp.org/tlog-cosignature.
 COSIGNATURE = f"— witness.example/w1 {base64.b64encode(bytes(range(76))).decode()}\n".encode()

@@ -7,7 +7,7 @@ import pytest
 
 from paxledger import audit
 from paxledger.audit.node_files import NodeFiles
-from test_snapshots import PRUNING, fill, snapshots, wait_pruned
+from recovery.test_snapshots import PRUNING, fill, snapshots, wait_pruned
 from waiting import wait_until
 
 # Snapshots of 2 MB, which a node frees in steps.

@@ -8,8 +8,8 @@ import grpc
 import pytest
 
 from etcd_grpc import error_text
-from test_backup import back_up
-from test_etcd_database import credentials_of
+from fronts.test_etcd_database import credentials_of
+from recovery.test_backup import back_up
 from waiting import scaled
 
 COMPACTED = "OUT_OF_RANGE: etcdserver: mvcc: required revision has been compacted"

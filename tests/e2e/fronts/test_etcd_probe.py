@@ -18,7 +18,7 @@ from google.protobuf import text_format
 from etcd_grpc import Stream, error_text
 from etcd_stores import REAL_ETCD
 
-VECTORS = Path(__file__).resolve().parents[1] / "vectors"
+VECTORS = Path(__file__).resolve().parents[2] / "vectors"
 STREAMS = ("Watch/Watch", "Lease/LeaseKeepAlive")
 IDS = ("cluster_id", "member_id", "raft_term")
 YEAR = 365 * 24 * 3600

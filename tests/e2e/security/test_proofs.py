@@ -11,7 +11,7 @@ import pytest
 
 from cluster import COMMAND, Cluster
 from cluster_fixtures import MakeCluster
-from test_keys import add_user, run_as
+from security.test_keys import add_user, run_as
 
 NOT_FOUND, REFUSED, UNVERIFIED, OTHER = 1, 6, 7, 8
 

@@ -20,7 +20,7 @@ from coordination_fixtures import (
 
 import paxledger
 from paxledger import audit, op
-from test_recover import only_the_last_node_is_left
+from recovery.test_recover import only_the_last_node_is_left
 from waiting import scaled, wait_until
 
 
