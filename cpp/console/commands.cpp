@@ -16,6 +16,7 @@
 
 #include "client/keys/block_reader.hpp"
 #include "client/keys/reads.hpp"
+#include "client/keys/scan.hpp"
 #include "client/proofs/verifier.hpp"
 #include "console/coordination.hpp"
 #include "control/local_cluster.hpp"
@@ -203,59 +204,34 @@ Result<Json> verify(const Context& context) {
               {"tree", to_hex(proof->tree)}};
 }
 
-// The scan that all nodes know does not tell leases. Nodes of version 0.1 refuse this read.
-void add_leases(client::Client& db, Json& entries) {
-  if (entries.empty()) return;
-  kv::TransactionWriter gets;
-  for (const Json& entry : entries) {
-    const std::string key = bytes_of(entry, "key");
-    gets.then({.keys = {key}, .keys_only = true});
-  }
-  const std::string read = gets.encode();
-  const client::Outcome outcome = db.commit(read).get();
-  const auto found =
-      outcome.ok() ? kv::decode_results(read, outcome.value.view()) : outcome.error();
-  if (!found) return;
-  for (std::size_t i = 0; i < found->results.size(); ++i) {
-    for (const kv::Entry& entry : found->results[i].decode_entries()) {
-      if (entry.lease != kNoLease) entries[i]["lease"] = entry.lease.value();
-    }
-  }
-}
-
 Result<Json> scan(const Context& context) {
   const auto limit = context.command.value("limit", std::size_t{20});
   const std::string prefix = bytes_of(context.command, "prefix");
-  std::string after = bytes_of(context.command, "after");
+  const std::string after = bytes_of(context.command, "after");
+  const kv::KeyRange rest{after.empty() ? "" : after + '\0', {}};
+  const auto scanned = client::scan(
+      context.db, {.prefix = prefix, .limit = std::max(limit, limit + 1), .bounds = rest});
+  if (!scanned) return scanned.error();
   Json entries = Json::array();
   std::size_t count = 0;
-  bool has_unread = true;
-  while (has_unread && count <= limit) {  // a page of long values may have one
-    const auto page = context.db.scan(prefix, after).get();
-    if (!page) return page.error();
-    for (const kv::ScanItem& item : page->items) {
-      if (entries.size() == limit) break;
-      entries.push_back({{"key", to_hex(item.key.view())},
-                         {"value", to_hex(item.value.view().substr(0, kValueBytesShown))},
-                         {"value_bytes", item.value.size()},
-                         {"revision", item.revision.value()}});
-    }
-    count += page->items.size();
-    has_unread = page->more;
-    if (has_unread) after = page->items.back().key.view();
-  }
-  add_leases(context.db, entries);
+  const auto read = scanned->pages->drain([&](const kv::ScanItem& item) {
+    if (++count > limit) return;
+    entries.push_back({{"key", to_hex(item.key.view())},
+                       {"value", to_hex(item.value.view().substr(0, kValueBytesShown))},
+                       {"value_bytes", item.value.size()},
+                       {"revision", item.revision.value()}});
+    if (item.lease != kNoLease) entries.back()["lease"] = item.lease.value();
+  });
+  if (!read) return read.error();
   Json answer{{"entries", std::move(entries)}, {"more", count > limit}};
-  if (context.command.value("count", false)) {
-    // Nodes of version 0.1 cannot count.
-    const auto rest = kv::KeyRange::of_prefix(prefix).intersection({after + '\0', {}});
-    const auto count_rest = [&](const auto& done) {
-      client::count(context.db, rest, kv::Consistency::linearizable, {}, {}, done);
-    };
-    const auto unread = has_unread ? client::await(count_rest) : client::Outcome();
-    answer["count"] = count + unread.count;
-    answer["counted_all"] = unread.ok();
-  }
+  if (!context.command.value("count", false)) return answer;
+  const auto all = client::await([&](const auto& done) {
+    client::count(context.db, kv::KeyRange::of_prefix(prefix).intersection(rest),
+                  kv::Consistency::linearizable, {}, {}, done);
+  });
+  // Nodes of version 0.1 cannot count.
+  answer["count"] = all.ok() ? all.count : count;
+  answer["counted_all"] = all.ok() || count <= limit;
   return answer;
 }
 

@@ -15,36 +15,25 @@ constexpr std::size_t kKeysSearched = 20'000;
 constexpr std::size_t kHolderBytesShown = 128;
 constexpr std::size_t kWaitersShown = 3;
 
-// Who is next after the holder of a lock.
-Result<Json> waiters_of(client::Client& db, const std::string& name, const kv::ScanItem& holder) {
-  const auto page = db.scan(recipes::lock_queue(name).from, holder.key.view()).get();
-  if (!page) return page.error();
-  Json waiters = Json::array();
-  for (const kv::ScanItem& item : page->items) {
-    if (waiters.size() == kWaitersShown) break;
-    waiters.push_back(to_hex(item.value.view().substr(0, kHolderBytesShown)));
-  }
-  return waiters;
-}
-
 Result<void> add_locks(client::Client& db, const std::set<std::string>& names, Json& answer) {
   for (const std::string& name : names) {
     if (answer["locks"].size() == kRowsShown) {
       answer["more"] = true;
       break;
     }
-    const auto status = client::lock_status(db, name);
+    const auto status = client::lock_status(db, name, kWaitersShown);
     if (!status) return status.error();
     if (!status->holder) continue;
-    const auto waiters = waiters_of(db, name, *status->holder);
-    if (!waiters) return waiters.error();
+    Json waiters = Json::array();
+    for (const auto& each : status->next)
+      waiters.push_back(to_hex(each.value.view().substr(0, kHolderBytesShown)));
     answer["locks"].push_back(
         {{"name", to_hex(name)},
          {"holder", to_hex(status->holder->value.view().substr(0, kHolderBytesShown))},
          {"token", status->holder->created.value()},
          {"lease", status->holder->lease.value()},
          {"waiting", status->waiting},
-         {"waiters", *waiters}});
+         {"waiters", waiters}});
   }
   return {};
 }

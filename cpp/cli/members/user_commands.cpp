@@ -14,6 +14,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/terminal.hpp"
+#include "client/keys/scan.hpp"
 #include "kv/user.hpp"
 #include "net/key_file.hpp"
 #include "net/sockets/curve.hpp"
@@ -59,17 +60,14 @@ struct KnownUser {
 };
 Result<std::vector<KnownUser>> read_users(client::Client& client) {
   std::vector<KnownUser> users;
-  for (SharedBytes last;;) {
-    const auto page = client.scan(kv::kUserPrefix, last.view()).get();
-    if (!page) return page.error();
-    for (const kv::ScanItem& item : page->items) {
-      if (auto user = kv::parse_user(item.value.view())) {
-        users.push_back({std::string(item.key.view()), std::move(*user)});
-      }
-    }
-    if (!page->more) return users;
-    last = page->items.back().key;
-  }
+  const auto scanned = client::scan(client, {std::string(kv::kUserPrefix)});
+  if (!scanned) return scanned.error();
+  const auto read = scanned->pages->drain([&users](const kv::ScanItem& item) {
+    if (auto user = kv::parse_user(item.value.view()))
+      users.push_back({std::string(item.key.view()), std::move(*user)});
+  });
+  if (!read) return read.error();
+  return users;
 }
 
 Result<ExitCode> list_users(const CommonOptions& options, Connection& connection) {

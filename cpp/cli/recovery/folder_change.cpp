@@ -60,10 +60,10 @@ Result<void> FolderChange::write(const path& file, std::string_view text) {
     undo_.emplace_back([file] { return remove_entry(file); });
     return config::replace_file_durably(file, text);
   }
-  const auto before = client::read_file(file);
+  const auto before = net::read_whole_file(file);
   if (!before) return before.error();
   undo_.emplace_back([file, before = *before] {
-    const auto now = client::read_file(file);
+    const auto now = net::read_whole_file(file);
     return now && *now == before ? Result<void>() : config::replace_file_durably(file, before);
   });
   return config::replace_file_durably(file, text);
@@ -71,7 +71,7 @@ Result<void> FolderChange::write(const path& file, std::string_view text) {
 
 Result<void> FolderChange::copy(const path& from, const path& to) {
   if (!is_there(from)) return {};
-  const auto text = client::read_file(from);
+  const auto text = net::read_whole_file(from);
   return text ? write(to, *text) : text.error();
 }
 

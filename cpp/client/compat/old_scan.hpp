@@ -7,6 +7,14 @@ namespace paxledger::client {
 
 class OldScan {
  public:
+  // Nothing for other bounds than "after a key".
+  static std::optional<OldScan> within(const kv::KeyRange& bounds) {
+    if (!bounds.to.empty() || !(bounds.from.empty() || bounds.from.ends_with('\0'))) return {};
+    OldScan scan;
+    scan.last_key_ = SharedBytes(bounds.from.substr(0, bounds.from.size() - 1));
+    return scan;
+  }
+
   // All pages must come from one node.
   [[nodiscard]] wire::ScanRequest next(const std::string& prefix, kv::Consistency mode,
                                        std::size_t count_max) const {

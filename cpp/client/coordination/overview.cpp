@@ -16,7 +16,6 @@ namespace {
 struct Found {
   std::vector<kv::ScanItem> items;
   std::uint64_t count = 0;
-  Revision revision;
 };
 
 // The first keys of a range, and the number of all.
@@ -32,7 +31,7 @@ Result<Found> first_of(Client& client, const kv::KeyRange& range, std::uint32_t 
       outcome.ok() ? kv::decode_results(read, outcome.value.view()) : outcome.error();
   if (!results) return results.error();
   const kv::StepResult& found = results->results.front();
-  return Found{items_of(found.entries, outcome.value), found.count, outcome.revision};
+  return Found{items_of(found.entries, outcome.value), found.count};
 }
 
 }  // namespace
@@ -51,11 +50,12 @@ void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePa
   client.leases({found.next}, tied, std::move(take));
 }
 
-Result<LockStatus> lock_status(Client& client, std::string_view name) {
-  const auto queue = first_of(client, recipes::lock_queue(name), 1);
+Result<LockStatus> lock_status(Client& client, std::string_view name, std::uint32_t next_max) {
+  const auto queue = first_of(client, recipes::lock_queue(name), 1 + next_max);
   if (!queue) return queue.error();
-  if (queue->items.empty()) return LockStatus{.revision = queue->revision};
-  return LockStatus{queue->items.front(), queue->count - 1, queue->revision};
+  if (queue->items.empty()) return LockStatus();
+  return LockStatus{
+      queue->items.front(), queue->count - 1, {queue->items.begin() + 1, queue->items.end()}};
 }
 
 Result<TopicStatus> topic_status(Client& client, std::string_view name, std::size_t groups_max) {

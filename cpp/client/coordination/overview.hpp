@@ -17,9 +17,10 @@ void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePa
 struct LockStatus {
   std::optional<kv::ScanItem> holder;
   std::uint64_t waiting = 0;
-  Revision revision;  // of the state
+  std::vector<kv::ScanItem> next;  // the first of those
 };
-[[nodiscard]] Result<LockStatus> lock_status(Client& client, std::string_view name);
+[[nodiscard]] Result<LockStatus> lock_status(Client& client, std::string_view name,
+                                             std::uint32_t next_max = 0);
 
 struct GroupStatus {
   std::string name;

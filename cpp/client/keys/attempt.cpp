@@ -76,13 +76,10 @@ Result<Entries> Attempt::merge(const Query& query, const Scanned& scanned) {
   Entries merged{scanned.revision, scanned.height};
   auto& items = merged.items;
   std::vector<std::string> stored;
-  while (!scanned.pages->empty()) {
-    auto page = scanned.pages->pop();
-    if (!page) return page.error();
-    for (kv::ScanItem& item : page->items) {
-      if (!is_own(stored.emplace_back(item.key.view()))) items.emplace_back(std::move(item));
-    }
-  }
+  const auto read = scanned.pages->drain([&](const kv::ScanItem& item) {
+    if (!is_own(stored.emplace_back(item.key.view()))) items.emplace_back(item);
+  });
+  if (!read) return read.error();
   kv::KeyRange range = query.bounds;
   for (const auto& [key, put] : written_) {
     if (put && range.contains(key)) items.emplace_back(kv::ScanItem{SharedBytes(key), put->value});

@@ -74,10 +74,9 @@ class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
   }
 
   void take_view(const SharedBytes& transaction, const Outcome& outcome) {
-    if (is_too_old(outcome.error()) && !endpoint_ && !query_.reverse && !query_.revision &&
-        query_.bounds == kv::KeyRange()) {
-      old_.emplace();
-      return ask();
+    if (is_too_old(outcome.error()) && !endpoint_ && !query_.reverse && !query_.revision) {
+      old_ = OldScan::within(query_.bounds);
+      if (old_) return ask();
     }
     const auto results = outcome.ok() ? kv::decode_results(transaction.view(), outcome.value.view())
                                       : outcome.error();

@@ -12,7 +12,7 @@ constexpr std::string_view kTrustTitle = "paxledger/trust/";
 
 // The keys, and the signed note that may follow them, as they were before an editor saved them.
 Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesystem::path& file) {
-  const auto bytes = read_file(file);
+  const auto bytes = net::read_whole_file(file);
   if (!bytes) return bytes.error();
   std::string keys;
   std::string note;

@@ -311,19 +311,6 @@ std::future<Outcome> Client::get(std::string_view key, kv::Consistency mode,
   return as_future<Outcome>([&](Callback done) { get(key, mode, call, std::move(done)); });
 }
 
-std::future<Result<wire::ScanReply>> Client::scan(std::string_view prefix, std::string_view after,
-                                                  kv::Consistency mode, const CallOptions& call) {
-  return as_future<Result<wire::ScanReply>>([&](const auto& done) {
-    if (mode == kv::Consistency::ledger) {
-      return done(Error{ErrorCode::bad_request, "a scan is linearizable or local"});
-    }
-    scan({.consistency = mode,
-          .prefix = SharedBytes::copy_of(prefix),
-          .after = SharedBytes::copy_of(after)},
-         call, [done](Result<wire::ScanReply> page, std::size_t) { done(std::move(page)); });
-  });
-}
-
 std::future<Result<wire::ChainReply>> Client::chain(Height first, const CallOptions& call) {
   return as_future<Result<wire::ChainReply>>(
       [&](ChainCallback done) { chain(first, call, std::move(done)); });

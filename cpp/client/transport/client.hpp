@@ -207,9 +207,6 @@ class Client {
   std::future<Outcome> get(std::string_view key,
                            kv::Consistency mode = kv::Consistency::linearizable,
                            const CallOptions& call = {});
-  std::future<Result<wire::ScanReply>> scan(std::string_view prefix, std::string_view after = {},
-                                            kv::Consistency mode = kv::Consistency::linearizable,
-                                            const CallOptions& call = {});
   std::future<Result<wire::ChainReply>> chain(Height first, const CallOptions& call = {});
   std::future<Outcome> admin(std::string_view action, std::string_view argument = {},
                              const CallOptions& call = {});

@@ -9,16 +9,11 @@
 #include <thread>
 
 #include "client/transport/session.hpp"
-#include "net/input_file.hpp"
 
 namespace paxledger::client {
 
 Error io_error(const std::string& what) {
   return {ErrorCode::io, "cannot " + what + ": " + std::strerror(errno)};
-}
-
-Result<std::string> read_file(const std::filesystem::path& file) {
-  return net::read_whole_file(file);
 }
 
 Result<void> write_atomically(const std::filesystem::path& file, std::string_view bytes) {

@@ -8,14 +8,13 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "net/input_file.hpp"
 
 namespace paxledger::client {
 
 // "cannot WHAT: " and the reason in errno.
 [[nodiscard]] Error io_error(const std::string& what);
 
-// Errors: io.
-[[nodiscard]] Result<std::string> read_file(const std::filesystem::path& file);
 // The file has its old content or the new one, also after a power loss. Errors: io.
 [[nodiscard]] Result<void> write_atomically(const std::filesystem::path& file,
                                             std::string_view bytes);

@@ -143,4 +143,13 @@ Result<Page> Spool::pop() {
   return page;
 }
 
+Result<void> Spool::drain(const std::function<void(const kv::ScanItem&)>& visit) {
+  while (!empty()) {
+    const auto page = pop();
+    if (!page) return page.error();
+    for (const kv::ScanItem& item : page->items) visit(item);
+  }
+  return {};
+}
+
 }  // namespace paxledger::client

@@ -39,6 +39,8 @@ class Spool {
   [[nodiscard]] bool empty() const;
   // Precondition: !empty(). Errors: io, that of finish().
   [[nodiscard]] Result<Page> pop();
+  // Pops all pages, and visits their items.
+  [[nodiscard]] Result<void> drain(const std::function<void(const kv::ScanItem&)>& visit);
 
   // Whether empty() would not wait; or with `until_finished`, whether it never will.
   [[nodiscard]] bool is_ready(bool until_finished = false) const;

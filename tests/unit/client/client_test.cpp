@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "client/keys/scan.hpp"
 #include "unit/client/fake_node.hpp"
 #include "unit/net/plain_server.hpp"
 
@@ -58,6 +59,13 @@ FakeNode::Behaviour opens_sessions_only() {
   };
 }
 
+std::future<Result<wire::ScanReply>> page_after(Client& db, std::string_view key) {
+  return as_future<Result<wire::ScanReply>>([&](const auto& done) {
+    db.scan({.after = SharedBytes::copy_of(key)}, {},
+            [done](const auto& page, std::size_t) { done(page); });
+  });
+}
+
 TEST(Client, WritesAndReads) {
   FakeNode node(FakeNode::always(ErrorCode::ok));
   auto db = connect({node.endpoint()});
@@ -77,7 +85,8 @@ TEST(Client, RefusesWhatCanNeverWorkBeforeItIsSent) {
   EXPECT_EQ(put(*db, std::string(4097, 'k'), "v").get().code, ErrorCode::too_large);
   EXPECT_EQ(put(*db, "k", std::string((2 << 20) + 1, 'v')).get().code, ErrorCode::too_large);
   EXPECT_TRUE(put(*db, std::string(4096, 'k'), std::string(1 << 20, 'v')).get().ok());
-  EXPECT_EQ(db->scan("", "", kv::Consistency::ledger).get().error().code, ErrorCode::bad_request);
+  EXPECT_EQ(client::scan(*db, {.mode = kv::Consistency::ledger}).error().code,
+            ErrorCode::bad_request);
 }
 
 TEST(Client, RefusesBadOptions) {
@@ -217,7 +226,7 @@ TEST(Client, ClosingEndsEverythingUnderWay) {
   for (int i = 0; i < 100; ++i) {
     pending.push_back(i % 2 == 0 ? put(*db, "k", "v") : db->get("k"));
   }
-  auto scan = db->scan("");
+  auto scan = page_after(*db, "");
   db->close();
   for (auto& call : pending) EXPECT_EQ(call.get().code, ErrorCode::shutting_down);
   EXPECT_EQ(scan.get().error().code, ErrorCode::shutting_down);
@@ -321,12 +330,13 @@ TEST(Client, ScansAPage) {
     return page;
   });
   auto db = connect({node.endpoint()});
-  const auto page = db->scan("", "a").get();
+  const auto page = page_after(*db, "a").get();
   ASSERT_TRUE(page.ok());
   ASSERT_EQ(page->items.size(), 1u);
   EXPECT_EQ(page->items[0].key.view(), "b");
   EXPECT_TRUE(page->more);
-  EXPECT_EQ(db->scan("", "b").get().error().code, ErrorCode::bad_request) << "else it never ends";
+  EXPECT_EQ(page_after(*db, "b").get().error().code, ErrorCode::bad_request)
+      << "else it never ends";
 }
 
 TEST(Client, AnAnswerOfAWrongKindIsAnError) {
