@@ -16,9 +16,6 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Every call ends by its deadline; this is far beyond it.
-constexpr Clock::time_point kNever = Clock::time_point::max();
-
 PythonOutcome make_outcome(const client::Outcome& outcome, const py::object& value,
                            bool is_written = false) {
   return py::make_tuple(
@@ -130,36 +127,19 @@ Operation::~Operation() {
   if (is_forked()) (void)changed_.release();
 }
 
-void Operation::check_process() const {
-  enter();
-  if (is_forked()) refuse_in_fork();
-}
-
 void Operation::complete(Completion completion) {
   // Under the lock to the end: a waiter may destroy the operation as soon as it is released.
   const std::lock_guard lock(mutex_);
   completion_ = std::move(completion);
-  if (changed_) changed_->notify_all();
+  changed_->notify_all();
 }
 
-bool Operation::done() const {
-  check_process();
-  const std::lock_guard lock(mutex_);
-  return completion_.has_value();
-}
-
-bool Operation::wait(std::chrono::steady_clock::time_point until) {
-  check_process();
-  {
-    const std::lock_guard lock(mutex_);
-    if (completion_) return true;
-    if (!changed_) changed_ = std::make_unique<std::condition_variable>();
-  }
-  return wait_for(mutex_, *changed_, until, [this] { return completion_.has_value(); });
-}
-
-PythonOutcome Operation::outcome() const {
-  if (!done()) throw py::value_error("the operation is still under way");
+PythonOutcome Operation::result(std::optional<Duration> timeout) {
+  enter();
+  if (is_forked()) refuse_in_fork();
+  const auto until = timeout ? Clock::now() + *timeout : Clock::time_point::max();
+  if (!wait_for(mutex_, *changed_, until, [this] { return completion_.has_value(); }))
+    return py::none();
   return to_python(*completion_);  // written once, so it may be read without the lock
 }
 
@@ -199,21 +179,7 @@ CompletionQueue::Drained CompletionQueue::drain() {
 void define_completions(py::module_& module) {
   py::class_<Operation, std::shared_ptr<Operation>>(module, "Operation",
                                                     "A call under way, to be waited for.")
-      .def("done", &Operation::done, "Whether the call has ended.")
-      .def(
-          "wait",
-          [](Operation& self, std::optional<Duration> seconds) {
-            return self.wait(seconds ? Clock::now() + *seconds : kNever);
-          },
-          py::arg("seconds") = py::none(), "Waits; returns whether the call has ended.")
-      .def(
-          "result",
-          [](Operation& self) {
-            (void)self.wait(kNever);
-            return self.outcome();
-          },
-          "Waits, and returns what the call came to.")
-      .def("outcome", &Operation::outcome, "What the call came to. ValueError before its end.");
+      .def("result", &Operation::result, py::arg("seconds") = py::none());
 
   py::class_<CompletionQueue, std::shared_ptr<CompletionQueue>>(module, "CompletionQueue",
                                                                 "Ends of calls, for an event loop.")

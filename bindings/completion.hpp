@@ -63,23 +63,18 @@ class Operation {
 
   void complete(Completion completion);  // by the I/O thread, or by who starts the call
 
-  // All with the GIL, which wait() gives up meanwhile.
-  [[nodiscard]] bool done() const;
-  // Whether it is done at the end.
-  [[nodiscard]] bool wait(std::chrono::steady_clock::time_point until);
-  // Throws ValueError if it is not done.
-  [[nodiscard]] PythonOutcome outcome() const;
+  // With the GIL, which it gives up while it waits. None if the time is up first.
+  [[nodiscard]] PythonOutcome result(std::optional<Duration> timeout);
 
  private:
-  void check_process() const;
   [[nodiscard]] bool is_forked() const { return generation_ != client::fork_generation(); }
 
   const unsigned generation_ = client::fork_generation();
   mutable std::mutex mutex_;
   std::optional<Completion> completion_;  // under mutex_; written once
-  // Made by the first that waits. On the heap, so that it can be given up in a fork, where the end
+  // On the heap, so that it can be given up in a fork, where the end
   // of a condition variable would wait for threads that do not exist.
-  std::unique_ptr<std::condition_variable> changed_;  // under mutex_; written once
+  std::unique_ptr<std::condition_variable> changed_ = std::make_unique<std::condition_variable>();
 };
 
 // Completions of many calls, for an event loop: fileno() becomes readable when there are some.

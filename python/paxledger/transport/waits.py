@@ -70,8 +70,8 @@ def outcome_of(wait: Wait, undo: Callable[..., Any]) -> Steps[Outcome]:
 def _block(client: Caller, step: Wait | Call[Any] | None) -> Any:
     if not isinstance(step, Wait):
         return step and client._run(step)
-    operation = step.start()
-    return Outcome(*operation.outcome()) if operation.wait(step.seconds) else None
+    outcome = step.start().result(step.seconds)
+    return outcome and Outcome(*outcome)
 
 
 def run_blocking(client: Caller, steps: Generator[Any, Any, Any]) -> Any:
