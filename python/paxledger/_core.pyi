@@ -12,6 +12,7 @@ import typing
 
 __all__: list[str] = [
     "Attempt",
+    "Cache",
     "Client",
     "CompletionQueue",
     "ErrorCode",
@@ -36,6 +37,8 @@ __all__: list[str] = [
     "draw_plan",
     "encode_transaction",
     "leaders_of",
+    "parse_duration",
+    "parse_time",
     "plan_of_case",
     "random_fault_kinds",
     "read_configuration",
@@ -89,22 +92,7 @@ class Operation:
     """
     A call under way, to be waited for.
     """
-    def done(self) -> bool:
-        """
-        Whether the call has ended.
-        """
-    def outcome(self) -> typing.Any:
-        """
-        What the call came to. ValueError before its end.
-        """
-    def result(self) -> typing.Any:
-        """
-        Waits, and returns what the call came to.
-        """
-    def wait(self, seconds: float | None = None) -> bool:
-        """
-        Waits; returns whether the call has ended.
-        """
+    def result(self, seconds: float | None = None) -> typing.Any: ...
 
 class CompletionQueue:
     """
@@ -171,9 +159,9 @@ class Client:
         What close() does, but for its wait. Abandoning the session ends that wait too.
         """
     def chain(self, first: int, fresh: bool, how: _How) -> typing.Any: ...
-    def check(self) -> None:
+    def check(self) -> int:
         """
-        Raises ClosedError or ForkedError.
+        A number of this process. Raises ClosedError.
         """
     def close(self) -> None:
         """
@@ -182,7 +170,7 @@ class Client:
     def commit(
         self,
         transaction: bytes,
-        guards: collections.abc.Sequence[Hold],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
         receipt: os.PathLike[str] | str | bytes | None,
         how: _How,
     ) -> typing.Any: ...
@@ -196,6 +184,7 @@ class Client:
     ) -> typing.Any: ...
     def grant(self, ttl_ms: int, how: _How) -> typing.Any: ...
     def history(self, history: History, how: _How) -> typing.Any: ...
+    def increment(self, key: bytes, amount: int, how: _How) -> typing.Any: ...
     def leader(self, name: bytes, how: _How) -> typing.Any: ...
     def leases(self, how: _How) -> typing.Any: ...
     def member_keys(self, how: _How) -> typing.Any: ...
@@ -234,14 +223,12 @@ class Client:
         lease: int,
         ttl_ms: int,
         revision: int | None,
-        guards: collections.abc.Sequence[Hold],
+        guards: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
         receipt: os.PathLike[str] | str | bytes | None,
         how: _How,
     ) -> typing.Any: ...
     @property
     def closed(self) -> bool: ...
-    @property
-    def forked(self) -> bool: ...
 
 class WatchQuery:
     def __init__(
@@ -261,6 +248,21 @@ class Watch:
         """
     def through(self) -> int | None: ...
     def when_ready(self, how: _How) -> typing.Any: ...
+
+class Cache:
+    """
+    cpp/client/coordination/cache.hpp.
+    """
+    def __init__(self, arg0: Client, arg1: tuple[bytes, bytes], arg2: float) -> None: ...
+    def close(self) -> None: ...
+    def get(self, arg0: bytes) -> bytes | None: ...
+    def items(self) -> list[tuple[bytes, bytes]]: ...
+    def load(self, how: _How) -> typing.Any: ...
+    def revision(self) -> int: ...
+    def size(self) -> int: ...
+    def when_reached(self, revision: int, how: _How) -> typing.Any: ...
+    @property
+    def forked(self) -> bool: ...
 
 class Hold:
     """
@@ -302,7 +304,11 @@ class Attempt:
     cpp/client/keys/attempt.hpp.
     """
     def __init__(
-        self, arg0: Client, arg1: collections.abc.Sequence[Hold], arg2: float, arg3: float
+        self,
+        arg0: Client,
+        arg1: collections.abc.Sequence[tuple[bytes, int, int, bytes]],
+        arg2: float,
+        arg3: float,
     ) -> None: ...
     def ack(self, arg0: Hold) -> None: ...
     def commit(self, how: _How) -> typing.Any: ...
@@ -356,7 +362,7 @@ class LocalCluster:
     def set_vote(self, node: int, votes: bool, patience: float) -> None: ...
     def start(self, node: int) -> None: ...
     def stop(self, node: int) -> None: ...
-    def up(self, patience: float) -> None: ...
+    def up(self, patience: float, is_new: bool = False) -> None: ...
     def wipe(self, node: int) -> None: ...
     @property
     def owned(self) -> bool:
@@ -427,6 +433,16 @@ def encode_transaction(
     ],
 ) -> bytes: ...
 def leaders_of(arg0: bytes) -> WatchQuery: ...
+def parse_duration(text: str) -> float:
+    """
+    Seconds of a text such as '1h30m' or '60'. Raises ValueError.
+    """
+
+def parse_time(text: str) -> int:
+    """
+    Microseconds since 1970 of a text such as '10m ago'. Raises ValueError.
+    """
+
 def plan_of_case(text: str) -> str:
     """
     The plan in a saved case of any version, as JSON.
