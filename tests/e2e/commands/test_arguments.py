@@ -18,7 +18,7 @@ MAY_BE_EMPTY = {
 }
 MAY_BE_EMPTY |= {"elect value", "elect command", "lock command"}  # arguments of a program too
 # The command refuses an empty one.
-KEYS = {"put key", "get key", "delete key", "delete --prefix", "history key"}
+KEYS = {"put key", "get key", "delete key", "delete --prefix", "history key", "increment key"}
 
 
 def refusal(arguments, folder):

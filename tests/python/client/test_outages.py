@@ -20,7 +20,7 @@ UNANSWERED = paxledger.Timeout, paxledger.NoQuorum, paxledger.ProcessError
 # Each method that takes `timeout`, with its other arguments.
 CALLS: list[tuple[str, tuple[Any, ...], dict[str, Any]]] = [
     *((name, ("k",), {}) for name in ("get", "entry", "delete", "delete_prefix", "count", "scan")),
-    *((name, ("k",), {}) for name in ("history", "watch", "lock")),
+    *((name, ("k",), {}) for name in ("history", "watch", "lock", "cache", "increment")),
     *((name, ("k",), {"verify": True}) for name in ("get", "scan")),
     *((name, (60,), {}) for name in ("lease", "grant", "renew", "revoke")),
     *((name, (), {}) for name in ("leases", "member_keys", "chain", "delete_all")),

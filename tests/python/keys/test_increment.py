@@ -26,6 +26,7 @@ def test_all_interfaces_add_and_watches_and_the_history_show_the_sums(db, servin
     assert serving.command("increment", "n", "-20").stdout == "-5\n"
     assert serving.json("increment", "n", "010")["value"] == "5"
     assert serving.command("increment", "n", str(1 << 63)).returncode == 2
+    assert "must not be empty" in serving.command("increment", "").stderr
     watch = db.watch(key="n", after=first, codec="json")
     assert [watch.next(SOON).value for _ in range(4)] == [11, 15, -5, 5]
     assert [each.value for each in db.history("n", after=first, codec="json")] == [5, -5, 15, 11]
