@@ -178,7 +178,7 @@ int main(int count, char** values) {
   using std::chrono::milliseconds;
   const std::vector<std::string> arguments(values + 1, values + count);
   require(arguments.size() == 4, "expected WHAT LEADER WATCHED SECONDS");
-  Load load(arguments[1], arguments[2], Seconds(std::atof(arguments[3].c_str())));
+  Load load(arguments[1], arguments[2], Seconds(std::stod(arguments[3])));
   const std::map<std::string, std::function<double()>> measures = {
       {"events", [&] { return load.events(kOutstanding); }},
       {"many-events", [&] { return load.events(1000); }},

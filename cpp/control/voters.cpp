@@ -53,6 +53,7 @@ Result<Leader> find_leader_within(Duration timeout, client::Client& client,
   do {
     const auto wait = std::clamp<Duration>(until - Clock::now(), kRetryInterval, kCallTimeout);
     std::vector<std::future<client::Outcome>> answers;
+    answers.reserve(client.options().endpoints.size());
     for (std::size_t i = 0; i < client.options().endpoints.size(); ++i) {
       answers.push_back(client.admin("status", {}, {.deadline = wait, .endpoint = i}));
     }

@@ -72,14 +72,14 @@ T value_or_throw(Result<T> result, const std::string& context = {}) {
 
 // Waits for the call that `start` begins, and throws if it fails.
 template <class End = client::Outcome, class Start>
-End run(const std::string& context, Start start) {
-  End end = client::await<End>(std::move(start));
+End run(const std::string& context, const Start& start) {
+  End end = client::await<End>(start);
   check(end, context);
   return end;
 }
 template <class Value, class Start>
-Value fetch(const std::string& context, Start start) {
-  return value_or_throw(client::await<Result<Value>>(std::move(start)), context);
+Value fetch(const std::string& context, const Start& start) {
+  return value_or_throw(client::await<Result<Value>>(start), context);
 }
 
 // --- conversions. They throw BadRequest ---------------------------------------------------------

@@ -6,7 +6,7 @@ namespace {
 
 // The future has what `convert` makes of the end of a call, or what it throws.
 template <class End, class Start, class Convert>
-auto promised(Start start, Convert convert) {
+auto promised(const Start& start, const Convert& convert) {
   const auto promise = std::make_shared<std::promise<std::invoke_result_t<Convert, End>>>();
   auto future = promise->get_future();
   start([promise, convert](const End& end) {
@@ -21,7 +21,7 @@ auto promised(Start start, Convert convert) {
 
 template <class Convert>
 auto promise_write(ClientState& state, const kv::Step& step, const WriteOptions& options,
-                   Convert convert) {
+                   const Convert& convert) {
   const auto terms = state.terms(options.guard, options.receipt);
   const auto start = [&](const auto& done) {
     client::write_key(state.core(), step, std::optional<Revision>(options.if_revision), terms,
@@ -37,7 +37,7 @@ auto promise_write(ClientState& state, const kv::Step& step, const WriteOptions&
 
 template <class Convert>
 auto promise_read(ClientState& state, std::string_view key, const ReadOptions& options,
-                  bool is_entry, Convert convert) {
+                  bool is_entry, const Convert& convert) {
   const auto verifier = options.verify ? state.usable().verifier : nullptr;
   client::Moment moment{std::optional<Revision>(options.revision), {}};
   if (options.at) {

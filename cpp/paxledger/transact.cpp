@@ -13,7 +13,7 @@ struct Transaction::Attempt {
   Own<client::Attempt> core;
 
   template <class Start>
-  client::Entries read(Start start) const {
+  client::Entries read(const Start& start) const {
     auto found = client::await<Result<client::Entries>>(start);
     if (!found && found.error().code == ErrorCode::pruned) throw Outdated{this};
     return value_or_throw(std::move(found), "transact: ");

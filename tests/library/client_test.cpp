@@ -168,6 +168,7 @@ TEST(InstalledClient, ScansManyPagesThatThreadsHaveWritten) {
     keys.push_back("many/" + std::to_string(1000 + number));
   }
   std::vector<std::jthread> writers;
+  writers.reserve(40);
   for (std::size_t first = 0; first < 40; ++first) {
     writers.emplace_back([&, first] {
       for (std::size_t index = first; index < keys.size(); index += 40) db.put(keys[index], "v");

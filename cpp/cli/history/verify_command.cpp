@@ -406,6 +406,7 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
   show_progress("waiting while the nodes check their histories");
   const auto answers = ask_to_verify(options, *connection, *endpoints);
   std::vector<VerifiedChain> chains;
+  chains.reserve(endpoints->size());
   for (std::size_t i = 0; i < endpoints->size(); ++i) {
     chains.push_back(chain_of(connection->name((*endpoints)[i]), answers[i]));
   }

@@ -134,7 +134,7 @@ using Done = std::function<void(Result<Value>)>;
 
 // Calls `start` with a callback that fulfils the future.
 template <class Value, class Start>
-std::future<Value> as_future(Start start) {
+std::future<Value> as_future(const Start& start) {
   auto promise = std::make_shared<std::promise<Value>>();
   auto future = promise->get_future();
   start([promise](Value value) { promise->set_value(std::move(value)); });
@@ -143,8 +143,8 @@ std::future<Value> as_future(Start start) {
 
 // The same, and waits for the value.
 template <class Value = Outcome, class Start>
-Value await(Start start) {
-  return as_future<Value>(std::move(start)).get();
+Value await(const Start& start) {
+  return as_future<Value>(start).get();
 }
 
 // Invariants:
