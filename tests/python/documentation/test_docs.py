@@ -44,7 +44,7 @@ def commands(page: Path) -> list[str]:
     """The lines of its plain blocks that call Paxledger's programs, without their comments."""
     lines = [line for block in blocks(page) for line in block.splitlines()]
     stripped = [re.sub(r"\s+#.*", "", line).strip() for line in lines]
-    pattern = r"(build/bin/)?paxledger |python3 -m paxledger"
+    pattern = r"(build/bin/)?paxledger |python3 -m paxledger|printf .* > "
     return [line for line in stripped if re.match(pattern, line)]
 
 
