@@ -37,7 +37,7 @@ def serving(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 def db(serving: Cluster, request: pytest.FixtureRequest) -> Iterator[paxledger.Client]:
     """A client of the cluster, which holds no keys."""
     request.node.stash[CLUSTERS] = [serving]
-    with paxledger.Client(serving.endpoints, cluster=serving.name) as client:
+    with paxledger.Client(serving.endpoints, cluster=serving.name, timeout=scaled(5)) as client:
         for deleted in [client.futures.delete(entry.key) for entry in client.scan(b"")]:
             deleted.result()
         yield client
