@@ -40,18 +40,19 @@ ROWS = {
     "client/keys": f"{CLIENT} client/transport client/proofs client/compat",
     "members": "base kv client config",
     "terminal": f"base {NET} client config members",
+    "readable": "base terminal/escape.hpp terminal/format.hpp",
     "node": "base ledger paxos kv engine wire storage history net config members "
     "compat/old_node.hpp",
     "control": "base client net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
     "paxledger": "base kv client ledger config members",
-    "console": "base client control ledger kv recipes net/addresses config members",
+    "console": "base client control ledger kv recipes net/addresses config members readable",
     "sim": "base ledger paxos kv recipes engine wire storage",
     "compat": "base ledger kv engine wire storage net/clients/translator.hpp",
     "etcd": f"base {NET} kv ledger client config terminal",
     "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk/posix_disk.hpp",
+    "storage/disk/posix_disk.hpp readable",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
