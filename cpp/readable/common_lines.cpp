@@ -59,6 +59,7 @@ std::pair<std::vector<NumberedLine>, std::vector<NumberedLine>> numbered(const T
   std::map<std::pair<std::string_view, std::string_view>, std::size_t> contents;
   std::vector<NumberedLine> a;
   std::vector<NumberedLine> b;
+  a.reserve(before.size());
   for (std::size_t i = 0; i < before.size(); ++i) {
     a.push_back({contents.try_emplace({before[i].shown, before[i].unshown}, i).first->second, i});
   }

@@ -15,13 +15,17 @@ inline constexpr std::size_t kDepthMax = 100;
 inline constexpr std::size_t kNodesMax = 200'000;
 
 struct Node {
-  // A literal is safe to print: a number, a time, true. `text` of a hidden node is never printed.
-  enum class Kind : std::uint8_t { literal, string, hidden, map, list };
+  // A literal is safe to print: a number, a time, true. The `text` of a hidden or folded node is
+  // compared, but never printed.
+  enum class Kind : std::uint8_t { literal, string, hidden, folded, map, list };
 
   Kind kind = Kind::map;
   std::string text;
   std::string name;  // in a map, where it need not be unique
   std::vector<Node> children;
+
+  // Makes it hidden or folded. All its content goes into `text`.
+  void conceal(Kind as);
 
   [[nodiscard]] const Node* find(std::string_view wanted) const {
     for (const Node& child : children) {

@@ -2,9 +2,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <utility>
-
-#include "base/byte_reader.hpp"
 
 namespace paxledger::readable {
 namespace {
@@ -33,20 +30,8 @@ bool has_member(std::string_view text, std::string_view name, std::string_view v
   return false;
 }
 
-void append_content(std::string& out, const Node& node) {
-  append_varint_sized(out, node.text);
-  append_varint(out, node.children.size());
-  for (const Node& child : node.children) {
-    append_varint_sized(out, child.name);
-    append_content(out, child);
-  }
-}
-
-// Its content stays, to be compared.
 void hide(Node& node) {
-  std::string content;
-  append_content(content, node);
-  node = {Node::Kind::hidden, std::move(content), std::move(node.name)};
+  node.conceal(Node::Kind::hidden);
 }
 
 bool has_kind(const Node& node, std::string_view kind) {

@@ -51,6 +51,7 @@ std::string yaml_string(std::string_view text) {
 void add_leaf(TextLines& lines, std::size_t indent, const std::string& label, const Node& node) {
   if (node.kind == Node::Kind::hidden)
     return add_line(lines, indent, label + "(hidden)", node.text);
+  if (node.kind == Node::Kind::folded) return add_line(lines, indent, label + "{…}", node.text);
   if (node.kind == Node::Kind::literal) return add_line(lines, indent, label + node.text);
   add_line(lines, indent, label + (node.kind == Node::Kind::map ? "{}" : "[]"));
 }

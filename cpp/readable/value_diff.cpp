@@ -36,6 +36,15 @@ std::string describe_encrypted(std::string_view value) {
                      terminal::format_size(value.size()));
 }
 
+// Kubernetes notes which client owns each field. That is often longer than the rest of the object.
+void fold_field_owners(Node& node) {
+  const bool has_owners = node.string_at("fieldsType") == "FieldsV1";
+  for (Node& child : node.children) {
+    if (has_owners && child.name == "fieldsV1") child.conceal(Node::Kind::folded);
+    fold_field_owners(child);
+  }
+}
+
 Reading read_value(std::string_view key, std::string_view value, const Options& options) {
   if (value.empty()) return {.description = "(empty)"};
   if (value.starts_with(kEncryptedMagic)) return {.description = describe_encrypted(value)};
@@ -62,6 +71,7 @@ TextLines lines_of(std::string_view key, std::string_view value, const Options& 
   Reading reading = read_value(key, value, options);
   if (!reading.description.empty()) return {{std::move(reading.description), std::string(value)}};
   if (!reading.document) return lines_of_text(value);
+  fold_field_owners(*reading.document);
   return (value.starts_with(kKubernetesMagic) ? lines_of_yaml : lines_of_json)(*reading.document);
 }
 
