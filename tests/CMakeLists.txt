@@ -69,6 +69,7 @@ paxledger_test(node LIBS paxledger::zmq paxledger::yaml paxledger::json
 paxledger_test(compat LIBS paxledger::json paxledger::log paxledger::msgpack)
 paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(control LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
+paxledger_test(readable)
 paxledger_test(console LABELS threads)
 paxledger_test(etcd_server LIBS paxledger::http2 LABELS threads)
 paxledger_test(cli LIBS paxledger::json paxledger::cli11 paxledger::zmq)
