@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
+import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from cluster import ROOT
 from etcd_stores import REAL_ETCD
 from kube_apiserver import PROGRAMS, ApiServer
 from outside import background, run
@@ -155,3 +159,40 @@ def test_a_revision_expires_when_kube_apiserver_compacts(store, tmp_path):
         assert "Expired" in refusal
         ended = kubectl.raw(f"{MAPS}?watch=true&resourceVersion={old}")
         assert (ended["type"], ended["object"]["code"]) == ("ERROR", 410)
+
+
+def test_the_table_of_fields_is_that_of_the_go_modules():
+    subprocess.run([sys.executable, ROOT / "scripts/kubernetes_fields.py", "--check"], check=True)
+
+
+@pytest.mark.skipif(bool(REAL_ETCD), reason="etcd has no history")
+def test_history_shows_what_kubectl_changed(make_store, tmp_path):
+    store = make_store(nodes=1, fronts=1)
+    keys = [{"name": "first", "secret": "A" * 43 + "="}]
+    rule = {"resources": ["configmaps"], "providers": [{"aescbc": {"keys": keys}}]}
+    kind = {"apiVersion": "apiserver.config.k8s.io/v1", "kind": "EncryptionConfiguration"}
+    encryption = tmp_path / "encryption.json"
+    encryption.write_text(json.dumps({**kind, "resources": [rule]}))
+    with ApiServer(
+        tmp_path / "api", store.urls, f"--encryption-provider-config={encryption}"
+    ) as api:
+        kubectl = Kubectl(api)
+        kubectl("create", "deployment", "web", "--image=nginx:1.27")
+        kubectl("set", "image", "deployment/web", "nginx=nginx:1.28")
+        kubectl.write("create", config_map("settings", "1"))
+        for password in ("hunter2", "hunter3"):
+            secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}}
+            kubectl.write("apply", {**secret, "stringData": {"user": "app", "password": password}})
+
+    def diff(*arguments: str) -> list[str]:
+        changes = store.cluster.json("history", *arguments, "--diff")["changes"]
+        return [" ".join(line.split()) for change in changes for line in change["diff"]]
+
+    web = diff("/registry/deployments/default/web", "--limit=1")
+    assert {"- image: nginx:1.27", "+ image: nginx:1.28"} <= set(web)
+    assert "aescbc v1, key first" in diff("/registry/configmaps/default/settings")[0]
+    db = ("/registry/secrets/default/db", "--limit=1")
+    assert {"+ password: (hidden)", "user: (hidden)"} <= set(diff(*db))
+    assert "+ password: hunter3" in diff(*db, "--show-secrets")
+    everything = diff("--prefix=/registry/")
+    assert not [line for line in everything if re.search(r"hunter|damaged|^\W*\d+:( |$)", line)]

@@ -1,12 +1,16 @@
 // history: the changes of a key, or of all keys with a prefix.
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <memory>
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/history/diff_view.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
+#include "client/keys/reads.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -19,6 +23,8 @@ struct HistoryArguments {
   std::optional<std::size_t> limit;
   std::optional<std::uint32_t> node;
   bool full = false;
+  bool diff = false;
+  readable::Options readable;
 };
 
 Json change_json(const kv::PastChange& change) {
@@ -58,6 +64,40 @@ std::vector<std::string> change_row(const kv::PastChange& change,
   return row;
 }
 
+// Reads the value before the change, and adds the difference.
+Result<void> add_history_diff(Listing& listing, const CommonOptions& options,
+                              const HistoryArguments& arguments, client::Client& client,
+                              const client::CallOptions& call, const kv::PastChange& change) {
+  const client::KeyRead read{.key = change.key.view(),
+                             .moment = {.revision = Revision(change.revision.value() - 1)}};
+  const client::Outcome before =
+      client::await([&](const auto& done) { client::read_key(client, read, call, done); });
+  ValueChange values{.key = change.key.view(),
+                     .is_before_pruned = before.code == ErrorCode::pruned};
+  if (before.ok()) values.before = before.value.view();
+  if (change.value) values.after = change.value->view();
+  if (!before.ok() && !values.is_before_pruned && before.code != ErrorCode::not_found) {
+    return before.error();
+  }
+  if (options.json()) {
+    Json json = change_json(change);
+    json.erase("value");  // it may be a Secret
+    json.erase("value_base64");
+    json.update(diff_json(values, arguments.readable));
+    listing.add_item(json);
+    return {};
+  }
+  const std::vector<std::string> row = change_row(change, arguments);
+  const char* verb = change.expired                          ? "expired"
+                     : !change.value                         ? "deleted"
+                     : change.version == 1 && !values.before ? "created"
+                                                             : "changed";
+  listing.add_text(fmt::format("revision {}  {}  {}{} {}\n{}", row[0], row[1],
+                               change.user.empty() ? "" : row[2] + "  ", verb, escape(values.key),
+                               diff_text(values, arguments.readable)));
+  return {};
+}
+
 Result<ExitCode> show_history(const CommonOptions& options, const HistoryArguments& arguments) {
   if (!arguments.prefix && arguments.key.value_or("").empty()) {
     return Error{ErrorCode::configuration, "name a key that is not empty, or --prefix"};
@@ -81,9 +121,16 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
         [&](const auto& done) { history->next(*connection->client, *call, done); });
     if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
     for (const kv::PastChange& change : *reply) {
-      if (count++ == 0) listing.add_row(titles);
-      options.json() ? listing.add_item(change_json(change))
-                     : listing.add_row(change_row(change, arguments));
+      if (arguments.diff) {
+        if (count++ > 0) listing.add_text("\n");
+        const auto added =
+            add_history_diff(listing, options, arguments, *connection->client, *call, change);
+        if (!added) return listing.end_with(added.error());
+      } else {
+        if (count++ == 0) listing.add_row(titles);
+        options.json() ? listing.add_item(change_json(change))
+                       : listing.add_row(change_row(change, arguments));
+      }
       if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
     }
   }
@@ -109,6 +156,10 @@ void add_history_command(CommandLine& line) {
       ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
   app->add_option("--node", history->node, "Ask only this node");
   app->add_flag("--full", history->full, "Do not cut times, keys and values");
+  auto* diff = app->add_flag("--diff", history->diff, "Show the lines that each change changed");
+  app->add_flag("--show-secrets", history->readable.show_secrets,
+                "With --diff, show the data of Kubernetes Secrets")
+      ->needs(diff);
 }
 
 }  // namespace paxledger::cli
