@@ -127,6 +127,20 @@ struct KeyPair {
   std::string secret_key = std::string(crypto_sign_SECRETKEYBYTES, '\0');
 };
 
+Signature signature_of(std::string_view text, NodeId node, const Digest& secret) {
+  const KeyPair keys(secret);
+  std::string bytes(kSignatureBytes, '\0');
+  crypto_sign_detached(output(bytes), nullptr, input(text), text.size(), input(keys.secret_key));
+  return {node, keys.public_key, std::move(bytes)};
+}
+
+bool is_signed(std::string_view text, const Signature& signature) {
+  const auto& [node, public_key, bytes] = signature;
+  return public_key.size() == kPublicKeyBytes && bytes.size() == kSignatureBytes &&
+         crypto_sign_verify_detached(input(bytes), input(text), text.size(), input(public_key)) ==
+             0;
+}
+
 Error unverified(std::string message) {
   return {ErrorCode::unverified, std::move(message)};
 }
@@ -138,19 +152,11 @@ std::string public_key_of(const Digest& secret) {
 }
 
 Signature sign(const Checkpoint& checkpoint, NodeId node, const Digest& secret) {
-  const KeyPair keys(secret);
-  const std::string text = signed_text(checkpoint);
-  std::string bytes(kSignatureBytes, '\0');
-  crypto_sign_detached(output(bytes), nullptr, input(text), text.size(), input(keys.secret_key));
-  return {node, keys.public_key, std::move(bytes)};
+  return signature_of(signed_text(checkpoint), node, secret);
 }
 
 bool is_signed(const Checkpoint& checkpoint, const Signature& signature) {
-  const auto& [node, public_key, bytes] = signature;
-  const std::string text = signed_text(checkpoint);
-  return public_key.size() == kPublicKeyBytes && bytes.size() == kSignatureBytes &&
-         crypto_sign_verify_detached(input(bytes), input(text), text.size(), input(public_key)) ==
-             0;
+  return is_signed(signed_text(checkpoint), signature);
 }
 
 std::string verifier_key(NodeId node, std::string_view public_key) {
@@ -224,16 +230,29 @@ std::size_t count_node_signatures(std::string_view note) {
   return count;
 }
 
-Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
-  auto checkpoint = parse_note(note);
-  if (!checkpoint) return checkpoint;
-  if (checkpoint->cluster != keys.cluster) {
-    return unverified("the checkpoint belongs to another cluster than the keys");
-  }
-  const std::size_t needed = keys.keys.size() / 2 + 1;
+std::string answer_text(ClusterId cluster, const Digest& digest) {
+  return origin_line(cluster) + "answer " + to_base64(digest.view()) + "\n";
+}
+
+std::string sign_text(const std::string& text, NodeId node, const Digest& secret) {
+  return text + "\n" + signature_line(signature_of(text, node, secret)) + "\n";
+}
+
+std::string_view text_of_note(std::string_view note) {
+  const std::size_t gap = note.find("\n\n");
+  return gap == note.npos ? note : note.substr(0, gap + 1);
+}
+
+std::vector<NodeId> signers_of(std::string_view note, const ClusterKeys& keys, std::size_t enough) {
+  const std::string_view text = text_of_note(note);
+  std::string_view lines = note.substr(std::min(text.size() + 1, note.size()));
+  if (!note.ends_with('\n') ||
+      std::cmp_greater(std::ranges::count(lines, '\n'), kSignatureLinesMax))
+    return {};
   std::set<NodeId> signers;
-  for (note.remove_prefix(note.find("\n\n") + 2); !note.empty();) {
-    const std::string_view line = take_until(note, '\n');
+  while (!lines.empty() && signers.size() < enough) {
+    const std::string_view line = take_until(lines, '\n');
+    if (!is_signature_line(line)) return {};
     const auto node = signing_node(line);
     const auto key = node ? keys.keys.find(*node) : keys.keys.end();
     if (key == keys.keys.end()) continue;
@@ -241,10 +260,20 @@ Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
     const Signature signature{
         key->first, key->second,
         from_base64(encoded, kKeyIdBytes + kSignatureBytes).substr(kKeyIdBytes)};
-    if (line != signature_line(signature) || !is_signed(*checkpoint, signature)) continue;
-    signers.insert(signature.node);
-    if (signers.size() == needed) return checkpoint;
+    if (line == signature_line(signature) && is_signed(text, signature)) signers.insert(*node);
   }
+  return {signers.begin(), signers.end()};
+}
+
+Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
+  auto checkpoint = parse_note(note);
+  if (!checkpoint) return checkpoint;
+  if (checkpoint->cluster != keys.cluster) {
+    return unverified("the checkpoint belongs to another cluster than the keys");
+  }
+  const std::size_t needed = keys.keys.size() / 2 + 1;
+  const std::vector<NodeId> signers = signers_of(note, keys, needed);
+  if (signers.size() == needed) return checkpoint;
   return unverified("checkpoint " + std::to_string(checkpoint->height.value()) + " is signed by " +
                     std::to_string(signers.size()) + " of the " + std::to_string(keys.keys.size()) +
                     " known keys, expected at least " + std::to_string(needed));

@@ -11,6 +11,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "ledger/checkpoint.hpp"
 
@@ -44,6 +45,15 @@ struct ClusterKeys {
 // Checks that more than half of the keys signed the note. Ignores the signatures of other keys.
 // Errors: unverified.
 [[nodiscard]] Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys);
+
+// What nodes sign of an answer about the past: origin LF "answer " base64(digest) LF.
+[[nodiscard]] std::string answer_text(ClusterId cluster, const Digest& digest);
+// A note with one signature.
+[[nodiscard]] std::string sign_text(const std::string& text, NodeId node, const Digest& secret);
+// Of any note: the text that is signed, and the nodes whose signature of it is valid, rising.
+[[nodiscard]] std::string_view text_of_note(std::string_view note);
+[[nodiscard]] std::vector<NodeId> signers_of(std::string_view note, const ClusterKeys& keys,
+                                             std::size_t enough = SIZE_MAX);
 
 // Checks that the history of `newer` begins with that of `older`. `consistency` has the hashes of
 // an RFC 6962 proof. Errors: unverified.
