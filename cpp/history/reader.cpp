@@ -4,17 +4,24 @@
 #include <ranges>
 #include <utility>
 
-#include "base/byte_reader.hpp"
-#include "kv/commands/command.hpp"
+#include "kv/commands/outcome.hpp"
 
 namespace paxledger::history {
 namespace {
 
-Error mismatch(Height height) {
-  return {ErrorCode::damaged, "the history does not match block " + std::to_string(height.value())};
+Error in_the_future(Revision revision, Revision newest) {
+  return {ErrorCode::bad_request, "revision " + std::to_string(revision.value()) +
+                                      " is in the future; the newest is " +
+                                      std::to_string(newest.value())};
 }
 
 }  // namespace
+
+kv::Entry entry_of(const kv::PastChange& change) {
+  return {change.key.view(), change.value ? change.value->view() : "",
+          change.created,    change.revision,
+          change.version,    change.lease};
+}
 
 Error Reader::pruned_through(Revision floor) {
   return {ErrorCode::pruned, "the history begins after revision " + std::to_string(floor.value()) +
@@ -24,43 +31,102 @@ Error Reader::pruned_through(Revision floor) {
 // --- finding blocks and changes -----------------------------------------------------------------
 
 Result<Segment*> Reader::segment(std::size_t part) {
-  if (!segment_ || segment_->first != part) {
-    auto opened = store_.segment(part);
-    if (!opened) return opened.error();
-    segment_.emplace(part, std::move(*opened));
-  }
-  return &segment_->second;
+  constexpr std::size_t kOpenMax = 4;
+  if (const auto open = segments_.find(part); open != segments_.end()) return &open->second;
+  if (segments_.size() == kOpenMax) segments_.clear();
+  auto opened = store_.segment(part);
+  if (!opened) return opened.error();
+  return &segments_.emplace(part, std::move(*opened)).first->second;
 }
 
-Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range,
-                           const ChangeVisitor& visit) {
-  if (part + 1 == store_.part_count()) return store_.table().visit(range, visit), Result<void>();
-  const auto opened = segment(part);
-  if (!opened) return opened.error();
-  const std::size_t before = (*opened)->bytes_read();
-  auto visited = (*opened)->visit(range, visit);
-  searched_bytes_ += (*opened)->bytes_read() - before;
-  return visited;
+Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
+                           const ChangeVisitor& visit, const bool& has_enough) {
+  if (part + 1 < store_.part_count()) {
+    const auto opened = segment(part);
+    if (!opened) return opened.error();
+    const std::size_t before = (*opened)->bytes_read();
+    auto visited = (*opened)->visit(range, visit);
+    searched_bytes_ += (*opened)->bytes_read() - before;
+    return visited;
+  }
+  const Table& table = store_.table();
+  const auto place = [&](Revision revision) {
+    return table.count_through(stretch.rises ? Revision(revision.value() - 1) : revision);
+  };
+  const std::size_t end = place(stretch.end);
+  Revision last;
+  for (std::size_t next = place(stretch.from.revision); stretch.rises ? next < end : next > end;) {
+    const KeyChange change = table.changes()[stretch.rises ? next++ : --next];
+    if (std::exchange(last, change.revision) != change.revision && has_enough) break;
+    if (range.contains(change.key)) visit(change);
+    charge(1);
+  }
+  return {};
+}
+
+Result<Revision> Reader::sweep(const kv::KeyRange& range, Revision after, Revision until,
+                               const ChangeVisitor& visit) {
+  if (auto kept = check_kept(after); !kept) return kept.error();
+  ++sweeps_;
+  const std::size_t part = part_of(after.next());
+  const auto visited = this->visit(
+      part, range, {{after.next(), {}}, until.next(), true}, [&](const KeyChange& change) {
+        if (change.revision > after && change.revision <= until && range.contains(change.key))
+          visit(change);
+      });
+  if (!visited) return visited.error();
+  return part + 1 == store_.part_count() ? until : std::min(store_.span(part).revision, until);
+}
+
+Result<std::vector<Span>> Reader::spans(std::size_t part) {
+  if (part + 1 < store_.part_count()) {
+    const auto opened = segment(part);
+    return opened ? (*opened)->spans() : opened.error();
+  }
+  std::vector<Span> spans;
+  for (const BlockPage& page : store_.table().pages()) spans.push_back(page.span);
+  return spans;
+}
+
+// Precondition: spans() was just called for this part.
+Result<void> Reader::load_page(std::size_t part, std::size_t index) {
+  auto page = part + 1 == store_.part_count() ? store_.table().pages()[index]
+                                              : segments_.at(part).block_page(index);
+  if (!page) return page.error();
+  page_ = std::move(*page);
+  page_blocks_ = page_.blocks();
+  return {};
+}
+
+Result<std::vector<Revision>> Reader::revisions_by(std::string_view user, Revision revision) {
+  const std::size_t part = part_of(revision);
+  const auto pages = spans(part);
+  if (!pages) return pages.error();
+  std::vector<Revision> revisions;
+  for (std::size_t index = 0; index < pages->size(); ++index) {
+    if (auto loaded = load_page(part, index); !loaded) return loaded.error();
+    searched_bytes_ += page_.bytes.size();
+    for (const BlockSummary& block : page_blocks_) {
+      if (block.outcomes.find(user) == std::string_view::npos) continue;
+      const auto outcomes = kv::decode_outcomes(block.outcomes);
+      if (!outcomes) return outcomes.error();
+      for (const kv::Outcome& outcome : *outcomes) {
+        if (outcome.changes > 0 && outcome.user == user) revisions.push_back(outcome.revision);
+      }
+    }
+  }
+  return revisions;
 }
 
 Result<std::optional<BlockSummary>> Reader::find_block(
     std::size_t part, const std::function<bool(const Span&)>& has) {
-  const bool is_table = part + 1 == store_.part_count();
-  const auto opened = is_table ? nullptr : segment(part);
-  if (!opened) return opened.error();
-  auto spans = is_table ? std::vector<Span>() : (*opened)->spans();
-  if (!spans) return spans.error();
-  if (is_table) {
-    for (const BlockPage& page : store_.table().pages()) spans->push_back(page.span);
-  }
-  std::size_t end = spans->size();
-  while (end > 0 && !has((*spans)[end - 1])) --end;
+  const auto pages = spans(part);
+  if (!pages) return pages.error();
+  std::size_t end = pages->size();
+  while (end > 0 && !has((*pages)[end - 1])) --end;
   if (end == 0) return std::optional<BlockSummary>();
-  if (page_blocks_.empty() || page_.span.first != (*spans)[end - 1].first) {
-    auto page = is_table ? store_.table().pages()[end - 1] : (*opened)->block_page(end - 1);
-    if (!page) return page.error();
-    page_ = std::move(*page);
-    page_blocks_ = page_.blocks();
+  if (page_blocks_.empty() || page_.span.first != (*pages)[end - 1].first) {
+    if (auto loaded = load_page(part, end - 1); !loaded) return loaded.error();
   }
   for (const BlockSummary& block : page_blocks_ | std::views::reverse) {
     const Revision before = kv::revision_before(block.outcomes);
@@ -92,17 +158,34 @@ Result<std::string> Reader::outcomes(Height height) {
   return std::string((*block)->outcomes);
 }
 
+Result<Revision> Reader::revision_after(Height height) {
+  if (height < store_.first()) return store_.span(0).before;
+  if (height >= store_.last()) return store_.table().span().revision;
+  const auto next = outcomes(height.next());
+  if (!next) return next.error();
+  return kv::revision_before(*next);
+}
+
 Result<Revision> Reader::find_floor() {
-  Revision floor = store_.span(0).before;
-  if (blocks_.first > store_.last()) {
-    floor = store_.table().span().revision;
-  } else if (blocks_.first > store_.first()) {
-    const auto first = outcomes(blocks_.first);
-    if (!first) return first.error();
-    floor = kv::revision_before(*first);
-  }
-  is_whole_ = floor == Revision(0);
+  if (floor_) return *floor_;
+  auto floor = revision_after(Height(first_block().value() - 1));
+  if (floor) floor_ = *floor;
   return floor;
+}
+
+Result<void> Reader::check_kept(Revision revision) {
+  const auto floor = find_floor();
+  if (!floor) return floor.error();
+  return revision < *floor ? pruned_through(*floor) : Result<void>();
+}
+
+Result<Revision> Reader::revision_of(const kv::Moment& moment, Revision newest) {
+  const Revision latest = moment.revision.value_or(newest);
+  if (latest > newest) return in_the_future(latest, newest);
+  if (!moment.time) return latest;
+  const auto floor = find_floor();
+  const auto reached = floor ? revision_at(*moment.time, *floor) : floor;
+  return reached ? std::min(*reached, latest) : reached;
 }
 
 Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
@@ -113,7 +196,7 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
     if (!block) return block.error();
     if (*block) return (*block)->revision;
   }
-  if (is_whole_) return Revision(0);
+  if (floor == Revision(0)) return floor;
   return pruned_through(floor);
 }
 
@@ -134,6 +217,8 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
     is_cut = found.size() >= count;
     if (is_cut) found.resize(count);
   };
+  std::size_t taken = 0;  // of one visible part
+  bool has_enough = false;
   const auto take = [&](const KeyChange& change) {
     if (!comes_before(change.revision, {}, stretch.end, {}) ||
         comes_before(change.revision, change.key, from.revision, from.key) ||
@@ -143,10 +228,14 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
     }
     found.push_back({std::string(change.key), change});
     found.back().change.key = {};
+    has_enough = ++taken >= count;
     if (found.size() > 4 * count) cut();
   };
   for (const kv::KeyRange& keys : range.visible_parts()) {
-    if (auto visited = visit(part, keys, take); !visited) return visited.error();
+    taken = 0;
+    has_enough = false;
+    if (auto visited = visit(part, keys, stretch, take, has_enough); !visited)
+      return visited.error();
   }
   cut();
   return found;
@@ -154,72 +243,67 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
 
 // --- what the blocks say ------------------------------------------------------------------------
 
-Result<void> Reader::open_block(const BlockSummary& summary) {
-  if (block_.height == summary.height) return {};
-  auto bytes = blocks_.read(summary.height);
-  if (!bytes) return bytes.error();
-  auto outcomes = kv::decode_outcomes(summary.outcomes);
-  if (!outcomes) return outcomes.error();
-  block_bytes_ += bytes->size();
-  auto commands =
-      ledger::split_ops(bytes->view().substr(std::min(bytes->size(), ledger::kHeaderBytes)),
-                        static_cast<std::uint32_t>(outcomes->size()));
-  if (!commands) return mismatch(summary.height);
-  block_ = {summary.height, std::move(*bytes), std::move(*commands), std::move(*outcomes)};
-  return {};
-}
-
-Result<kv::PastChange> Reader::describe(std::size_t part, const Found& found) {
-  const Revision revision = found.change.revision;
+Result<OpenBlock*> Reader::block_of(Revision revision) {
+  const auto open = open_blocks_.lower_bound(revision);
+  if (open != open_blocks_.end() && open->second.before() < revision) return &open->second;
+  const std::size_t part = part_of(revision);
   const auto summary =
       find_block(part, [revision](const Span& span) { return span.before < revision; });
   if (!summary) return summary.error();
   if (!*summary) return mismatch(store_.span(part).first);
-  if (auto opened = open_block(**summary); !opened) return opened.error();
-  const auto outcome = std::ranges::find(block_.outcomes, revision, &kv::Outcome::revision);
-  if (outcome == block_.outcomes.end()) return mismatch(block_.height);
-  kv::PastChange change{.key = SharedBytes(found.key),
-                        .revision = revision,
-                        .height = block_.height,
-                        .time = (*summary)->time,
-                        .user = outcome->user};
+  auto bytes = blocks_.read((*summary)->height);
+  auto block = bytes ? OpenBlock::open(**summary, std::move(*bytes)) : bytes.error();
+  if (!block) return block.error();
+  block_bytes_ += block->memory_bytes();
+  return &open_blocks_.insert_or_assign((*summary)->revision, std::move(*block)).first->second;
+}
 
-  if (std::exchange(block_.revision, revision) != revision) {
-    block_.writes.clear();
-    block_.deleted_ranges.clear();
-    const auto command = kv::parse_command(
-        block_.commands[static_cast<std::size_t>(outcome - block_.outcomes.begin())]);
-    if (!command) return mismatch(block_.height);
-    block_.expires = kv::traits_of(command->operation).expires;
-    std::uint16_t order = 0;
-    kv::for_each_write(command->operation, *outcome, [&](const kv::KeyAccess& write) {
-      if (write.to) return void(block_.deleted_ranges.emplace_back(write.keys().range(), order++));
-      const bool is_put = write.kind == kv::KeyAccess::Kind::put;
-      block_.writes.emplace(
-          write.key,
-          Write{order++, is_put ? std::optional(write.value) : std::nullopt, write.lease});
-    });
+Result<OpenBlock::Described> Reader::describe_in_order(const KeyChange& change) {
+  const auto block = block_of(change.revision);
+  if (!block) return block.error();
+  const std::size_t before = (*block)->memory_bytes();
+  auto described = (*block)->describe(change);
+  block_bytes_ += (*block)->memory_bytes() - before;
+  return described;
+}
+
+Result<kv::PastChange> Reader::describe(const KeyChange& change) {
+  auto described = describe_in_order(change);
+  if (!described) return described.error();
+  return std::move(described->change);
+}
+
+Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
+  constexpr std::size_t kBytesPerBaseRead = 1024;
+  const auto floor = find_floor();
+  if (!floor) return floor.error();
+  if (change.previous > *floor) {
+    return describe({.key = change.key,
+                     .revision = change.previous,
+                     .created = change.created,
+                     .version = change.version - 1});
   }
-  change.expired = block_.expires;
-  if (found.change.deleted) return change;
-  const auto put = block_.writes.find(found.key);
-  if (put == block_.writes.end() || !put->second.value) return mismatch(block_.height);
-  change.value = SharedBytes::copy_of(*put->second.value);
-  change.lease = put->second.lease;
-  change.version = found.change.version + 1;
-  change.created = change.version == 1 ? revision : found.change.created;
-  return change;
+  block_bytes_ += kBytesPerBaseRead;
+  const auto found = store_.base() ? store_.base()->find(change.key) : std::optional<kv::Entry>();
+  if (found && *found && (*found)->revision == change.previous) {
+    return kv::PastChange{.key = SharedBytes::copy_of(change.key),
+                          .value = SharedBytes::copy_of((*found)->value),
+                          .revision = change.previous,
+                          .created = change.created,
+                          .version = change.version,
+                          .lease = (*found)->lease};
+  }
+  return Error{ErrorCode::pruned, "the value that \"" + printable(change.key) +
+                                      "\" got at revision " +
+                                      std::to_string(change.previous.value()) + " is " +
+                                      (found ? "pruned" : "lost: " + found.error().message)};
 }
 
 // --- answers ------------------------------------------------------------------------------------
 
 Result<kv::PastPage> Reader::answer(const kv::PastQuery& query, const Present& present) {
   const Revision named = std::max(query.from ? query.from->revision : Revision(0), query.after);
-  if (named > present.revision) {
-    return Error{ErrorCode::bad_request, "revision " + std::to_string(named.value()) +
-                                             " is in the future; the newest is " +
-                                             std::to_string(present.revision.value())};
-  }
+  if (named > present.revision) return in_the_future(named, present.revision);
   const auto floor = find_floor();
   if (!floor) return floor.error();
   kv::PastPlace from = query.from.value_or(kv::PastPlace{present.revision, {}});
@@ -237,8 +321,7 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
   kv::PastPage page;
   std::size_t bytes = 0;
   const auto is_full = [&] {
-    return page.changes.size() >= query.count_max || bytes >= kPageBytesMax ||
-           block_bytes_ >= kBlockBytesMax;
+    return page.changes.size() >= query.count_max || bytes >= kPageBytesMax || this->is_full();
   };
   std::size_t parts = 0;
   for (; from.revision > after && may_search_after(parts) && !is_full(); ++parts) {
@@ -247,7 +330,7 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
         search(part, query.range, {from, after}, query.count_max - page.changes.size());
     if (!found) return found.error();
     for (const Found& each : *found) {
-      auto change = describe(part, each);
+      auto change = describe(each.whole());
       if (!change) return change.error();
       bytes += each.key.size() + change->value.value_or(SharedBytes()).size() + change->user.size();
       page.changes.push_back(std::move(*change));
@@ -286,16 +369,21 @@ Result<kv::PastPage> Reader::look_up(const kv::KeyRange& key, Revision at, Revis
     if (page && !page->changes.empty()) page->next.reset();
     if (!page || !page->changes.empty() || page->next) return page;
   }
-  if (is_whole_) return kv::PastPage();
+  if (floor == Revision(0)) return kv::PastPage();
   // The key has not changed between the floor and `at`. Its next change tells whether it existed.
-  for (std::size_t part = part_of(at.next()); part < store_.part_count(); ++part) {
-    std::optional<Revision> previous;
-    const auto visited = visit(part, key, [&](const KeyChange& change) {
-      if (!previous && change.revision > at) previous = change.previous;
+  std::optional<KeyChange> next;
+  for (Revision through = at; !next && through < present.revision;) {
+    const auto swept = sweep(key, through, present.revision, [&next](const KeyChange& change) {
+      if (!next) next = change;
     });
-    if (!visited) return visited.error();
-    if (previous == Revision(0)) break;
-    if (previous) return pruned_through(floor);
+    if (!swept) return swept.error();
+    through = *swept;
+  }
+  if (next && next->previous != Revision(0)) {
+    next->key = key.from;
+    auto replaced = describe_previous(*next);
+    if (!replaced) return replaced.error();
+    return kv::PastPage{{std::move(*replaced)}};
   }
   return kv::PastPage();
 }

@@ -1,6 +1,7 @@
 // Answers questions about the past, from the history and the blocks.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -8,10 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "history/open_block.hpp"
 #include "history/store.hpp"
 #include "kv/changes/change_page.hpp"
+#include "kv/changes/moment.hpp"
 #include "kv/changes/past.hpp"
-#include "kv/commands/outcome.hpp"
 #include "kv/entry.hpp"
 #include "ledger/block.hpp"
 
@@ -30,7 +32,11 @@ struct Present {
   std::optional<kv::Entry> entry;  // for a lookup: of its key
 };
 
-// For one question: it keeps what it has read, and the store must not change meanwhile.
+// It refers to the bytes of the change.
+[[nodiscard]] kv::Entry entry_of(const kv::PastChange& change);
+
+// For one question, or one turn of a long one: it keeps what it has read, and the store must not
+// change meanwhile.
 //
 // Errors of all functions: io; damaged, of the history or of a block.
 class Reader {
@@ -55,27 +61,48 @@ class Reader {
   Result<kv::ChangePage> follow(const kv::ChangeQuery& query, Revision newest,
                                 std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal);
 
+  // --- the steps of longer questions ---
+
+  // Errors: bad_request (a future revision), pruned.
+  Result<Revision> revision_of(const kv::Moment& moment, Revision newest);
+  // Precondition: the store has this block, or begins with the next.
+  Result<Revision> revision_after(Height height);
+  // Errors: pruned, unless the node has all changes above this revision.
+  Result<void> check_kept(Revision revision);
+  // Visits the changes above `after` that one segment has, but none above `until`; those of a key
+  // in their order. Returns the revision that it has reached. `visit` may make the range smaller.
+  Result<Revision> sweep(const kv::KeyRange& range, Revision after, Revision until,
+                         const ChangeVisitor& visit);
+  // Those that the user took in the segment of this revision, rising.
+  Result<std::vector<Revision>> revisions_by(std::string_view user, Revision revision);
+  Result<kv::PastChange> describe(const KeyChange& change);
+  // The put that the change replaced. If its block is pruned, it lacks height, time and user.
+  // Errors: pruned, if the base lacks it too.
+  Result<kv::PastChange> describe_previous(const KeyChange& change);
+
+  [[nodiscard]] const Store& store() const { return store_; }
+  // Of which it has both the block and the history.
+  [[nodiscard]] Height first_block() const { return std::max(blocks_.first, store_.first()); }
+
+  // Counts the work of passing so many keys in memory.
+  void charge(std::size_t keys) { searched_bytes_ += 8 * keys; }
+  // Whether it has searched, or read blocks, for as long as other work can wait.
+  [[nodiscard]] bool is_spent() const { return !may_search_after(sweeps_); }
+  [[nodiscard]] bool is_full(std::size_t pages = 1) const {
+    return block_bytes_ >= pages * kBlockBytesMax;
+  }
+
  private:
   // A change that owns its key.
   struct Found {
     std::string key;
     KeyChange change;
-  };
-  // A put or a delete of one key.
-  struct Write {
-    std::uint16_t order = 0;                // as in kv::WatchedChange
-    std::optional<std::string_view> value;  // nothing: a delete
-    LeaseId lease;
-  };
-  struct OpenBlock {
-    Height height;
-    SharedBytes bytes;
-    std::vector<std::string_view> commands;
-    std::vector<kv::Outcome> outcomes;
-    Revision revision;  // of the command that the rest is of
-    bool expires = false;
-    std::map<std::string, Write, std::less<>> writes;                    // the first of each key
-    std::vector<std::pair<kv::KeyRange, std::uint16_t>> deleted_ranges;  // with their orders
+
+    [[nodiscard]] KeyChange whole() const {
+      KeyChange copy = change;
+      copy.key = key;
+      return copy;
+    }
   };
   // Changes in the order of kv::PastPlace: from a place on, until the revision `end`.
   struct Stretch {
@@ -90,14 +117,19 @@ class Reader {
     return parts == 0 || (parts < kPartsMax && searched_bytes_ < kSearchedBytesMax);
   }
   Result<Segment*> segment(std::size_t part);
-  Result<void> visit(std::size_t part, const kv::KeyRange& range, const ChangeVisitor& visit);
+  // Those of the stretch, and of a segment also others. In the table it follows the stretch, and
+  // ends at the next revision once `has_enough` holds.
+  Result<void> visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
+                     const ChangeVisitor& visit, const bool& has_enough = false);
+  Result<std::vector<Span>> spans(std::size_t part);
+  Result<void> load_page(std::size_t part, std::size_t index);
   // The last block for which `has` holds, as a span of one. It must hold for spans that contain
   // such a block, and is asked only of those of `part`.
   Result<std::optional<BlockSummary>> find_block(std::size_t part,
                                                  const std::function<bool(const Span&)>& has);
   // The part that has this change; one past the newest change gives the table.
   [[nodiscard]] std::size_t part_of(Revision revision) const;
-  // The changes up to this revision are missing. Sets `is_whole_`.
+  // The changes up to this revision are missing.
   Result<Revision> find_floor();
   Result<Revision> revision_at(Timestamp time, Revision floor);
   // The first `count` changes of a part.
@@ -106,21 +138,19 @@ class Reader {
   Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
   Result<kv::PastPage> look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                const Present& present);
-  Result<void> open_block(const BlockSummary& summary);
-  Result<kv::PastChange> describe(std::size_t part, const Found& found);
-  // kv::WatchedChange::order of the change that was described last.
-  [[nodiscard]] std::uint16_t order_of(std::string_view key) const;
-  Result<kv::PastChange> describe_previous(const Found& found, Revision floor);
+  Result<OpenBlock*> block_of(Revision revision);
+  Result<OpenBlock::Described> describe_in_order(const KeyChange& change);
 
   const Store& store_;
   Blocks blocks_;
-  bool is_whole_ = false;  // the node has the history from block 1 on
-  std::optional<std::pair<std::size_t, Segment>> segment_;
+  std::optional<Revision> floor_;
+  std::map<std::size_t, Segment> segments_;  // a few
   BlockPage page_;
   std::vector<BlockSummary> page_blocks_;
-  OpenBlock block_;
-  std::size_t block_bytes_ = 0;     // that were read
-  std::size_t searched_bytes_ = 0;  // of segments
+  std::map<Revision, OpenBlock> open_blocks_;  // by the revision after each
+  std::size_t block_bytes_ = 0;                // of these, and of what was read of the base
+  std::size_t searched_bytes_ = 0;             // of segments
+  std::size_t sweeps_ = 0;
 };
 
 }  // namespace paxledger::history

@@ -2,41 +2,8 @@
 #include <algorithm>
 
 #include "history/reader.hpp"
-#include "kv/user.hpp"
 
 namespace paxledger::history {
-namespace {
-
-kv::Entry entry_of(const kv::PastChange& change) {
-  return {change.key.view(), change.value ? change.value->view() : "",
-          change.created,    change.revision,
-          change.version,    change.lease};
-}
-
-}  // namespace
-
-Result<kv::PastChange> Reader::describe_previous(const Found& found, Revision floor) {
-  const KeyChange& change = found.change;
-  if (change.previous <= floor) {
-    return Error{ErrorCode::pruned, "the value that \"" + printable(found.key) +
-                                        "\" had before revision " +
-                                        std::to_string(change.revision.value()) + " is pruned"};
-  }
-  return describe(
-      part_of(change.previous),
-      {found.key,
-       {.revision = change.previous, .created = change.created, .version = change.version - 1}});
-}
-
-std::uint16_t Reader::order_of(std::string_view key) const {
-  // Of several deletes, the first one found the key.
-  const auto named = block_.writes.find(key);
-  for (const auto& [range, order] : block_.deleted_ranges) {
-    if (named != block_.writes.end() && named->second.order < order) break;
-    if (range.contains(key) && !kv::is_system_key(key)) return order;
-  }
-  return named == block_.writes.end() ? 0 : named->second.order;
-}
 
 Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision newest,
                                       std::size_t bytes_goal) {
@@ -46,7 +13,6 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
   const kv::PastPlace& from = *query.from;
   if (from.revision <= *floor) return pruned_through(*floor);
 
-  Reader earlier(store_, blocks_);  // keeps its own block open
   kv::ChangePageWriter writer(bytes_goal);
   Revision through(from.revision.value() - 1);
   for (std::size_t parts = 0; through < newest && may_search_after(parts) && writer.empty();
@@ -58,18 +24,19 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
     for (const Found& each : *found) {
       const bool is_last = &each == &found->back() && found->size() == kChangesMax;
       const bool has_previous = query.previous && each.change.previous != Revision(0);
-      const bool is_spent = block_bytes_ + earlier.block_bytes_ >= kBlockBytesMax;
-      if (!writer.empty() &&
-          (is_last || is_spent || (has_previous && each.change.previous <= *floor))) {
+      const bool ends = is_last || is_full();
+      const auto before = has_previous && (writer.empty() || !ends)
+                              ? describe_previous(each.whole())
+                              : kv::PastChange();
+      // The changes before a lost value come first, and the error with the next page.
+      if (!writer.empty() && (ends || (!before && before.error().code == ErrorCode::pruned))) {
         writer.end_before(each.change.revision, each.key);
         break;
       }
-      const auto change = describe(part, each);
-      if (!change) return change.error();
-      const auto before = has_previous ? earlier.describe_previous(each, *floor) : kv::PastChange();
-      if (!before) return before.error();
-      kv::WatchedChange watched{
-          entry_of(*change), !change->value, change->expired, {}, order_of(each.key)};
+      const auto described = before ? describe_in_order(each.whole()) : before.error();
+      if (!described) return described.error();
+      const auto& [change, order] = *described;
+      kv::WatchedChange watched{entry_of(change), !change.value, change.expired, {}, order};
       if (has_previous) watched.previous = entry_of(*before);
       if (!writer.add(watched)) break;
     }

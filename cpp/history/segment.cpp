@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "storage/disk/crc32c.hpp"
+#include "history/checked_bytes.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/disk/large_files.hpp"
 
@@ -13,7 +14,6 @@ namespace paxledger::history {
 namespace {
 
 constexpr std::string_view kMagicAndFormat{"PXLH\x01\0\0\0", 8};
-constexpr std::size_t kCrcBytes = 4;
 constexpr std::size_t kHeaderBytes = 72;
 constexpr std::size_t kBucketBytes = 252;
 constexpr std::size_t kKeysPerBucket = 200;  // ten bits each: one false hit in 80
@@ -50,11 +50,6 @@ void append_span(std::string& out, const Span& span) {
 Span read_span(ByteReader& in) {
   return {in.id<Height>(), in.id<Height>(), in.id<Revision>(), in.id<Revision>(),
           Timestamp(in.number<std::uint64_t>())};
-}
-
-void append_checked(std::string& file, std::string_view bytes) {
-  file += bytes;
-  append_le(file, storage::crc32c(bytes));
 }
 
 // Encodes changes that come by keys, then by revisions.
@@ -135,14 +130,7 @@ bool visit_page(std::string_view page, Revision before, const kv::KeyRange& rang
   return !in.failed();
 }
 
-}  // namespace
-
-std::string segment_path(const std::string& directory, Height first) {
-  return directory + "/" + storage::height_name(first, kSegmentSuffix);
-}
-
-Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& directory,
-                                    const Table& table) {
+std::pair<SegmentHeader, std::string> encode_segment(const Table& table) {
   KeyPageWriter keys(table.span().before);
   table.visit_sorted([&keys](const KeyChange& change) { keys.add(change); });
   keys.finish();
@@ -185,9 +173,23 @@ Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& dire
   }
   append_le(head, storage::crc32c(head));
   file.replace(0, head.size(), head);
+  return {header, std::move(file)};
+}
+
+}  // namespace
+
+std::string segment_path(const std::string& directory, Height first) {
+  return directory + "/" + storage::height_name(first, kSegmentSuffix);
+}
+
+Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& directory,
+                                    const Table& table) {
+  const auto encoded = encode_segment(table);
+  const SegmentHeader& header = encoded.first;
   const std::string path = segment_path(directory, header.span.first);
   const auto written = storage::write_atomically(
-      disk, path + ".new", path, [&file](storage::File& out) { return out.write_at(0, file); });
+      disk, path + ".new", path,
+      [&encoded](storage::File& out) { return out.write_at(0, encoded.second); });
   if (!written) return written.error();
   return header;
 }
@@ -215,25 +217,14 @@ Result<SegmentHeader> Segment::read_header(storage::Disk& disk, const std::strin
   if (!is_known || header.span.first != first || header.span.empty() ||
       header.directory_at > *size ||
       *size - header.directory_at != header.directory_bytes + kCrcBytes) {
-    return segment->damaged(0);
+    return damage_in(segment->path_, 0);
   }
   return header;
 }
 
-Error Segment::damaged(std::uint64_t at) const {
-  return {ErrorCode::damaged,
-          path_ + " at offset " + std::to_string(at) + " is not what was written"};
-}
-
 Result<std::string> Segment::read(Place place) {
-  std::string bytes(place.bytes + kCrcBytes, '\0');
-  const auto count = file_->read_at(place.at, bytes);
-  if (!count) return count.error();
-  bytes_read_ += *count;
-  const auto crc = read_le<std::uint32_t>(bytes, place.bytes);
-  bytes.resize(place.bytes);
-  if (*count != place.bytes + kCrcBytes || crc != storage::crc32c(bytes)) return damaged(place.at);
-  return bytes;
+  bytes_read_ += place.bytes + kCrcBytes;
+  return read_checked(*file_, path_, place.at, place.bytes);
 }
 
 Result<bool> Segment::may_have(std::string_view key) {
@@ -260,7 +251,7 @@ Result<void> Segment::read_directory() {
       block_pages_.emplace_back(read_span(in), place);
     }
   }
-  if (in.failed() || block_pages_.empty()) return damaged(header_.directory_at);
+  if (in.failed() || block_pages_.empty()) return damage_in(path_, header_.directory_at);
   return {};
 }
 
@@ -277,7 +268,8 @@ Result<void> Segment::visit(const kv::KeyRange& range, const ChangeVisitor& visi
   for (; page != key_pages_.end() && range.ends_after(page->first); ++page) {
     const auto bytes = read(page->second);
     if (!bytes) return bytes.error();
-    if (!visit_page(*bytes, header_.span.before, range, visit)) return damaged(page->second.at);
+    if (!visit_page(*bytes, header_.span.before, range, visit))
+      return damage_in(path_, page->second.at);
   }
   return {};
 }
@@ -307,11 +299,29 @@ Result<Table> Segment::load(Height last) {
       if (block.height <= last) table.add(block);
     }
   }
-  const auto visited = visit({}, [&table](const KeyChange& change) {
-    if (change.revision <= table.span().revision) table.add(change);
+  kv::KeyChanges changes;
+  const auto visited = visit({}, [&](const KeyChange& change) {
+    if (change.revision <= table.span().revision) changes.add(change);
   });
   if (!visited) return visited.error();
+  std::vector<std::uint32_t> order(changes.size());
+  std::iota(order.begin(), order.end(), 0U);
+  std::ranges::stable_sort(order, {}, [&changes](std::uint32_t i) { return changes[i].revision; });
+  for (const std::uint32_t i : order) table.add(changes[i]);
   return table;
+}
+
+Result<Table> Segment::load_checked() {
+  auto table = load(header_.span.last);
+  if (!table) return table;
+  const std::string expected = encode_segment(*table).second;
+  std::string found(expected.size() + 1, '\0');
+  const auto count = file_->read_at(0, found);
+  if (!count) return count.error();
+  found.resize(*count);
+  if (found == expected) return table;
+  const auto same = std::ranges::mismatch(found, expected).in1 - found.begin();
+  return damage_in(path_, static_cast<std::uint64_t>(same));
 }
 
 }  // namespace paxledger::history

@@ -1,15 +1,14 @@
 // A table on disk (docs/reference/history-format.md). The file is written once, as a whole.
 //
-//   file      := <dir>/history/<height of its first block, 20 digits>.history
-//                header bucket* ( key_page | block_page )* directory      each followed by its
-//                CRC32C
-//   header    := "PXLH" format:u32 span buckets:u64 directory_at:u64 directory_bytes:u64
-//   span      := first:u64 last:u64 before:u64 revision:u64 time_min:u64
-//   bucket    := bytes[252]                       a Bloom filter of the keys, in parts
-//   key_page  := { shared:var rest:varstr previous:var [ created:var version:var ] change+ }*
-//   change    := var                              4 × revision, plus 2 if deleted, plus 1 if the
-//   last block_page := summary*                        history/table.hpp directory := count:var {
-//   at:var bytes:var first_key:varstr }*  { at:var bytes:var span }*
+//   file       := <dir>/history/<height of its first block, 20 digits>.history
+//                 header bucket* key_page* block_page* directory      each followed by its CRC32C
+//   header     := "PXLH" format:u32 span buckets:u64 directory_at:u64 directory_bytes:u64
+//   span       := first:u64 last:u64 before:u64 revision:u64 time_min:u64
+//   bucket     := bytes[252]                  a Bloom filter of the keys, in parts
+//   key_page   := { shared:var rest:varstr previous:var [ created:var version:var ] change+ }*
+//   change     := var                         4 × revision, plus 2 if deleted, plus 1 if the last
+//   block_page := summary*                    history/table.hpp
+//   directory  := count:var { at:var bytes:var first_key:varstr }* { at:var bytes:var span }*
 //
 // Keys rise, and begin with `shared` bytes of the one before. `previous`, `created` and `version`
 // are of the key before its first change here; `created` counts down from `previous`. The revision
@@ -52,7 +51,7 @@ class Segment {
   static Result<Segment> open(storage::Disk& disk, const std::string& directory,
                               const SegmentHeader& header);
 
-  // By keys, then by revisions.
+  // By keys, then by revisions. `visit` may make the range smaller, to end early.
   Result<void> visit(const kv::KeyRange& range, const ChangeVisitor& visit);
   // Those of its block pages.
   Result<std::vector<Span>> spans();
@@ -60,6 +59,8 @@ class Segment {
   Result<BlockPage> block_page(std::size_t index);
   // Its blocks up to `last`, with their changes.
   Result<Table> load(Height last);
+  // All of it, if the file is exactly what write_segment() makes of that.
+  Result<Table> load_checked();
 
   [[nodiscard]] std::size_t bytes_read() const { return bytes_read_; }
 
@@ -73,7 +74,6 @@ class Segment {
   Result<std::string> read(Place place);
   Result<bool> may_have(std::string_view key);
   Result<void> read_directory();
-  [[nodiscard]] Error damaged(std::uint64_t at) const;
 
   std::unique_ptr<storage::File> file_;
   std::string path_;

@@ -31,6 +31,7 @@ Result<Store> Store::open(storage::Disk& disk, std::string directory, const Head
   if (!exists) return exists.error();
   if (!*exists) return store;
   auto done = store.find_segments(head);
+  if (done && store.saved_) done = store.find_base();
   if (done) done = store.remove_other_files();
   if (!done) return done.error();
   return store;
@@ -70,6 +71,20 @@ Result<void> Store::find_segments(const Head& head) {
   return done;
 }
 
+Result<void> Store::find_base() {
+  const auto heights = storage::list_heights(*disk_, directory_, kBaseSuffix);
+  if (!heights) return heights.error();
+  const auto used = heights->empty() ? Result<void>() : use_base(heights->back());
+  return used ? used : unless_damaged(used.error());
+}
+
+Result<void> Store::use_base(Height height) {
+  auto base = Base::open(*disk_, directory_, height);
+  if (!base) return base.error();
+  base_ = std::make_shared<Base>(std::move(*base));
+  return {};
+}
+
 // Durably, or a segment of another chain could return after a power loss.
 Result<void> Store::remove_other_files() {
   std::set<Height> kept;
@@ -79,7 +94,9 @@ Result<void> Store::remove_other_files() {
   if (!names) return names.error();
   for (const std::string& name : *names) {
     const auto first = storage::parse_height_name(name, kSegmentSuffix);
-    if (first ? kept.contains(*first) : !name.ends_with(".new")) continue;
+    const auto base = storage::parse_height_name(name, kBaseSuffix);
+    if (base && base_ != nullptr && base_->height() == *base) continue;
+    if (!base && (first ? kept.contains(*first) : !name.ends_with(".new"))) continue;
     if (auto removed = disk_->remove(directory_ + "/" + name); !removed) return removed;
   }
   return disk_->sync_directory(directory_);

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "history/base.hpp"
 #include "history/segment.hpp"
 #include "history/table.hpp"
 
@@ -44,6 +46,8 @@ class Store {
   void prepend(const Store& earlier);
   // Removes the segments that have no block from `first` on. Errors: io.
   Result<void> prune(Height first);
+  // Uses the base that write_base() made, instead of the one before. Errors: io, damaged.
+  Result<void> use_base(Height height);
   // Gives up all segments. Errors: io.
   Result<void> drop_segments() { return prune(table_.span().first); }
 
@@ -55,6 +59,9 @@ class Store {
   [[nodiscard]] const Span& span(std::size_t part) const {
     return part < segments_.size() ? segments_[part].span : table_.span();
   }
+  [[nodiscard]] Base* base() const { return base_.get(); }  // may be null
+  [[nodiscard]] storage::Disk& disk() const { return *disk_; }
+  [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] const Table& table() const { return table_; }
   [[nodiscard]] Result<Segment> segment(std::size_t part) const {
     return Segment::open(*disk_, directory_, segments_[part]);
@@ -63,6 +70,7 @@ class Store {
  private:
   Store(storage::Disk& disk, std::string directory, const Head& head, std::size_t table_changes);
   Result<void> find_segments(const Head& head);
+  Result<void> find_base();
   Result<void> remove_other_files();
 
   storage::Disk* disk_;
@@ -70,6 +78,7 @@ class Store {
   std::size_t table_changes_;
   std::vector<SegmentHeader> segments_;
   Table table_;
+  std::shared_ptr<Base> base_;
   std::optional<SegmentHeader> saved_;  // the file that has the beginning of the table
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <span>
 #include <thread>
 #include <utility>
@@ -140,12 +141,10 @@ bool Table::is_full(std::size_t changes_max) const {
          (changes_.size() >= changes_max || bytes >= changes_max * kBytesPerChange);
 }
 
-void Table::visit(const kv::KeyRange& range, const ChangeVisitor& visit) const {
-  const bool is_one_key = range.is_one_key();
-  for (std::size_t i = 0; i < changes_.size(); ++i) {
-    const std::string_view key = changes_.key(i);
-    if (is_one_key ? key == range.from : range.contains(key)) visit(changes_[i]);
-  }
+std::size_t Table::count_through(Revision revision) const {
+  const auto all = std::views::iota(std::size_t{0}, changes_.size());
+  const auto is_reached = [&](std::size_t i) { return changes_[i].revision <= revision; };
+  return static_cast<std::size_t>(std::ranges::partition_point(all, is_reached) - all.begin());
 }
 
 void Table::visit_sorted(const ChangeVisitor& visit) const {

@@ -55,7 +55,7 @@ struct BlockPage {
 
 using ChangeVisitor = std::function<void(const KeyChange&)>;
 
-// Invariant: the changes of each key are in the order of their revisions.
+// Invariant: the changes are in the order of their revisions.
 class Table {
  public:
   explicit Table(Span span) : span_(span) {}
@@ -69,10 +69,10 @@ class Table {
   [[nodiscard]] bool is_full(std::size_t changes_max) const;
   [[nodiscard]] const Span& span() const { return span_; }
   [[nodiscard]] const std::vector<BlockPage>& pages() const { return pages_; }
-  [[nodiscard]] std::size_t change_count() const { return changes_.size(); }
+  [[nodiscard]] const kv::KeyChanges& changes() const { return changes_; }
+  // The number of changes up to this revision.
+  [[nodiscard]] std::size_t count_through(Revision revision) const;
 
-  // In the order in which they were added.
-  void visit(const kv::KeyRange& range, const ChangeVisitor& visit) const;
   // By keys, then by revisions.
   void visit_sorted(const ChangeVisitor& visit) const;
 

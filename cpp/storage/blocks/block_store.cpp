@@ -307,10 +307,9 @@ Result<void> BlockStore::quarantine_from(Height first) {
   return quarantine_from(files_.back().first.plus(files_.back().frames.count()));
 }
 
-Result<void> BlockStore::prune(Height through, Timestamp now) {
-  if (failed_) return failure_;
+Height BlockStore::first_after_pruning(Height through, Timestamp now) {
   const HistoryPolicy& policy = options_.history;
-  if (!policy.prunes()) return {};
+  if (!policy.prunes()) return first_;
   std::uint64_t bytes = extent().bytes;
   std::size_t count = 0;
   // Keep a synced block, so that a crash leaves the file at which the history starts.
@@ -329,10 +328,16 @@ Result<void> BlockStore::prune(Height through, Timestamp now) {
     }
     count = next;
   }
-  if (count == 0) return {};
-  const auto recorded = write_first_block(disk_, place_.directory, files_[count].first);
+  return count == 0 ? first_ : files_[count].first;
+}
+
+Result<void> BlockStore::prune(Height through, Timestamp now) {
+  if (failed_) return failure_;
+  const Height first = first_after_pruning(through, now);
+  if (first == first_) return {};
+  const auto recorded = write_first_block(disk_, place_.directory, first);
   if (!recorded) return fail(recorded.error());
-  files_.erase(files_.begin(), files_.begin() + static_cast<std::ptrdiff_t>(count));
+  files_.erase(files_.begin(), files_.begin() + static_cast<std::ptrdiff_t>(file_of(first)));
   first_ = files_.front().first;
   previous_.reset();
   reader_.reset();

@@ -76,6 +76,8 @@ class BlockStore {
   // Gives up the oldest files that the policy does not keep and that have no block above `through`,
   // but never the last one. sweep_blocks() removes them. Errors: see append().
   Result<void> prune(Height through, Timestamp now);
+  // What first() would be after that.
+  [[nodiscard]] Height first_after_pruning(Height through, Timestamp now);
 
   [[nodiscard]] Height first() const { return first_; }
   [[nodiscard]] Height height() const { return height_; }

@@ -1,0 +1,115 @@
+#include "history/base.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "history/checked_bytes.hpp"
+#include "storage/disk/height_files.hpp"
+#include "storage/disk/large_files.hpp"
+
+namespace paxledger::history {
+namespace {
+
+constexpr std::string_view kBaseMagicAndFormat{"PXLB\x01\0\0\0", 8};
+constexpr std::size_t kTrailerBytes = 16;
+constexpr std::size_t kBasePageBytes = std::size_t{32} << 10;
+
+std::string base_path(const std::string& directory, Height height) {
+  return directory + "/" + storage::height_name(height, kBaseSuffix);
+}
+
+// Cuts entries into pages, and adds those to `listing`.
+std::string pages_of(std::string_view entries, std::string& listing) {
+  std::string pages;
+  while (!entries.empty()) {
+    std::size_t bytes = 0;
+    ByteReader in(entries);
+    const std::string_view first_key = ByteReader(entries).sized();
+    while (!in.empty() && bytes < kBasePageBytes) bytes += kv::read_entry(in).encoded_size();
+    append_varint(listing, bytes);
+    append_varint_sized(listing, first_key);
+    append_checked(pages, entries.substr(0, bytes));
+    entries.remove_prefix(bytes);
+  }
+  return pages;
+}
+
+}  // namespace
+
+Result<void> write_base(storage::Disk& disk, const std::string& directory, Height height,
+                        const BaseEntries& next) {
+  const auto fill = [&next](storage::File& file) -> Result<void> {
+    std::string listing;
+    std::uint64_t size = 0;
+    for (;;) {
+      const auto entries = next();
+      if (!entries) return entries.error();
+      if (!*entries) break;
+      const std::string pages = pages_of(**entries, listing);
+      if (pages.empty()) continue;
+      if (auto written = storage::write_steadily(file, size, pages); !written) return written;
+      size += pages.size();
+    }
+    std::string trailer(kBaseMagicAndFormat);
+    append_le(trailer, size);
+    std::string end;
+    append_checked(end, listing);
+    append_checked(end, trailer);
+    return file.write_at(size, end);
+  };
+  auto made = disk.make_directories(directory);
+  if (made) made = disk.sync_directory(storage::parent_of(directory));
+  const std::string path = base_path(directory, height);
+  return made ? storage::write_atomically(disk, path + ".new", path, fill) : made;
+}
+
+Result<Base> Base::open(storage::Disk& disk, const std::string& directory, Height height) {
+  const std::string path = base_path(directory, height);
+  auto file = disk.open(path, storage::Disk::Access::read);
+  const auto size = file ? (*file)->size() : file.error();
+  if (!size) return size.error();
+  if (*size < kTrailerBytes + 2 * kCrcBytes) return damage_in(path, 0);
+  const std::uint64_t listing_end = *size - kTrailerBytes - 2 * kCrcBytes;
+  const auto trailer = read_checked(**file, path, listing_end + kCrcBytes, kTrailerBytes);
+  if (!trailer) return trailer.error();
+  const auto listing_at = read_le<std::uint64_t>(*trailer, kBaseMagicAndFormat.size());
+  if (!trailer->starts_with(kBaseMagicAndFormat) || listing_at > listing_end) {
+    return damage_in(path, listing_end);
+  }
+  const auto listing = read_checked(**file, path, listing_at, listing_end - listing_at);
+  if (!listing) return listing.error();
+  Base base(std::move(*file), path, height);
+  ByteReader in(*listing);
+  for (std::uint64_t at = 0; !in.empty(); at += base.pages_.back().bytes + kCrcBytes) {
+    const std::uint64_t bytes = in.varint();
+    base.pages_.push_back({std::string(in.varint_sized()), at, bytes});
+    if (bytes > listing_at) in.fail();
+  }
+  if (in.failed()) return damage_in(path, listing_at);
+  return base;
+}
+
+Result<std::string_view> Base::page(std::size_t index) {
+  if (!last_read_ || last_read_->first != index) {
+    auto bytes = read_checked(*file_, path_, pages_[index].at, pages_[index].bytes);
+    is_damaged_ = is_damaged_ || !bytes;
+    if (!bytes) return bytes.error();
+    last_read_.emplace(index, std::move(*bytes));
+  }
+  return std::string_view(last_read_->second);
+}
+
+Result<std::optional<kv::Entry>> Base::find(std::string_view key) {
+  const auto later = std::ranges::partition_point(
+      pages_, [key](const Page& each) { return each.first_key <= key; });
+  if (later == pages_.begin()) return std::optional<kv::Entry>();
+  const auto entries = page(static_cast<std::size_t>(later - pages_.begin()) - 1);
+  if (!entries) return entries.error();
+  for (ByteReader in(*entries); !in.empty();) {
+    const kv::Entry entry = kv::read_entry(in);
+    if (entry.key == key && !in.failed()) return std::optional(entry);
+  }
+  return std::optional<kv::Entry>();
+}
+
+}  // namespace paxledger::history

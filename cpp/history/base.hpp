@@ -1,0 +1,63 @@
+// The entries that the keys had where the kept blocks begin (docs/reference/history-format.md).
+//
+//   file      := <dir>/history/<height of the last block before, 20 digits>.base
+//                page* directory trailer                          each followed by its CRC32C
+//   page      := entry+                                           kv/entry.hpp, by rising keys
+//   directory := { bytes:var first_key:varstr }*
+//   trailer   := "PXLB" format:u32 directory_at:u64
+//
+// A base never says whether a key existed; the index does. It only gives the value of a key at a
+// revision. So an old base, or one that lacks entries, gives no wrong answer.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.hpp"
+#include "kv/entry.hpp"
+#include "storage/disk/disk.hpp"
+
+namespace paxledger::history {
+
+inline constexpr std::string_view kBaseSuffix = ".base";
+
+// Gives the next entries, perhaps none; nothing after the last.
+using BaseEntries = std::function<Result<std::optional<std::string>>()>;
+// Atomic and durable. Errors: io, disk_full, those of `next`.
+[[nodiscard]] Result<void> write_base(storage::Disk& disk, const std::string& directory,
+                                      Height height, const BaseEntries& next);
+
+// Keeps the first key of each 32 KiB in memory. Errors of all functions: io, damaged.
+class Base {
+ public:
+  static Result<Base> open(storage::Disk& disk, const std::string& directory, Height height);
+
+  [[nodiscard]] Height height() const { return height_; }
+  // Whether a read has failed. Then it should be written again.
+  [[nodiscard]] bool is_damaged() const { return is_damaged_; }
+  [[nodiscard]] std::size_t page_count() const { return pages_.size(); }
+  // The results of both are valid until the next call.
+  Result<std::string_view> page(std::size_t index);
+  Result<std::optional<kv::Entry>> find(std::string_view key);
+
+ private:
+  struct Page {
+    std::string first_key;
+    std::uint64_t at = 0;
+    std::uint64_t bytes = 0;
+  };
+  Base(std::unique_ptr<storage::File> file, std::string path, Height height)
+      : file_(std::move(file)), path_(std::move(path)), height_(height) {}
+
+  std::unique_ptr<storage::File> file_;
+  std::string path_;
+  Height height_;
+  std::vector<Page> pages_;
+  std::optional<std::pair<std::size_t, std::string>> last_read_;  // with its index
+  bool is_damaged_ = false;
+};
+
+}  // namespace paxledger::history

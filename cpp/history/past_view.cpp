@@ -1,0 +1,113 @@
+#include "history/past_view.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/commands/refusal.hpp"
+#include "kv/transactions/evaluation.hpp"
+
+namespace paxledger::history {
+namespace {
+
+constexpr std::size_t kPageKeysMax = 4096;
+
+Error too_much(Reason reason) {
+  kv::CommandResult result = kv::CommandResult::of({reason});
+  result.explain();
+  return {result.code, std::string(result.value.view()), reason};
+}
+
+}  // namespace
+
+std::optional<PastView> PastView::of(SharedBytes transaction, State present, Revision at,
+                                     std::size_t page_bytes) {
+  const kv::Branches branches = kv::Branches::of(transaction.view());
+  std::vector<kv::Step> steps;
+  std::vector<std::string_view> keys;
+  for (ByteReader in(branches.then); !in.empty();) {
+    const kv::Step& step = steps.emplace_back(kv::read_step(in));
+    if (step.kind != kv::Step::Kind::get) return std::nullopt;
+    if (!step.keys.to) keys.push_back(step.keys.from);
+  }
+  const bool is_range = keys.size() != steps.size();
+  if (!branches.when.empty() || (is_range && steps.size() > 1)) return std::nullopt;
+  const std::size_t most = page_bytes == 0 ? kv::kTransactionWorkMax.keys : kPageKeysMax;
+  // One more tells whether there are more.
+  PastKeys found = is_range
+                       ? PastKeys(std::move(present), at, steps[0].keys.range(),
+                                  std::min<std::size_t>(steps[0].limit, most) + 1, steps[0].reverse)
+                       : PastKeys(std::move(present), at, keys);
+  return PastView(std::move(transaction), std::move(steps), std::move(found), page_bytes);
+}
+
+bool PastView::is_full(const Reader& reader) const {
+  if (page_bytes_ == 0) return bytes_ > kv::kTransactionWorkMax.bytes || reader.is_full(4);
+  return bytes_ > 0 && (bytes_ >= page_bytes_ || reader.is_full());
+}
+
+Result<void> PastView::get(Reader& reader, const kv::Step& step, Got& got) {
+  const PastKeys::Found& found = keys_.found();
+  auto [first, end] =
+      step.keys.to ? std::pair(found.begin(), found.end()) : found.equal_range(step.keys.from);
+  const std::size_t most = page_bytes_ == 0 ? kv::kTransactionWorkMax.keys : kPageKeysMax;
+  for (; first != end && got.count < step.limit; ++got.count) {
+    if (got.count == most && page_bytes_ == 0) return too_much(Reason::too_many_keys_read);
+    if (got.count == most || is_full(reader)) break;
+    auto entry = keys_.entry(reader, step.reverse ? *--end : *first++);
+    if (!entry) return entry.error();
+    if (step.keys_only) entry->value = {};
+    kv::append_entry(got.entries, *entry);
+    bytes_ += entry->encoded_size();
+  }
+  if (page_bytes_ == 0 && is_full(reader)) return too_much(Reason::too_many_bytes_read);
+  got.more = first != end;
+  if (got.more && step.count) got.count = step.keys.to ? keys_.count() : 1;
+  return {};
+}
+
+Result<std::optional<std::string>> PastView::advance(Reader& reader) {
+  auto is_ready = keys_.find(reader);
+  if (is_ready && *is_ready && steps_.size() == 1 && steps_[0].keys.to && steps_[0].count) {
+    is_ready = keys_.find_count(reader);
+  }
+  if (!is_ready) return is_ready.error();
+  if (!*is_ready) return std::optional<std::string>();
+  std::string results;
+  if (!steps_.empty()) append_sized(results, {});
+  for (const kv::Step& step : steps_) {
+    if (is_full(reader)) break;
+    Got got;
+    if (auto done = get(reader, step, got); !done) return done.error();
+    append_le(results, got.count);
+    results += static_cast<char>(got.more);
+    append_sized(results, got.entries);
+  }
+  return std::optional(std::move(results));
+}
+
+Result<std::optional<std::string>> BaseSource::next(Reader& reader, const State& present) {
+  if (!rest_) return std::optional<std::string>();
+  if (!keys_) {
+    const auto at = reader.revision_after(height_);
+    if (!at) return at.error();
+    keys_.emplace(present, *at, *rest_, kPageKeysMax + 1, false);
+  }
+  const auto is_ready = keys_->find(reader);
+  if (!is_ready) return is_ready.error();
+  std::string entries;
+  if (!*is_ready) return std::optional(entries);
+  rest_.reset();
+  for (std::size_t passed = 0; const auto& key : keys_->found()) {
+    if (passed++ == kPageKeysMax || entries.size() >= Reader::kPageBytesMax || reader.is_full()) {
+      rest_ = {key.first, {}};
+      break;
+    }
+    const auto entry = keys_->entry(reader, key);
+    if (!entry && entry.error().code != ErrorCode::pruned) return entry.error();
+    if (entry) kv::append_entry(entries, *entry);
+  }
+  keys_.reset();
+  return std::optional(std::move(entries));
+}
+
+}  // namespace paxledger::history
