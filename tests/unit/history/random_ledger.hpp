@@ -87,6 +87,13 @@ class RandomLedger {
     }
     const std::string due = kv::encode_lease_ids(std::array{lease(), lease(), lease()});
     if (prng.chance(1, 3)) commands.emplace_back(kv::leader_command(kv::ExpireLeases{due}).view());
+    return run_all(commands);
+  }
+  // A block with one command of the session.
+  kv::BlockRecord run(const kv::Operation& operation) {
+    return run_all({kv::encode_command({operation, SessionId(1), sequence_ = sequence_.next()})});
+  }
+  kv::BlockRecord run_all(const std::vector<std::string>& commands) {
     auto applied = append(commands);
     model.set_time(kBlockMicroseconds * (blocks.size() - 1));
     for (std::size_t i = 0; i < commands.size(); ++i) {
