@@ -10,8 +10,8 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "engine/io.hpp"
-#include "kv/changes/past.hpp"
 #include "net/polling/wakeup.hpp"
+#include "node/clients/block_reads.hpp"
 #include "node/http/report.hpp"
 #include "storage/recovery/verify.hpp"
 #include "storage/snapshots/snapshot_store.hpp"
@@ -28,13 +28,14 @@ struct BlocksRead {
   std::optional<std::vector<SharedBytes>> outcomes;  // as in wire::ChainReply
 };
 
-using HistoryPage = std::variant<kv::PastPage, kv::ChangePage>;
-
-// The history was read, for the client request `request`.
+// The history was read, for a client.
 struct HistoryAnswered {
-  RequestKey request;
-  Height height;
+  ClientBlockRead read;
   Result<HistoryPage> page;
+
+  [[nodiscard]] bool is_unfinished() const {
+    return page && std::holds_alternative<Unfinished>(*page);
+  }
 };
 
 // The blocks up to this height are on disk.

@@ -158,6 +158,7 @@ class Node {
   void take_events(engine::Output& out);
   void take(BlocksRead& event, engine::Output& out);
   void take(HistoryAnswered& event);
+  [[nodiscard]] wire::ClientReply reply_of(std::uint64_t id, Height height, HistoryPage page) const;
   void take(ChainVerified& event);
   void take(ReportWanted& event);
   void log_disk_error(std::string_view what, const Error& error);
@@ -174,6 +175,7 @@ class Node {
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);
   void serve(net::ConnectionId connection, const wire::AdminRequest& request);
   void change_voters(net::ConnectionId connection, const wire::AdminRequest& request);
+  void audit_history(net::ConnectionId connection, const wire::AdminRequest& request);
   void set_fault(net::ConnectionId connection, const wire::AdminRequest& request);
   void start_verify(net::ConnectionId connection, const wire::AdminRequest& request);
   void answer_json(net::ConnectionId connection, std::uint64_t id, std::string json);

@@ -93,27 +93,40 @@ void Node::take(BlocksRead& event, engine::Output& out) {
 
 void Node::take(HistoryAnswered& event) {
   block_reads_.end_for_client();
+  if (event.is_unfinished()) read_from_disk(event.read);
   begin_client_reads();
+  if (event.is_unfinished()) return;
   if (!event.page && event.page.error().code == ErrorCode::damaged) {
     repair_wanted_ = {std::nullopt, event.page.error().message, {}};
   }
-  const auto request = service_->take_pending(event.request);
+  const auto request = service_->take_pending(event.read.request);
   if (!request || service_->refuse_unread(request->connection, request->id)) return;
   if (!event.page) {
     Error error = event.page.error();
     if (error.code > ErrorCode::pruned) error.code = ErrorCode::repairing;
     return service_->refuse(request->connection, request->id, error);
   }
-  if (auto* const changes = std::get_if<kv::ChangePage>(&*event.page)) {
-    return clients_->reply(request->connection,
-                           wire::ChangesReply{request->id, event.height, std::move(*changes)});
-  }
-  auto& page = std::get<kv::PastPage>(*event.page);
-  for (kv::PastChange& change : page.changes) {
-    change.user = configuration_.user_name(change.user);
-  }
   clients_->reply(request->connection,
-                  wire::HistoryReply{request->id, event.height, std::move(page)});
+                  reply_of(request->id, event.read.history->height, std::move(*event.page)));
+}
+
+wire::ClientReply Node::reply_of(std::uint64_t id, Height height, HistoryPage page) const {
+  if (auto* const changes = std::get_if<kv::ChangePage>(&page)) {
+    return wire::ChangesReply{id, height, std::move(*changes)};
+  }
+  if (auto* const past = std::get_if<kv::PastPage>(&page)) {
+    for (kv::PastChange& change : past->changes)
+      change.user = configuration_.user_name(change.user);
+    return wire::HistoryReply{id, height, std::move(*past)};
+  }
+  if (auto* const answer = std::get_if<kv::DiffPage>(&page)) {
+    answer->body = SharedBytes(
+        signer_->sign_answer(configuration_.cluster_id, Digest::from(answer->body.view())));
+    return wire::ValueReply{
+        id, {}, answer->until, height, SharedBytes(kv::encode_diff_page(*answer))};
+  }
+  auto& result = std::get<kv::CommandResult>(page);
+  return wire::ValueReply{id, result.code, result.revision, height, std::move(result.value)};
 }
 
 void Node::take(ChainVerified& event) {

@@ -31,6 +31,10 @@ void Signer::sign(engine::StateCopy copy, std::function<void(engine::StateHashed
   });
 }
 
+std::string Signer::sign_answer(ClusterId cluster, const Digest& digest) const {
+  return ledger::sign_text(ledger::answer_text(cluster, digest), self_, secret_);
+}
+
 void Signer::release(std::vector<kv::Tree> trees) {
   // With pauses, scans could leave trees behind faster than they are freed.
   constexpr std::size_t kBacklogMax = 4;

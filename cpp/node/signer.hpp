@@ -26,6 +26,8 @@ class Signer {
 
   // Calls `done` in the thread.
   void sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done);
+  // At once: the note for a kv::AnswerDigest.
+  [[nodiscard]] std::string sign_answer(ClusterId cluster, const Digest& digest) const;
   void release(std::vector<kv::Tree> trees);
   [[nodiscard]] bool is_busy() const { return thread_.is_busy(); }
 

@@ -218,6 +218,18 @@ void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::Hi
   loop_->submit(wire::HistoryRequest{.query = std::move(query)}, call, to_page(std::move(done)));
 }
 
+void Client::diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPage> done) {
+  const std::size_t longest =
+      std::max({query.range.from.size(), query.range.to.size(), query.user.value_or("").size()});
+  if (longest > kv::kKeyBytesMax + 1) {
+    return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
+  }
+  loop_->submit(wire::DiffRequest{.query = std::move(query)}, call,
+                to_outcome([done = std::move(done)](const Outcome& outcome) {
+                  done(outcome.ok() ? kv::decode_diff_page(outcome.value) : outcome.error());
+                }));
+}
+
 void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
                      Done<wire::ChangesReply> done) {
   if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {

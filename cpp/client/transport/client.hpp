@@ -175,9 +175,10 @@ class Client {
   // Runs a transaction (kv/transactions/transaction.hpp); one without writes as a view. The value
   // of the outcome is that of kv/transactions/transaction_results.hpp.
   void commit(std::string_view transaction, const CallOptions& call, Callback done);
-  // Of these two, the client sets id and budget. If a node answers `pruned`, it asks the others.
+  // Of these three: if a node answers `pruned`, the client asks the others. It sets id and budget.
   void view(wire::ViewRequest request, const CallOptions& call, Callback done);
   void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);
+  void diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPage> done);
   // The next changes; client/coordination/watch.hpp follows them. The node waits up to `wait` for
   // one, and the deadline counts from then.
   void changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,

@@ -67,9 +67,10 @@ struct Write {
 };
 
 // What is to be sent; ids and budgets of the messages are filled in when they are sent.
-using Body = std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest,
-                          wire::AdminRequest, wire::ProveRequest, wire::ViewRequest,
-                          wire::HistoryRequest, wire::WatchRequest, wire::LeasesRequest>;
+using Body =
+    std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
+                 wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest, wire::WatchRequest,
+                 wire::LeasesRequest, wire::DiffRequest>;
 
 // Where a request stands.
 enum class Phase : std::uint8_t {
@@ -134,7 +135,8 @@ struct Request {
     return std::holds_alternative<wire::ViewRequest>(body) ||
            std::holds_alternative<wire::HistoryRequest>(body) ||
            std::holds_alternative<wire::WatchRequest>(body) ||
-           std::holds_alternative<wire::LeasesRequest>(body);
+           std::holds_alternative<wire::LeasesRequest>(body) ||
+           std::holds_alternative<wire::DiffRequest>(body);
   }
   // Whether it waits at its node for a change.
   [[nodiscard]] bool is_poll() const {

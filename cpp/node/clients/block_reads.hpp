@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <variant>
@@ -11,14 +12,28 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "kv/changes/change_page.hpp"
+#include "kv/changes/diff.hpp"
 #include "kv/changes/past.hpp"
+#include "kv/transactions/write_transaction.hpp"
 #include "net/clients/connection_id.hpp"
+
+namespace paxledger::history {
+class Reader;
+}
 
 namespace paxledger::node {
 
+// The read must wait for its next turn.
+struct Unfinished {};
+// A kv::DiffPage has the digest of an answer, which is to be signed.
+using HistoryPage =
+    std::variant<kv::PastPage, kv::ChangePage, kv::CommandResult, kv::DiffPage, Unfinished>;
+// It keeps its own state, and is called with a new reader for each turn.
+using LongRead = std::function<Result<HistoryPage>(history::Reader&)>;
+
 // A client's request for the history, with the state that a linearizable read found.
 struct HistoryRead {
-  std::variant<kv::PastQuery, kv::ChangeQuery> query;
+  std::variant<kv::PastQuery, kv::ChangeQuery, LongRead> query;
   Height height;
   Revision revision;
   SharedBytes entry;  // of a lookup: its key, if that exists (kv/entry.hpp)
@@ -42,9 +57,8 @@ struct ClientBlockRead {
 // Invariants:
 //  1. At most kPeersMax reads of peers and kClientsAtOnce of clients are running.
 //  2. At most kClientsMax reads of clients are running or waiting.
-//  3. Blocks, the history and watches take turns, and within each kind the connections do. The
-//  reads
-//     of one kind and connection start in the order of their arrival.
+//  3. Blocks, the history, watches and long reads take turns, and within each kind the connections
+//     do. The reads of one kind and connection start in the order of their arrival.
 class BlockReads {
  public:
   static constexpr std::size_t kPeersMax = 64;
@@ -74,7 +88,7 @@ class BlockReads {
 
   std::size_t peers_under_way_ = 0;
   std::size_t clients_under_way_ = 0;
-  std::array<Kind, 3> kinds_;
+  std::array<Kind, 4> kinds_;
   std::size_t turn_ = 0;  // the kind that went last
   std::size_t waiting_ = 0;
 };

@@ -5,9 +5,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "kv/commands/origin.hpp"
 #include "kv/transactions/evaluation.hpp"
-#include "kv/transactions/transaction_results.hpp"
 #include "node/clients/access.hpp"
 #include "wire/client/client_codec.hpp"
 
@@ -152,21 +150,11 @@ void ClientService::take(const Call& call, wire::ProveRequest& request) {
 }
 
 void ClientService::take(const Call& call, wire::ViewRequest& request) {
-  count_read(request.consistency);
   engine::View view{std::move(request.transaction), request.revision,
                     request.is_page ? kScanBytesMax : 0};
+  if (view.revision) return ask_past(call, view, request.consistency, view);
+  count_read(request.consistency);
   add_read(call, kReplyBytes, request.consistency, std::move(view));
-}
-
-// First a linearizable read finds the newest revision, and for a lookup the present entry.
-void ClientService::take(const Call& call, wire::HistoryRequest& request) {
-  count_read(kv::Consistency::linearizable);
-  kv::TransactionWriter read;
-  if (request.query.is_lookup) read.then({.keys = {request.query.range.from}});
-  const auto key = add_read(call, kReplyBytes, kv::Consistency::linearizable,
-                            engine::View{SharedBytes(read.encode())});
-  if (key)
-    past_queries_.emplace(*key, PastRead{std::move(request.query), call.connection, call.deadline});
 }
 
 std::vector<engine::ClientCommand> ClientService::take_commands() {
@@ -247,19 +235,12 @@ void ClientService::answer(engine::Reply reply, ClusterTime now) {
   linearizable_reads_.end(reply.request);
   if (auto query = past_queries_.empty() ? decltype(past_queries_)::node_type()
                                          : past_queries_.extract(reply.request)) {
-    const auto own = kv::Origin::of(replica_->applied().store().tree()).check(query.mapped());
-    if (!own) {
-      reply.what = kv::CommandResult{own.error().code, {}, {}};
-      reply.message = own.error().message;
-    }
-    const auto& [code, revision, results, reason] = std::get<kv::CommandResult>(reply.what);
-    if (code == ErrorCode::ok) {
-      kv::PastQuery& asked = query.mapped();
-      history_reads_.push_back(
-          {.request = reply.request,
-           .history = {{std::move(asked), reply.height, revision, kv::first_entries(results)}},
-           .connection = query.mapped().connection,
-           .deadline = query.mapped().deadline});
+    PastRead& asked = query.mapped();
+    if (auto read = history_read(std::move(asked.query), reply)) {
+      history_reads_.push_back({.request = reply.request,
+                                .history = std::move(read),
+                                .connection = asked.connection,
+                                .deadline = asked.deadline});
       return;
     }
   }

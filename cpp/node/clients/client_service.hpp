@@ -106,7 +106,9 @@ class ClientService {
     wire::WatchRequest request;
     Instant deadline;
   };
-  struct PastRead : kv::PastQuery {
+  struct PastRead {
+    using Query = std::variant<kv::PastQuery, kv::DiffQuery, engine::View>;
+    Query query;
     net::ConnectionId connection;
     Instant deadline;
   };
@@ -123,7 +125,14 @@ class ClientService {
   void take(const Call& call, wire::ScanRequest& request);
   void take(const Call& call, wire::ProveRequest& request);
   void take(const Call& call, wire::ViewRequest& request);
+  // client_history.cpp
   void take(const Call& call, wire::HistoryRequest& request);
+  void take(const Call& call, wire::DiffRequest& request);
+  void ask_past(const Call& call, PastRead::Query query, kv::Consistency consistency,
+                engine::View view);
+  // Nothing if the reply, which it may change, is the answer.
+  [[nodiscard]] std::optional<HistoryRead> history_read(PastRead::Query query,
+                                                        engine::Reply& reply) const;
   // client_watches.cpp
   void take(const Call& call, wire::WatchRequest& request);
   void take(const Call& call, wire::LeasesRequest& request);

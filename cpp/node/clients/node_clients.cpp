@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/clients/admin.hpp"
+#include "node/clients/history_audit.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 #include "wire/client/client_codec.hpp"
@@ -98,6 +99,8 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     answer_json(connection, request.id, queue_json(replica_->queue(kQueueItemsMax)));
   } else if (request.action == "verify") {
     start_verify(connection, request);
+  } else if (request.action == "history") {
+    audit_history(connection, request);
   } else if (request.action == "fault") {
     set_fault(connection, request);
   } else if (request.action == "faults") {
@@ -111,7 +114,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
         connection, request.id,
         Error{ErrorCode::bad_request,
               "unknown action \"" + printable(request.action) +
-                  "\", expected status, queue, verify, fault, faults, voters or dismiss"});
+                  "\", expected status, queue, verify, history, fault, faults, voters or dismiss"});
   }
 }
 
@@ -133,6 +136,17 @@ void Node::start_verify(net::ConnectionId connection, const wire::AdminRequest& 
   if (const auto request_id = service_->add_pending({connection, request.id, false})) {
     ++verifications_under_way_;
     storage_->verify(*request_id, replica_->status(now_).repairing);
+  }
+}
+
+void Node::audit_history(net::ConnectionId connection, const wire::AdminRequest& request) {
+  auto audit = history_audit(request.argument, replica_->applied().store());
+  if (!audit) return service_->refuse(connection, request.id, audit.error());
+  if (const auto request_id = service_->add_pending({connection, request.id, false})) {
+    read_from_disk({.request = *request_id,
+                    .history = HistoryRead{std::move(*audit), height()},
+                    .connection = connection,
+                    .deadline = deadline_of(request.budget_ms, now_)});
   }
 }
 

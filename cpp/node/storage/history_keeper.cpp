@@ -2,7 +2,6 @@
 
 #include <spdlog/spdlog.h>
 
-#include <future>
 #include <memory>
 #include <utility>
 
@@ -14,7 +13,9 @@ namespace {
 
 constexpr std::size_t kLoadBytes = std::size_t{1} << 20;
 
-Result<HistoryPage> ask(history::Reader reader, const HistoryRead& asked) {
+Result<HistoryPage> ask(history::Reader& reader, const HistoryRead& asked) {
+  if (const auto* const long_read = std::get_if<LongRead>(&asked.query))
+    return (*long_read)(reader);
   const auto as_page = [](auto page) -> Result<HistoryPage> {
     if (!page) return page.error();
     return HistoryPage(std::move(*page));
@@ -70,18 +71,25 @@ std::vector<SharedBytes> HistoryKeeper::outcomes(storage::BlockStore& blocks, He
 }
 
 Result<HistoryPage> HistoryKeeper::answer(storage::BlockStore& blocks, const HistoryRead& asked) {
-  if (store_.table().span().revision < asked.revision) {
+  return read<HistoryPage>(blocks, asked.revision,
+                           [&asked](history::Reader& reader) { return ask(reader, asked); });
+}
+
+Result<void> HistoryKeeper::read(storage::BlockStore& blocks, Revision revision,
+                                 const std::function<Result<void>(history::Reader&)>& work) {
+  if (store_.table().span().revision < revision) {
     return Error{ErrorCode::repairing, "the newest blocks of this node wait for room on its disk"};
   }
   bool has_block_failed = false;
-  const auto read = [&](Height height) -> Result<SharedBytes> {
+  const auto read_block = [&](Height height) -> Result<SharedBytes> {
     const auto found = blocks.read(height, 0);
     has_block_failed = !found;
     if (!found) return found.error();
     if (found->empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
     return found->front();
   };
-  auto page = ask(history::Reader(store_, {blocks.first(), read}), asked);
+  history::Reader reader(store_, {blocks.first(), read_block});
+  auto page = work(reader);
   if (page || has_block_failed) return page;
   const ErrorCode code = page.error().code;
   if (code == ErrorCode::io || code == ErrorCode::damaged) {
@@ -130,7 +138,8 @@ Result<void> HistoryKeeper::derive(history::Store& earlier, Height last) {
   engine::AppliedState state(cluster_);
   state.keep_recent_changes(0);
   while (state.height() < last) {
-    const auto loaded = load(state.height().next());
+    const auto loaded = in_block_thread<std::vector<SharedBytes>>(
+        [first = state.height().next()](auto& blocks) { return blocks.read(first, kLoadBytes); });
     if (!loaded) return loaded.error();
     if (loaded->empty()) return Error{ErrorCode::damaged, "blocks are missing"};
     for (const SharedBytes& bytes : *loaded) {
@@ -143,17 +152,6 @@ Result<void> HistoryKeeper::derive(history::Store& earlier, Height last) {
     }
   }
   return earlier.save();
-}
-
-Result<std::vector<SharedBytes>> HistoryKeeper::load(Height first) {
-  const auto promise = std::make_shared<std::promise<Result<std::vector<SharedBytes>>>>();
-  auto loaded = promise->get_future();
-  blocks_->load(first, kLoadBytes,
-                [promise](auto blocks) { promise->set_value(std::move(blocks)); });
-  do {
-    if (auto runs = thread_.sleep({}); !runs) return runs.error();
-  } while (loaded.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready);
-  return loaded.get();
 }
 
 }  // namespace paxledger::node

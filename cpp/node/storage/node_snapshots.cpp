@@ -23,6 +23,7 @@ void Node::carry_out_snapshots(engine::Output& out) {
     if (block_reads_.begin_for_peer()) tasks.read(wanted);  // otherwise the peer asks again
   }
   if (out.snapshot_piece) tasks.receive(*out.snapshot_piece);
+  storage_->offer_state(replica_->applied().store());
   if (now_ >= prune_at_) {
     prune_at_ = now_ + kPruningInterval;
     tasks.prune(replica_->retention(now_), wall_now());

@@ -293,8 +293,10 @@ void NodeStorage::read_for_peer(const engine::LoadBlocks& wanted) {
 void NodeStorage::read_for_client(ClientBlockRead read) {
   const auto answer = [this, read = std::move(read)](storage::BlockStore& blocks) -> Event {
     if (read.history) {
-      return HistoryAnswered{read.request, read.history->height,
-                             history_->answer(blocks, *read.history)};
+      HistoryAnswered answered{read, history_->answer(blocks, *read.history)};
+      // Its copy of the state may take long to free, which the event loop must not do.
+      if (!answered.is_unfinished()) answered.read.history->query = {};
+      return answered;
     }
     const Height from = read.first == Height(0) ? blocks.first() : read.first;
     BlocksRead event{kNobody, read.request, from, blocks.read(from, read.bytes_max)};

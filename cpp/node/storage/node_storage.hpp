@@ -116,6 +116,7 @@ class NodeStorage {
   [[nodiscard]] const storage::Identity& identity() const { return directory_.identity(); }
   [[nodiscard]] LogReport log_report() const;
   [[nodiscard]] std::uint64_t block_bytes() const { return blocks_->counters().bytes; }
+  void offer_state(const kv::StateMachine& state) { history_->offer_state(state); }
   [[nodiscard]] bool derives_history() const { return history_->is_deriving(); }
 
  private:

@@ -145,6 +145,8 @@ void SnapshotTasks::prune(const engine::Retention& retention, Timestamp now) {
 Result<void> SnapshotTasks::prune_blocks(storage::BlockStore& blocks, Height through,
                                          Timestamp now) {
   const bool is_free = verifications_ == 0 && !history_.is_deriving();
+  if (is_free)
+    through = std::min(through, history_.permit_pruning(blocks.first_after_pruning(through, now)));
   auto pruned = is_free ? blocks.prune(through, now) : Result<void>();
   if (pruned && is_free) pruned = history_.prune(blocks);
   if (!pruned) report_pruning(pruned.error());

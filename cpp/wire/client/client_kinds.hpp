@@ -17,6 +17,7 @@ enum class RequestKind : std::uint8_t {
   chain_with_outcomes = 9,
   watch = 10,
   leases = 11,
+  diff = 12,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,

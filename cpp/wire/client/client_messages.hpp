@@ -11,6 +11,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "kv/changes/change_page.hpp"
+#include "kv/changes/diff.hpp"
 #include "kv/changes/past.hpp"
 #include "kv/consistency.hpp"
 #include "kv/entry.hpp"
@@ -73,6 +74,12 @@ struct HistoryRequest {
   std::uint32_t budget_ms = 0;
   kv::PastQuery query;
 };
+// Linearizable. The value of the reply is a kv::DiffPage.
+struct DiffRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::DiffQuery query;
+};
 // Waits up to `wait_ms` for changes. An answer without any is linearizable.
 struct WatchRequest {
   std::uint64_t id = 0;
@@ -99,10 +106,10 @@ struct AdminRequest {
 
 using ClientRequest =
     std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest, ProveRequest,
-                 ViewRequest, HistoryRequest, WatchRequest, LeasesRequest>;
+                 ViewRequest, HistoryRequest, WatchRequest, LeasesRequest, DiffRequest>;
 
-// Answers Execute, Get, View, Prove, Leases and Admin (`value` is its JSON), and any request that
-// failed.
+// Answers Execute, Get, View, Prove, Leases, Diff and Admin (`value` is its JSON), and any request
+// that failed.
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;

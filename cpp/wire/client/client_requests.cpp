@@ -53,6 +53,9 @@ void put(auto& out, const LeasesRequest& m) {
   pack_array(out, RequestKind::leases, m.id, m.budget_ms, m.query.first, m.query.count_max,
              m.query.keys_max);
 }
+void put(auto& out, const DiffRequest& m) {
+  pack_array(out, RequestKind::diff, m.id, m.budget_ms, kv::encode_diff_query(m.query));
+}
 void put(auto& out, const AdminRequest& m) {
   pack_array(out, RequestKind::admin, m.id, m.budget_ms, Text{m.action}, Text{m.argument});
 }
@@ -146,6 +149,11 @@ std::optional<Error> check(const WatchRequest& m) {
 std::optional<Error> check(const LeasesRequest& m) {
   return check_count(m.query.count_max);
 }
+std::optional<Error> check(const DiffRequest& m) {
+  if (m.query.user && m.query.user->size() > kv::kKeyBytesMax)
+    return Error{ErrorCode::too_large, "the name of the user is too long"};
+  return check_bounds(m.query.range, m.query.from);
+}
 std::optional<Error> check(const ChainRequest& /*m*/) {
   return std::nullopt;
 }
@@ -201,6 +209,12 @@ ClientRequest get_request(Unpacker& in) {
           id,
           budget_ms,
           {in.id<LeaseId>(), in.integer<std::uint32_t>(), in.integer<std::uint32_t>()}};
+    case RequestKind::diff: {
+      arity(1);
+      auto query = kv::decode_diff_query(in.bytes_view());
+      if (!query) in.fail("a question about changes");
+      return DiffRequest{id, budget_ms, query ? std::move(*query) : kv::DiffQuery()};
+    }
     case RequestKind::chain:
     case RequestKind::chain_with_outcomes:
       arity(2);

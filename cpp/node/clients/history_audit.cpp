@@ -1,0 +1,58 @@
+#include "node/clients/history_audit.hpp"
+
+#include <memory>
+#include <nlohmann/json.hpp>
+
+#include "history/audit.hpp"
+
+namespace paxledger::node {
+namespace {
+
+HistoryPage page_of_json(const nlohmann::json& json) {
+  const auto lenient = nlohmann::json::error_handler_t::replace;
+  return kv::CommandResult{ErrorCode::ok, {}, SharedBytes(json.dump(-1, ' ', false, lenient))};
+}
+
+LongRead audit_base(const kv::StateMachine& state) {
+  const auto audit =
+      std::make_shared<history::BaseAudit>(history::State{state.tree(), state.revision()});
+  return [audit](history::Reader& reader) -> Result<HistoryPage> {
+    if (!audit->advance(reader)) return HistoryPage(Unfinished{});
+    const Height first = reader.first_block();
+    const auto since = reader.revision_after(Height(first.value() - 1));
+    if (!since) return since.error();
+    return page_of_json({{"first", first.value()},
+                         {"last", reader.store().last().value()},
+                         {"since", since->value()},
+                         {"until", reader.store().table().span().revision.value()},
+                         {"problems", audit->problems}});
+  };
+}
+
+LongRead audit_segments(Height first, Height last) {
+  const auto audit = std::make_shared<history::SegmentAudit>(first, last);
+  return [audit](history::Reader& reader) -> Result<HistoryPage> {
+    const auto is_done = audit->advance(reader);
+    if (!is_done) return is_done.error();
+    if (!*is_done) return HistoryPage(Unfinished{});
+    return page_of_json({{"digest", audit->digest.hex()}, {"problems", audit->problems}});
+  };
+}
+
+}  // namespace
+
+Result<LongRead> history_audit(std::string_view argument, const kv::StateMachine& state) {
+  if (argument.empty()) return audit_base(state);
+  const auto json = nlohmann::json::parse(argument, nullptr, false);
+  const auto is_height = [&json](const char* name) {
+    return json.is_object() && json.contains(name) && json.at(name).is_number_unsigned();
+  };
+  if (!is_height("first") || !is_height("last")) {
+    return Error{ErrorCode::bad_request,
+                 R"(expected nothing, or {"first": HEIGHT, "last": HEIGHT})"};
+  }
+  return audit_segments(Height(json.at("first").get<std::uint64_t>()),
+                        Height(json.at("last").get<std::uint64_t>()));
+}
+
+}  // namespace paxledger::node
