@@ -126,7 +126,7 @@ Result<void> check(const RangeRequest& request) {
 Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& request,
                                         const ViewOptions& options) {
   Selection selection(request);
-  RangeReader reader(context.backend, context.call, selection.step(), options);
+  RangeReader reader(context.backend, selection.step(), options);
   for (std::size_t held = 0; !reader.has_ended() && !selection.is_complete();) {
     if (!context.call.is_open()) co_return refuse(Refusal::timed_out);
     auto page = co_await reader.next();
@@ -168,7 +168,7 @@ Async<Result<void>> serve_range_stream(Backend& backend, Stream& stream) {
   if (!moment) co_return moment.error();
 
   const kv::Step get = selection.step();
-  RangeReader reader(backend, stream.call(), get, moment->options);
+  RangeReader reader(backend, get, moment->options);
   for (std::uint64_t sent = 0; !reader.has_ended();) {
     const bool is_open = co_await stream.await_room();
     if (!is_open) break;
