@@ -32,12 +32,12 @@ ROWS = {
     "history": "base ledger kv storage",
     "net": "base wire paxos/messages.hpp",
     "net/sockets": f"{PACK} {NET}",
-    "config": f"base ledger {NET} kv/user.hpp",
+    "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp",
     "client": f"{CLIENT} recipes",
     "client/compat": CLIENT,
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
-    "client/keys": f"{CLIENT} client/transport client/proofs client/compat",
+    "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp",
     "members": "base kv client config",
     "terminal": f"base {NET} client config members",
     "readable": "base terminal/escape.hpp terminal/format.hpp",
@@ -52,7 +52,7 @@ ROWS = {
     "etcd": f"base {NET} kv ledger client config terminal",
     "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk/posix_disk.hpp readable",
+    "storage/disk/posix_disk.hpp readable history/audit.hpp",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

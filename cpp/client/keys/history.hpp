@@ -18,6 +18,12 @@ class History : public std::enable_shared_from_this<History> {
     if (newest) query_.from = {*newest, {}};
   }
 
+  // The same for verify_diff(). Precondition: no page was read.
+  [[nodiscard]] kv::DiffQuery question() const {
+    kv::DiffQuery question{query_.range, {query_.after, {}}, {}, {}, true, left_};
+    if (query_.from) question.until.revision = query_.from->revision;
+    return question;
+  }
   [[nodiscard]] bool has_more() const { return left_ > 0; }
   void next(Client& client, const CallOptions& call, const Done<Page>& done) {
     query_.count_max = static_cast<std::uint32_t>(std::min<std::size_t>(left_, 1000));

@@ -1,0 +1,42 @@
+// Lists what differs between two moments.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "client/transport/client.hpp"
+
+namespace paxledger::client {
+
+// The revision of a moment. Errors: pruned; bad_request (a future revision).
+void find_revision(Client& client, const kv::Moment& moment, const CallOptions& call,
+                   const Done<Revision>& done);
+
+// One page at a time. The deadline is for each.
+class Diff : public std::enable_shared_from_this<Diff> {
+ public:
+  using Page = std::vector<kv::Difference>;
+
+  explicit Diff(kv::DiffQuery query, std::shared_ptr<ClusterTie> tie = nullptr)
+      : query_(std::move(query)), tie_(tie ? std::move(tie) : std::make_shared<ClusterTie>()) {}
+
+  // For verify_diff(). Precondition: no page was read.
+  [[nodiscard]] const kv::DiffQuery& question() const { return query_; }
+  [[nodiscard]] bool has_more() const { return has_more_; }
+  // It may be empty.
+  void next(Client& client, const CallOptions& call, const Done<Page>& done);
+  // All that are left.
+  void rest(Client& client, const CallOptions& call, const Done<Page>& done);
+
+  // Both are known after the first page.
+  [[nodiscard]] Revision since() const { return query_.since.revision.value_or(Revision(0)); }
+  [[nodiscard]] Revision until() const { return query_.until.revision.value_or(Revision(0)); }
+
+ private:
+  kv::DiffQuery query_;
+  std::shared_ptr<ClusterTie> tie_;
+  bool has_more_ = true;
+  Page gathered_;
+};
+
+}  // namespace paxledger::client
