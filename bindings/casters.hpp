@@ -8,6 +8,7 @@
 #include "base/bytes.hpp"
 #include "base/strong_id.hpp"
 #include "base/time.hpp"
+#include "kv/changes/moment.hpp"
 #include "kv/key_range.hpp"
 
 namespace pybind11::detail {
@@ -53,6 +54,19 @@ struct type_caster<paxledger::kv::KeyRange> {
   static handle cast(const paxledger::kv::KeyRange& range, return_value_policy /*policy*/,
                      handle /*parent*/) {
     return pybind11::make_tuple(bytes(range.from), bytes(range.to)).release();
+  }
+};
+
+// A revision, and a time in microseconds.
+template <>
+struct type_caster<paxledger::kv::Moment> {
+  PYBIND11_TYPE_CASTER(paxledger::kv::Moment, const_name("tuple[int | None, int | None]"));
+  bool load(handle pair, bool /*convert*/) {
+    using Number = std::optional<std::uint64_t>;
+    const auto [revision, time] = pair.cast<std::pair<Number, Number>>();
+    value = {std::optional<paxledger::Revision>(revision),
+             std::optional<paxledger::Timestamp>(time)};
+    return true;
   }
 };
 

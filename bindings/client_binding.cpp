@@ -225,6 +225,7 @@ void define_client(py::module_& module) {
   define_transactions(module);
 
   ClientClass client(module, "Client", "The client of the C++ library.");
+  define_history(module, client);
   define_coordination(module, client);
   define_keys(module, client);
   define_call(client, "member_keys", member_keys);

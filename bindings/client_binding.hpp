@@ -70,6 +70,7 @@ using Key = const pybind11::bytes&;
 using Value = const pybind11::bytes&;
 using ClientClass = pybind11::class_<ClientBinding, std::shared_ptr<ClientBinding>>;
 void define_keys(pybind11::module_& module, ClientClass& client);
+void define_history(pybind11::module_& module, ClientClass& client);
 void define_coordination(pybind11::module_& module, ClientClass& client);
 void define_client(pybind11::module_& module);
 

@@ -69,15 +69,28 @@ PythonOutcome convert(const client::Entries& entries) {
   return make_outcome({.revision = entries.revision, .height = entries.height}, items);
 }
 
+py::tuple change_of(const kv::PastChange& change) {
+  return py::make_tuple(change.key, change.value, change.revision, change.time.microseconds(),
+                        text_for_people(change.user), change.created, change.version, change.height,
+                        change.lease, change.expired);
+}
+
 PythonOutcome convert(const client::History::Page& page) {
   py::list changes;
-  for (const kv::PastChange& change : page) {
-    changes.append(py::make_tuple(change.key, change.value, change.revision,
-                                  change.time.microseconds(), text_for_people(change.user),
-                                  change.created, change.version, change.height, change.lease,
-                                  change.expired));
-  }
+  for (const kv::PastChange& change : page) changes.append(change_of(change));
   return make_outcome({}, changes);
+}
+
+PythonOutcome convert(const client::Diff::Page& page) {
+  return make_outcome({}, rows_of(page));
+}
+
+PythonOutcome convert(const client::VerifiedDiff& verified) {
+  return make_outcome({}, py::make_tuple(rows_of(verified.answer.rows), verified.dissent));
+}
+
+PythonOutcome convert(const std::shared_ptr<const client::Undo>& undo) {
+  return make_outcome({}, py::cast(PlannedUndo{undo}));
 }
 
 PythonOutcome convert(const kv::LeasePage& page) {
@@ -117,6 +130,14 @@ void refuse_in_fork() {
 py::tuple fields_of(const kv::Entry& entry) {
   return py::make_tuple(py::bytes(entry.key), py::bytes(entry.value), entry.revision, entry.created,
                         entry.version, entry.lease);
+}
+
+PythonRows rows_of(const client::Diff::Page& page) {
+  PythonRows rows;
+  for (const auto& [before, last] : page) {
+    rows.append(py::make_tuple(before ? py::cast(before->value) : py::none(), change_of(last)));
+  }
+  return rows;
 }
 
 PythonOutcome to_python(const Completion& completion) {

@@ -19,9 +19,12 @@
 
 #include "base/result.hpp"
 #include "casters.hpp"
+#include "client/keys/diff.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
+#include "client/keys/undo.hpp"
+#include "client/keys/verified_diff.hpp"
 #include "client/proofs/receipt.hpp"
 #include "client/transport/client.hpp"
 #include "client/transport/own_process.hpp"
@@ -38,10 +41,15 @@ struct ChainPage {
   Result<wire::ChainReply> page;
   std::string doubt;  // why it may lack acknowledged writes
 };
-// A revision alone is a put that succeeded.
-using Completion = std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
-                                Result<client::Entries>, Result<client::History::Page>,
-                                client::ReceiptOutcome, Result<kv::LeasePage>>;
+struct PlannedUndo {
+  std::shared_ptr<const client::Undo> undo;
+};
+// A revision alone is a put that succeeded, or a moment.
+using Completion =
+    std::variant<Revision, client::Outcome, Result<client::Scanned>, ChainPage,
+                 Result<client::Entries>, Result<client::History::Page>, client::ReceiptOutcome,
+                 Result<kv::LeasePage>, Result<client::Diff::Page>, Result<client::VerifiedDiff>,
+                 Result<std::shared_ptr<const client::Undo>>>;
 
 // A revision, or the fields of `Outcome` in python/paxledger/transport/calls.py. Needs the GIL.
 using PythonOutcome = pybind11::object;
@@ -49,6 +57,10 @@ using PythonOutcome = pybind11::object;
 
 // (key, value, revision, created, version, lease)
 [[nodiscard]] pybind11::tuple fields_of(const kv::Entry& entry);
+
+// Each is (value before, change), with the change as in a page of the history.
+using PythonRows = pybind11::typing::List<pybind11::object>;
+[[nodiscard]] PythonRows rows_of(const client::Diff::Page& page);
 
 // One call that Python waits for. Shared by the Python object and the I/O thread's callback.
 //

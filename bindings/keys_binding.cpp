@@ -1,4 +1,4 @@
-// The calls of the client for keys, transactions and the history.
+// The calls of the client for keys and transactions.
 #include "client/coordination/topics.hpp"
 #include "client_binding.hpp"
 #include "transaction_binding.hpp"
@@ -74,7 +74,7 @@ void put_batch(ClientBinding& self, const Call& call, PutSource& source) {
 void read_key(ClientBinding& self, const Call& call, Key key, std::uint8_t mode,
               MaybeRevision revision, std::optional<std::uint64_t> time, bool verify,
               bool is_entry) {
-  const client::Moment moment{revision, std::optional<Timestamp>(time)};
+  const kv::Moment moment{revision, std::optional<Timestamp>(time)};
   client::read_key(self.client(), {key, mode_of(mode), moment, self.verifier_if(verify), is_entry},
                    call, call.done);
 }
@@ -102,10 +102,6 @@ void scan(ClientBinding& self, const Call& call, Key prefix, const kv::KeyRange&
   query.streams = true;
   query.verifier = self.verifier_if(verify);
   client::scan(self.client(), std::move(query), call, call.done);
-}
-
-void history_page(ClientBinding& self, const Call& call, client::History& history) {
-  history.next(self.client(), call, call.done);
 }
 
 // --- transactions that are functions ------------------------------------------------------------
@@ -161,9 +157,6 @@ void define_attempt(py::module_& module) {
 
 void define_keys(py::module_& module, ClientClass& client) {
   define_attempt(module);
-  py::class_<client::History, std::shared_ptr<client::History>>(module, "History")
-      .def(py::init<kv::KeyRange, MaybeRevision, Revision, std::size_t>())
-      .def("has_more", &client::History::has_more);
   define_call(client, "put", plain_put, "key", "value");
   define_call(client, "write_key", write_key, "key", "value", "lease", "ttl_ms", "revision",
               "guards", "receipt");
@@ -177,7 +170,6 @@ void define_keys(py::module_& module, ClientClass& client) {
   define_call(client, "count", count, "bounds", "mode", "revision");
   define_call(client, "scan", scan, "prefix", "bounds", "mode", "limit", "keys_only", "reverse",
               "revision", "verify");
-  define_call(client, "history", history_page, "history");
 }
 
 }  // namespace paxledger::bindings

@@ -82,7 +82,8 @@ bool prints_items(const CLI::App& app) {
   const std::string& name = command.get_name();
   if (name == "lease") return command.got_subcommand("list");
   if (name == "leader") return command.count("--follow") > 0;
-  return std::set<std::string>{"scan", "history", "log", "watch", "subscribe"}.contains(name);
+  return std::set<std::string>{"scan", "history", "diff", "log", "watch", "subscribe"}.contains(
+      name);
 }
 
 int parse_and_run(const std::vector<std::string>& arguments) {
@@ -102,6 +103,8 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_transaction_command(line);
   add_import_command(line);
   add_history_command(line);
+  add_diff_command(line);
+  add_undo_command(line);
   add_watch_command(line);
   add_lease_commands(line);
   add_lock_commands(line);

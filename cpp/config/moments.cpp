@@ -229,12 +229,12 @@ Result<Timestamp> parse_time(std::string_view text, chrono::system_clock::time_p
           time.error().message};
 }
 
-Result<Moment> parse_moment(std::string_view text) {
+Result<kv::Moment> parse_moment(std::string_view text) {
   if (const auto number = parse_decimal<std::uint64_t>(trimmed(text)))
-    return Moment{Revision(*number), {}};
+    return kv::Moment{Revision(*number), {}};
   const auto time = parse_time(text);
   if (!time) return time.error();
-  return Moment{{}, *time};
+  return kv::Moment{{}, *time};
 }
 
 }  // namespace paxledger::config

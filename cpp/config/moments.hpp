@@ -17,19 +17,14 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "kv/changes/moment.hpp"
 
 namespace paxledger::config {
-
-// Exactly one is set.
-struct Moment {
-  std::optional<Revision> revision;
-  std::optional<Timestamp> time;
-};
 
 // Errors of both: configuration, as `found "TEXT"`, then what is expected, then the reason.
 [[nodiscard]] Result<Timestamp> parse_time(
     std::string_view text,
     std::chrono::system_clock::time_point now = std::chrono::system_clock::now());
-[[nodiscard]] Result<Moment> parse_moment(std::string_view text);
+[[nodiscard]] Result<kv::Moment> parse_moment(std::string_view text);
 
 }  // namespace paxledger::config

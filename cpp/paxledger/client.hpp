@@ -25,6 +25,7 @@
 
 #include "paxledger/coordination.hpp"
 #include "paxledger/errors.hpp"
+#include "paxledger/history.hpp"
 #include "paxledger/transaction.hpp"
 
 #pragma GCC visibility push(default)
@@ -93,7 +94,7 @@ struct ScanOptions {
   std::string stop{};
   bool reverse = false;  // not with `verify`
   bool keys_only = false;
-  // The state at this revision, which must be recent. Not with `verify`.
+  // The state at this revision, as far back as the ledger is kept. Not with `verify`.
   std::optional<std::uint64_t> revision{};
   std::optional<std::uint32_t> node{};  // as in ReadOptions
 };
@@ -105,7 +106,8 @@ struct HistoryOptions {
   std::optional<std::size_t> limit{};
   // For each page of changes.
   std::optional<std::chrono::duration<double>> timeout{};
-  std::optional<std::uint32_t> node{};  // as in ReadOptions
+  std::optional<std::uint32_t> node{};   // as in ReadOptions
+  std::optional<Verification> verify{};  // as in DiffOptions; the changes then lack `height`
 };
 
 struct TransactOptions {
@@ -182,6 +184,29 @@ class Scan {
   using Pages = Iterator::Pages;
   explicit Scan(std::shared_ptr<Pages> pages);
   std::shared_ptr<Pages> pages_;
+};
+
+class Client;
+
+// The data as it was at one revision. Its client must outlive it, and must not be moved meanwhile.
+class Past {
+ public:
+  [[nodiscard]] std::uint64_t revision() const { return revision_; }
+
+  // As those of Client.
+  [[nodiscard]] std::optional<std::string> get(std::string_view key,
+                                               const ReadOptions& options = {}) const;
+  [[nodiscard]] std::vector<std::optional<std::string>> get_many(
+      const std::vector<std::string>& keys, const ReadOptions& options = {}) const;
+  [[nodiscard]] Scan scan(std::string_view prefix = {}, const ScanOptions& options = {}) const;
+  [[nodiscard]] std::uint64_t count(std::string_view prefix = {},
+                                    const ScanOptions& options = {}) const;
+
+ private:
+  friend class Client;
+  Past(Client& client, std::uint64_t revision) : client_(&client), revision_(revision) {}
+  Client* client_;
+  std::uint64_t revision_;
 };
 
 struct Block {
@@ -264,7 +289,7 @@ class Client {
   // Stores the values in their order. Not atomic: an exception says how many were written.
   void put_many(const std::vector<std::pair<std::string, std::string>>& items,
                 const CallOptions& options = {});
-  // Returns the values of one state. A revision must be recent.
+  // Returns the values of one state.
   std::vector<std::optional<std::string>> get_many(const std::vector<std::string>& keys,
                                                    const ReadOptions& options = {});
 
@@ -273,6 +298,20 @@ class Client {
   std::vector<Change> history(const op::Keys& keys, const HistoryOptions& options = {});
   void visit_history(const op::Keys& keys, const std::function<void(const Change&)>& visit,
                      const HistoryOptions& options = {});
+
+  // Throws Pruned; BadRequest for a future revision.
+  Past as_of(const Moment& moment, const CallOptions& options = {});
+  // Returns the keys that differ from what they were then, in their order.
+  std::vector<Difference> diff(const op::Keys& keys, const Moment& since,
+                               const DiffOptions& options = {});
+  // Says what an undo would do, and writes nothing.
+  UndoPlan plan_undo(const Undo& what, const CallOptions& options = {});
+  // Takes changes back with a new write, and returns its revision; 0 if there was nothing to do.
+  // Throws CompareFailed if one of the keys has changed again. Without a plan, it warns on standard
+  // error of keys that it leaves alone, and if it is not atomic.
+  std::uint64_t undo(const UndoPlan& plan, const CallOptions& options = {});
+  std::uint64_t undo(const Undo& what, const CallOptions& options = {});
+  std::uint64_t undo(std::uint64_t revision) { return undo(Undo{revision}); }
 
   // Follows the changes of a key or of op::prefix(…). No change after its return is missed.
   Watch watch(const op::Keys& keys, const WatchOptions& options = {});

@@ -90,6 +90,8 @@ Value fetch(const std::string& context, const Start& start) {
 [[nodiscard]] kv::Consistency mode_of(Consistency consistency, bool verify);
 [[nodiscard]] std::uint64_t milliseconds_of(Seconds ttl);
 void check_name(std::string_view what, std::string_view name);
+[[nodiscard]] kv::Moment moment_of(std::optional<std::uint64_t> revision,
+                                   std::optional<std::chrono::system_clock::time_point> time);
 [[nodiscard]] kv::KeyRange range_of(const op::Keys& keys);
 [[nodiscard]] kv::Step step_of(op::Operation::Kind kind, kv::Keys keys, std::string_view value,
                                const op::Options& options);

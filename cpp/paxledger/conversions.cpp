@@ -62,6 +62,16 @@ void check_name(std::string_view what, std::string_view name) {
     throw BadRequest(checked.error().message);
 }
 
+kv::Moment moment_of(std::optional<std::uint64_t> revision,
+                     std::optional<std::chrono::system_clock::time_point> time) {
+  kv::Moment moment{std::optional<Revision>(revision), {}};
+  if (time) {
+    const auto since = time->time_since_epoch() / std::chrono::microseconds(1);
+    moment.time = Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0)));
+  }
+  return moment;
+}
+
 kv::KeyRange range_of(const op::Keys& keys) {
   if (!keys.stop && keys.start.empty()) throw BadRequest("invalid key: must not be empty");
   return keys_of(keys).range();

@@ -39,11 +39,7 @@ template <class Convert>
 auto promise_read(ClientState& state, std::string_view key, const ReadOptions& options,
                   bool is_entry, const Convert& convert) {
   const auto verifier = options.verify ? state.usable().verifier : nullptr;
-  client::Moment moment{std::optional<Revision>(options.revision), {}};
-  if (options.at) {
-    const auto since = options.at->time_since_epoch() / std::chrono::microseconds(1);
-    moment.time = Timestamp(static_cast<std::uint64_t>(std::max<std::int64_t>(since, 0)));
-  }
+  const kv::Moment moment = moment_of(options.revision, options.at);
   const auto start = [&](const auto& done) {
     client::read_key(
         state.core(),

@@ -1,28 +1,10 @@
-// The calls for many keys, and for the history.
+// The calls for many keys.
 #include <algorithm>
 
-#include "client/keys/history.hpp"
 #include "client/keys/put_batch.hpp"
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {
-namespace {
-
-Change change_of(const kv::PastChange& change) {
-  return {std::string(change.key.view()),
-          std::string(change.value.value_or(SharedBytes()).view()),
-          change.revision.value(),
-          !change.value,
-          time_of(change.time),
-          change.user,
-          change.created.value(),
-          change.version,
-          change.height.value(),
-          change.lease.value(),
-          change.expired};
-}
-
-}  // namespace
 
 struct Scan::Iterator::Pages {
   Own<client::Spool> spool;
@@ -137,26 +119,6 @@ std::uint64_t Client::count(std::string_view prefix, const ScanOptions& options)
                   state()->call_to(options.timeout, options.node), done);
   });
   return std::min<std::uint64_t>(outcome.count, options.limit.value_or(SIZE_MAX));
-}
-
-void Client::visit_history(const op::Keys& keys, const std::function<void(const Change&)>& visit,
-                           const HistoryOptions& options) {
-  const auto history =
-      std::make_shared<client::History>(range_of(keys), std::optional<Revision>(options.revision),
-                                        Revision(options.after), options.limit.value_or(SIZE_MAX));
-  const client::CallOptions call = state()->call_to(options.timeout, options.node);
-  const auto next = [&](const auto& done) { history->next(state()->core(), call, done); };
-  while (history->has_more()) {
-    for (const auto& change : fetch<client::History::Page>(context_of("history", keys.start), next))
-      visit(change_of(change));
-  }
-}
-
-std::vector<Change> Client::history(const op::Keys& keys, const HistoryOptions& options) {
-  std::vector<Change> changes;
-  visit_history(
-      keys, [&changes](const Change& change) { changes.push_back(change); }, options);
-  return changes;
 }
 
 }  // namespace paxledger

@@ -110,6 +110,12 @@ std::string text_of(std::string_view key, std::string_view value, const Options&
   return text;
 }
 
+bool hides_secrets(std::string_view key, std::string_view value, const Options& options) {
+  const bool may_have =
+      is_key_of_secret(key) || value.find("Secret") != std::string_view::npos;  // most have not
+  return !options.show_secrets && may_have && text_of(key, value) != text_of(key, value, {true});
+}
+
 std::string summary_of(std::string_view key, std::string_view value, std::size_t width,
                        const Options& options) {
   const Reading reading = read_value(key, value, options);

@@ -33,6 +33,10 @@ struct Line {
 [[nodiscard]] std::string text_of(std::string_view key, std::string_view value,
                                   const Options& options = {});
 
+// Whether text_of() hides a part of the value.
+[[nodiscard]] bool hides_secrets(std::string_view key, std::string_view value,
+                                 const Options& options = {});
+
 // One line for a table, such as "Deployment default/web". terminal::shorten() cuts it after `width`
 // columns, and then adds the size.
 [[nodiscard]] std::string summary_of(std::string_view key, std::string_view value,

@@ -79,6 +79,32 @@ TEST(InstalledClient, CommitsAndTellsTheHistory) {
   EXPECT_EQ(db.history(op::prefix("t/"), {.after = won.revision}).size(), 2U);
 }
 
+TEST(InstalledClient, LooksBackAndUndoes) {
+  namespace op = paxledger::op;
+  Client db("cluster.yaml");
+  const std::uint64_t good = db.put("u/a", "1");
+  const paxledger::Past past = db.as_of("now");
+  const auto bad = db.commit({.then = {op::remove("u/a"), op::put("u/b", "2")}}).revision;
+  EXPECT_EQ(past.revision(), good);
+  EXPECT_EQ(past.get("u/a"), "1");
+  EXPECT_THAT(keys_of(past.scan("u/")), testing::ElementsAre("u/a"));
+  EXPECT_EQ(db.as_of(0).count(), 0U);
+  EXPECT_THROW(db.as_of("soon"), BadRequest);
+  const auto differences = db.diff(op::prefix("u/"), good, {.verify = paxledger::Verification{}});
+  ASSERT_EQ(differences.size(), 2U);
+  EXPECT_EQ(differences[0].before, "1");
+  EXPECT_EQ(differences[0].after, std::nullopt);
+  EXPECT_EQ(db.history("u/a", {.verify = paxledger::Verification{}}).size(), 2U);
+
+  const paxledger::UndoPlan plan = db.plan_undo({.prefix = "u/", .since = good});
+  EXPECT_EQ(plan.changes.size(), 2U);
+  const std::uint64_t undone = db.undo(bad);
+  EXPECT_THAT(db.get_many({"u/a", "u/b"}), testing::ElementsAre("1", std::nullopt));
+  EXPECT_THROW(db.undo(plan), CompareFailed);
+  EXPECT_EQ(db.undo({.revision = undone}), undone + 1);
+  EXPECT_EQ(db.undo({.prefix = "u/", .since = bad}), 0U);
+}
+
 TEST(InstalledClient, WatchesAndResumes) {
   namespace op = paxledger::op;
   Client db("cluster.yaml");

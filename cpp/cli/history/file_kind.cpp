@@ -7,6 +7,7 @@
 
 #include "base/text.hpp"
 #include "cli/recovery/backup_file.hpp"
+#include "client/proofs/answer.hpp"
 #include "client/proofs/receipt.hpp"
 
 namespace paxledger::cli {
@@ -17,6 +18,7 @@ FileKind kind_of_file(std::string_view start) {
   if (start.starts_with(client::kReceiptMagic) ||
       start.starts_with(client::kTransactionReceiptMagic))
     return FileKind::receipt;
+  if (start.starts_with(client::kAnswerMagic)) return FileKind::answer;
   if (start.starts_with("paxledger/backup/")) return FileKind::decompressed_backup;
   if (start.starts_with("\x1f\x8b")) return FileKind::gzip;
   const std::string text = decode_text(start);
@@ -45,6 +47,8 @@ std::string_view describe(FileKind kind) {
       return "a backup";
     case FileKind::receipt:
       return "a receipt";
+    case FileKind::answer:
+      return "a proof of `history` or `diff`";
     case FileKind::history:
       return "an export of the history";
     case FileKind::keys:

@@ -12,6 +12,7 @@ namespace paxledger::cli {
 enum class FileKind : std::uint8_t {
   backup,
   receipt,
+  answer,
   history,
   keys,
   decompressed_backup,

@@ -8,6 +8,7 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/diff_view.hpp"
+#include "cli/history/past_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
@@ -25,6 +26,7 @@ struct HistoryArguments {
   bool full = false;
   bool diff = false;
   readable::Options readable;
+  VerifyAnswerArguments verification;
 };
 
 Json change_json(const kv::PastChange& change) {
@@ -39,7 +41,7 @@ Json change_json(const kv::PastChange& change) {
     set_bytes(json, "value", change.value->view());
     json.update({{"created", change.created.value()}, {"version", change.version}});
   }
-  json["height"] = change.height.value();
+  if (change.height != Height(0)) json["height"] = change.height.value();
   return json;
 }
 
@@ -98,6 +100,24 @@ Result<void> add_history_diff(Listing& listing, const CommonOptions& options,
   return {};
 }
 
+// One page; with --verify, all changes.
+Result<client::History::Page> next_changes(const CommonOptions& options,
+                                           const HistoryArguments& arguments,
+                                           const Connection& connection,
+                                           const client::CallOptions& call,
+                                           client::History& history, Json& members) {
+  if (!arguments.verification.verify) {
+    return client::await<Result<client::History::Page>>(
+        [&](const auto& done) { history.next(*connection.client, call, done); });
+  }
+  auto answer =
+      ask_verified(options, connection, arguments.verification, history.question(), members);
+  if (!answer) return answer.error();
+  client::History::Page changes;
+  for (kv::Difference& row : answer->rows) changes.push_back(std::move(row.last));
+  return changes;
+}
+
 Result<ExitCode> show_history(const CommonOptions& options, const HistoryArguments& arguments) {
   if (!arguments.prefix && arguments.key.value_or("").empty()) {
     return Error{ErrorCode::configuration, "name a key that is not empty, or --prefix"};
@@ -116,9 +136,10 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
   if (!arguments.prefix) std::erase(titles, "KEY");
   std::size_t count = 0;
-  while (history->has_more()) {
-    const auto reply = client::await<Result<client::History::Page>>(
-        [&](const auto& done) { history->next(*connection->client, *call, done); });
+  Json members = Json::object();
+  for (bool has_more = true; has_more;
+       has_more = !arguments.verification.verify && history->has_more()) {
+    const auto reply = next_changes(options, arguments, *connection, *call, *history, members);
     if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
     for (const kv::PastChange& change : *reply) {
       if (arguments.diff) {
@@ -137,7 +158,7 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   if (count == 0 && arguments.key && arguments.after == 0 && !arguments.revision) {
     return Error{ErrorCode::not_found, shorten(*arguments.key) + " was never written"};
   }
-  listing.close();
+  listing.close(members);
   if (count == 0) listing.add_text("no changes\n");
   return listing.finish();
 }
@@ -160,6 +181,8 @@ void add_history_command(CommandLine& line) {
   app->add_flag("--show-secrets", history->readable.show_secrets,
                 "With --diff, show the data of Kubernetes Secrets")
       ->needs(diff);
+  add_verify_options(line, *app, history->verification);
+  diff->excludes("--verify");  // the values before are not part of the signed answer
 }
 
 }  // namespace paxledger::cli

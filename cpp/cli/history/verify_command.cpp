@@ -14,7 +14,9 @@
 #include "cli/history/divergence.hpp"
 #include "cli/history/export_file.hpp"
 #include "cli/history/file_kind.hpp"
+#include "cli/history/history_check.hpp"
 #include "cli/history/outcome_check.hpp"
+#include "cli/history/past_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/proofs/receipt.hpp"
@@ -227,6 +229,9 @@ Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
                           ? compat::verify_old_directory(disk, directory)
                           : storage::verify_directory(disk, directory, progress, decode_snapshot));
     chains.push_back(chain_of(directory, reports.back()));
+    const auto derived = disk.list(storage::DirectoryPaths{directory}.history());
+    if (derived && !derived->empty())
+      chains.back().notes.emplace_back("its folder history is checked only while the node runs");
   }
   const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
     return Result<std::string>(reports[i]->hashes[height - chains[i].first].hex());
@@ -328,8 +333,9 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
   auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
   const auto start = file ? file->peek(kFileStartBytes) : file.error();
   if (!start) return start.error();
-  if (auto known = check_version(*start, client::kTransactionReceiptMagic); !known)
-    return known.error();
+  for (const std::string_view magic : {client::kTransactionReceiptMagic, client::kAnswerMagic}) {
+    if (auto known = check_version(*start, magic); !known) return known.error();
+  }
   const FileKind kind = kind_of_file(*start);
   if (kind == FileKind::history && !arguments.keys.empty()) {
     return Error{ErrorCode::configuration,
@@ -340,6 +346,8 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
     return verify_history(options, *file);
   }
   if (!is_history && kind == FileKind::backup) return verify_backup(options, *file, arguments.keys);
+  if (!is_history && kind == FileKind::answer)
+    return verify_answer_file(options, *file, arguments.keys);
   if (!is_history && kind == FileKind::receipt)
     return verify_receipt_file(options, *file, arguments.keys);
   return Error{
@@ -377,6 +385,22 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
                                 : status.error();
   if (!read) chain = not_read(chain.name, read.error());
   if (missing > 0) chain.notes.push_back(fmt::format("{} operations have no outcome", missing));
+}
+
+void check_derived_files(Connection& connection, const std::vector<std::size_t>& endpoints,
+                         bool always_derives, std::vector<VerifiedChain>& chains) {
+  std::vector<std::size_t> asked;
+  std::vector<VerifiedChain*> intact;
+  for (std::size_t i = 0; i < chains.size(); ++i) {
+    if (chains[i].verdict != "intact") continue;
+    asked.push_back(endpoints[i]);
+    intact.push_back(&chains[i]);
+  }
+  const auto findings = check_histories(connection, asked, always_derives, kVerifyTimeout);
+  for (std::size_t i = 0; i < intact.size(); ++i) {
+    for (const std::string& text : findings[i].problems) intact[i]->add_problem("damaged", 0, text);
+    std::ranges::copy(findings[i].notes, std::back_inserter(intact[i]->notes));
+  }
 }
 
 // A check takes as long as the history needs. So --timeout is for a node's first sign of life.
@@ -423,6 +447,7 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
   if (!compared) return compared.error();
   for (std::size_t i = 0; arguments.outcomes && i < chains.size(); ++i)
     check_outcomes(*connection, (*endpoints)[i], chains[i]);
+  check_derived_files(*connection, *endpoints, arguments.outcomes, chains);
   return print_chains(options, chains);
 }
 
@@ -440,10 +465,11 @@ void add_verify_command(CommandLine& line) {
   line.add_input(*app, "--history", arguments->history, "File of `paxledger export`")
       ->excludes(node)
       ->excludes(data_dir);
-  auto* file = line.add_input(*app, "proof", arguments->file,
-                              "File of `paxledger put --receipt`, `backup` or `export`")
-                   ->excludes(node, data_dir)
-                   ->excludes("--history");
+  auto* file =
+      line.add_input(*app, "proof", arguments->file,
+                     "File of `paxledger put --receipt`, `history --save`, `backup` or `export`")
+          ->excludes(node, data_dir)
+          ->excludes("--history");
   app->add_flag("--outcomes", arguments->outcomes,
                 "Also apply the blocks of each node here, and compare")
       ->excludes(data_dir, file)

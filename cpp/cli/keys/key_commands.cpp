@@ -8,7 +8,6 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
-#include "config/moments.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -19,7 +18,6 @@ struct KeyArguments {
   std::optional<std::uint64_t> if_revision;
   ReceiptArguments receipt;
   ReadArguments read;
-  std::optional<std::string> at;
   bool raw = false;
   std::optional<std::string> prefix;
   bool all = false;
@@ -110,18 +108,14 @@ Result<ExitCode> increment(const CommonOptions& options, Connection& connection,
 // With --verify it adds the checkpoint to `json`.
 Result<client::Outcome> read_key(const CommonOptions& options, const KeyArguments& arguments,
                                  Json& json) {
-  client::Moment moment{arguments.read.past(), {}};
-  if (arguments.at) {
-    const auto at = config::parse_moment(*arguments.at);
-    if (!at) return Error{ErrorCode::configuration, "invalid --at: " + at.error().message};
-    moment = {at->revision, at->time};
-  }
+  const auto moment = arguments.read.moment();
+  if (!moment) return moment.error();
   auto connection = connect(options);
   if (!connection) return connection.error();
   const auto call = connection->call_to(arguments.read.node);
   if (!call) return call.error();
   if (!arguments.read.verify) {
-    const client::KeyRead read{arguments.key, arguments.read.mode(), moment};
+    const client::KeyRead read{arguments.key, arguments.read.mode(), *moment};
     return client::await(
         [&](const auto& done) { client::read_key(*connection->client, read, *call, done); });
   }
@@ -182,8 +176,6 @@ void add_key_commands(CommandLine& line) {
 
   get_app->add_flag("--raw", keys->raw, "Print the bytes of the value and nothing else");
   add_read_options(line, *get_app, keys->read, "What the key had at this revision");
-  get_app->add_option("--at", keys->at, "What it had then: \"10m ago\", \"2026-02-01 12:00\" (UTC)")
-      ->excludes("--revision", "--verify", "--consistency");
 
   auto* delete_app =
       line.add(line.app, "delete", "Delete a key, or all with a prefix",

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "cli/history/past_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/coordination/locks.hpp"
 
@@ -29,6 +30,10 @@ kv::Consistency ReadArguments::mode() const {
   return consistency == "ledger" ? kv::Consistency::ledger : kv::Consistency::linearizable;
 }
 
+Result<kv::Moment> ReadArguments::moment() const {
+  return revision ? kv::Moment{Revision(*revision), {}} : moment_of("--at", at);
+}
+
 void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments,
                       const char* revision_help) {
   app.add_option("--node", arguments.node, "Ask only this node");
@@ -36,6 +41,9 @@ void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments
   add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(verify->excludes("--consistency"));
   app.add_option("--revision", arguments.revision, revision_help)
       ->excludes("--verify", "--consistency");
+  app.add_option("--at", arguments.at,
+                 "The same at a moment: \"10m ago\", \"2026-02-01 12:00\" (UTC)")
+      ->excludes("--revision", "--verify", "--consistency");
 }
 
 void say_verified(const CommonOptions& options, Json& json, Height height,

@@ -16,15 +16,15 @@ struct ReadArguments {
   std::string consistency = "linearizable";
   std::optional<std::uint32_t> node;
   std::optional<std::uint64_t> revision;
+  std::optional<std::string> at;
   bool verify = false;
   std::string keys;  // a cluster.pub
 
   [[nodiscard]] kv::Consistency mode() const;
-  [[nodiscard]] std::optional<Revision> past() const {
-    return revision ? std::optional(Revision(*revision)) : std::nullopt;
-  }
+  // Errors: configuration.
+  [[nodiscard]] Result<kv::Moment> moment() const;
 };
-// --node, --revision, --verify and --keys. Precondition: `app` has --consistency.
+// --node, --revision, --at, --verify and --keys. Precondition: `app` has --consistency.
 void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments,
                       const char* revision_help);
 void say_verified(const CommonOptions& options, Json& json, Height height, const std::string& note);

@@ -4,6 +4,7 @@
 
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
+#include "client/keys/diff.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 
@@ -22,10 +23,11 @@ struct ScanArguments {
 };
 
 Result<ExitCode> count_keys(const CommonOptions& options, const ScanArguments& arguments,
-                            client::Client& client, const client::CallOptions& call) {
+                            client::Client& client, const client::CallOptions& call,
+                            std::optional<Revision> revision) {
   const auto range = kv::KeyRange::of_prefix(arguments.prefix).intersection(arguments.bounds);
   const auto counted = client::await([&](const auto& done) {
-    client::count(client, range, arguments.read.mode(), arguments.read.past(), call, done);
+    client::count(client, range, arguments.read.mode(), revision, call, done);
   });
   if (!counted.ok()) return counted.error();
   return print(options,
@@ -59,14 +61,23 @@ Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
                            const ScanArguments& arguments) {
   const auto call = connection.call_to(arguments.read.node);
   if (!call) return call.error();
-  if (arguments.count) return count_keys(options, arguments, *connection.client, *call);
+  auto moment = arguments.read.moment();
+  if (!moment) return moment.error();
+  if (moment->time) {
+    const auto found = client::await<Result<Revision>>(
+        [&](const auto& done) { client::find_revision(*connection.client, *moment, *call, done); });
+    if (!found) return found.error();
+    moment->revision = *found;
+  }
+  if (arguments.count)
+    return count_keys(options, arguments, *connection.client, *call, moment->revision);
   client::Query query{.prefix = arguments.prefix,
                       .mode = arguments.read.mode(),
                       .limit = arguments.limit.value_or(SIZE_MAX),
                       .bounds = arguments.bounds,
                       .keys_only = arguments.keys_only,
                       .reverse = arguments.reverse,
-                      .revision = arguments.read.past(),
+                      .revision = moment->revision,
                       .streams = true};
   if (arguments.read.verify) {
     const auto verifier = connection.verifier(arguments.read.keys);
@@ -105,7 +116,7 @@ void add_scan_command(CommandLine& line) {
   app->add_flag("--full", scan->full, "Do not cut long keys and values");
   app->add_option("--limit", scan->limit, "At most so many keys")
       ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
-  add_read_options(line, *app, scan->read, "The keys at this recent revision");
+  add_read_options(line, *app, scan->read, "The keys at this revision");
   app->add_flag("--reverse", scan->reverse, "The last key first")->excludes("--verify");
   app->add_flag("--keys-only", scan->keys_only, "One key per line, without values");
   app->add_flag("--count", scan->count, "Only the number of keys")

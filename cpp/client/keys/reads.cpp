@@ -47,7 +47,7 @@ void read_entry(Client& client, std::string key, kv::Consistency mode, const Cal
               });
 }
 
-void read_entry_at(Client& client, std::string_view key, Moment moment, const CallOptions& call,
+void read_entry_at(Client& client, std::string_view key, kv::Moment moment, const CallOptions& call,
                    Client::Callback done) {
   if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
   kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};

@@ -11,17 +11,11 @@
 
 namespace paxledger::client {
 
-// A read of the past. Errors: pruned; bad_request (the future).
-struct Moment {
-  std::optional<Revision> revision;
-  std::optional<Timestamp> time;  // without a revision
-};
-
 // Any read of one key.
 struct KeyRead {
   std::string_view key;
   kv::Consistency mode = kv::Consistency::linearizable;
-  Moment moment;
+  kv::Moment moment;                   // errors: pruned; bad_request (the future)
   std::shared_ptr<Verifier> verifier;  // if set, it checks a proof
   bool is_entry = true;                // else value and revision suffice, which is faster
 };

@@ -28,7 +28,7 @@ struct Query {
   bool keys_only = false;
   // Neither with a verifier.
   bool reverse = false;
-  std::optional<Revision> revision;  // a recent one
+  std::optional<Revision> revision;
   // Ends with the first page, and fetches the others while they are read, until the spool is
   // dropped. Not with a verifier, or with nodes of version 0.1: no other node could continue.
   bool streams = false;

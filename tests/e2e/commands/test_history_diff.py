@@ -59,6 +59,14 @@ def test_it_says_when_the_value_before_is_pruned(make_cluster: MakeCluster) -> N
 
     wait_until("the first value is pruned", has_pruned, 60)
     assert client.put(b"k", b"new").ok
+    assert cluster.json("history", "k", "--diff", "--limit", 1)["changes"][0]["diff"] == [
+        "- old",
+        "+ new",
+    ]
+    cluster.stop()
+    for base in cluster.node(1).files("history/*.base"):
+        base.unlink()
+    cluster.start()
     (change,) = cluster.json("history", "k", "--diff", "--limit", 1)["changes"]
     assert change["previous_pruned"]
     assert change["diff"] == ["@ the value before is pruned; this is the whole new value", "+ new"]

@@ -1,0 +1,91 @@
+// diff: the keys that differ between two moments.
+#include <memory>
+
+#include "cli/history/difference_list.hpp"
+#include "cli/history/past_options.hpp"
+#include "client/keys/diff.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct DiffArguments {
+  std::string prefix;
+  std::optional<std::string> key;
+  std::optional<std::string> since;
+  std::optional<std::string> until;
+  std::optional<std::string> user;
+  std::uint64_t limit = UINT64_MAX;
+  std::optional<std::uint32_t> node;
+  DifferenceStyle style;
+  VerifyAnswerArguments verification;
+};
+
+Result<kv::DiffQuery> question_of(const DiffArguments& arguments) {
+  const auto since = moment_of("--since", arguments.since);
+  const auto until = since ? moment_of("--until", arguments.until) : since;
+  if (!until) return until.error();
+  return kv::DiffQuery{.range = arguments.key ? kv::KeyRange::of_key(*arguments.key)
+                                              : kv::KeyRange::of_prefix(arguments.prefix),
+                       .since = *since,
+                       .until = *until,
+                       .user = arguments.user,
+                       .limit = arguments.limit};
+}
+
+Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& arguments) {
+  const auto question = question_of(arguments);
+  auto connection = question ? connect(options) : question.error();
+  const auto call = connection ? connection->call_to(arguments.node) : connection.error();
+  if (!call) return call.error();
+
+  Json members = Json::object();
+  const auto diff = std::make_shared<client::Diff>(*question);
+  const auto next_page = [&]() -> Result<client::Diff::Page> {
+    if (!arguments.verification.verify) {
+      auto page = client::await<Result<client::Diff::Page>>(
+          [&](const auto& done) { diff->next(*connection->client, *call, done); });
+      members = {{"since", diff->since().value()}, {"until", diff->until().value()}};
+      return page;
+    }
+    auto answer = ask_verified(options, *connection, arguments.verification, *question, members);
+    if (!answer) return answer.error();
+    members.update({{"since", answer->since.value()}, {"until", answer->until.value()}});
+    return std::move(answer->rows);
+  };
+  Listing listing(options, Listing::Lines::allowed);
+  listing.open(Json::object(), "changes");
+  const DifferenceList list(options, listing, arguments.style);
+  std::size_t count = 0;
+  do {
+    const auto page = next_page();
+    if (!page) return count == 0 ? listing.fail(page.error()) : listing.end_with(page.error());
+    for (const kv::Difference& difference : *page) {
+      if (auto added = list.add(difference); !added) return listing.fail(added.error());
+    }
+    count += page->size();
+  } while (!arguments.verification.verify && diff->has_more());
+  listing.close(members);
+  if (count == 0) listing.add_text("no differences\n");
+  return listing.finish();
+}
+
+}  // namespace
+
+void add_diff_command(CommandLine& line) {
+  const auto diff = std::make_shared<DiffArguments>();
+  auto* app = line.add(line.app, "diff", "Show what differs between two moments", show_diff, diff);
+  auto* prefix = app->add_option("prefix,--prefix", diff->prefix, "Only keys that start with this");
+  app->add_option("--key", diff->key, "Only this key")->excludes(prefix);
+  app->add_option("--since", diff->since, "A revision, \"1h ago\" or \"2026-02-01 12:00\" (UTC)")
+      ->required();
+  app->add_option("--until", diff->until, "The second moment [now]");
+  app->add_option("--user", diff->user, "Only keys that this user changed");
+  app->add_option("--limit", diff->limit, "At most so many keys")
+      ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX).description(""))
+      ->default_str("");
+  app->add_option("--node", diff->node, "Ask only this node");
+  add_style_options(*app, diff->style);
+  add_verify_options(line, *app, diff->verification);
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,41 @@
+// Prints differences, for `diff`, `undo` and `verify`.
+#pragma once
+
+#include <string>
+
+#include "cli/commands.hpp"
+#include "kv/changes/diff.hpp"
+#include "readable/value_diff.hpp"
+
+namespace paxledger::cli {
+
+struct DifferenceStyle {
+  bool full = false;
+  bool by_lines = false;
+  readable::Options readable;
+  bool is_backwards = false;  // shows what an undo does
+  bool is_history = false;    // the values before are unknown
+};
+// --full, --diff and --show-secrets.
+void add_style_options(CLI::App& app, DifferenceStyle& style);
+
+// "14:07:11Z", with the date unless it is today.
+[[nodiscard]] std::string short_time(Timestamp time);
+
+class DifferenceList {
+ public:
+  DifferenceList(const CommonOptions& options, Listing& listing, const DifferenceStyle& style)
+      : options_(options), listing_(listing), style_(style) {}
+
+  // Errors: those of Listing::flush_if_large().
+  [[nodiscard]] Result<void> add(const kv::Difference& difference) const;
+
+ private:
+  [[nodiscard]] std::string cell(std::string_view key, std::string_view value) const;
+
+  const CommonOptions& options_;
+  Listing& listing_;
+  DifferenceStyle style_;
+};
+
+}  // namespace paxledger::cli

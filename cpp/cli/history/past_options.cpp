@@ -1,0 +1,112 @@
+#include "cli/history/past_options.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "cli/history/difference_list.hpp"
+#include "config/moments.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+std::string add_signers(Json& json, const std::vector<NodeId>& signers) {
+  std::string text;
+  for (const NodeId node : signers) {
+    json["signers"].push_back(node.value());
+    text += fmt::format("{}node {}", text.empty() ? "" : ", ", node.value());
+  }
+  return text;
+}
+
+// E.g. "the history of config/a above revision 0, up to 17".
+std::string question_text(const client::SignedAnswer& answer) {
+  const kv::DiffQuery& question = answer.question;
+  const auto& [from, to] = question.range;
+  std::string keys = fmt::format("the keys from {} below {}", escape(from), escape(to));
+  if (question.range == kv::KeyRange::of_prefix(from))
+    keys = from.empty() ? "all keys" : "the keys that begin with " + escape(from);
+  if (question.range.is_one_key()) keys = escape(from);
+  const auto moment = [](const kv::Moment& asked, Revision revision) {
+    const std::string time = asked.time ? format_time(asked.time->microseconds()) : "";
+    return fmt::format("revision {}{}", revision.value(), time.empty() ? "" : " (" + time + ")");
+  };
+  return fmt::format(
+      "the {} of {} after {}, up to {}{}{}", question.every_change ? "history" : "differences",
+      keys, moment(question.since, answer.since), moment(question.until, answer.until),
+      question.user ? ", by " + escape(*question.user) : "",
+      question.limit == UINT64_MAX ? "" : fmt::format(", at most {}", question.limit));
+}
+
+}  // namespace
+
+Result<kv::Moment> moment_of(const char* option, const std::optional<std::string>& text) {
+  auto moment = text ? config::parse_moment(*text) : kv::Moment();
+  if (moment) return moment;
+  return Error{ErrorCode::configuration,
+               fmt::format("invalid {}: {}", option, moment.error().message)};
+}
+
+void add_verify_options(CommandLine& line, CLI::App& app, VerifyAnswerArguments& arguments) {
+  auto* verify =
+      app.add_flag("--verify", arguments.verify, "Demand an answer that a majority signed")
+          ->excludes("--node");
+  add_keys_option(line, app, arguments.keys,
+                  "File of `paxledger member keys` [those of the first use]")
+      ->needs(verify);
+  add_path(app, "--save", arguments.save, "Save the signed answer, for `paxledger verify`")
+      ->needs(verify);
+}
+
+Result<client::SignedAnswer> ask_verified(const CommonOptions& options,
+                                          const Connection& connection,
+                                          const VerifyAnswerArguments& arguments,
+                                          const kv::DiffQuery& question, Json& json) {
+  const auto verifier = connection.verifier(arguments.keys);
+  if (!verifier) return verifier.error();
+  std::optional<std::filesystem::path> file;
+  if (!arguments.save.empty()) file = arguments.save;
+  auto verified = client::await<Result<client::VerifiedDiff>>(
+      [&](const auto& done) { client::verify_diff(*verifier, question, file, {}, done); });
+  if (!verified) return verified.error();
+  json["verified"] = true;
+  const std::string signers = add_signers(json, verified->signers);
+  json["dissent"] = verified->dissent;
+  for (const std::string& sentence : verified->dissent) say("warning: " + sentence);
+  if (!options.json()) {
+    say(fmt::format("verified up to revision {}: signed by {}", verified->answer.until.value(),
+                    signers));
+  }
+  return std::move(verified->answer);
+}
+
+Result<ExitCode> verify_answer_file(const CommonOptions& options, net::InputFile& file,
+                                    const std::string& keys_file) {
+  constexpr std::size_t kProofBytesMax = std::size_t{4} << 30;
+  if (keys_file.empty()) {
+    return Error{ErrorCode::configuration,
+                 "a proof requires --keys, with what `paxledger member keys` printed"};
+  }
+  const auto keys = client::read_keys(keys_file);
+  auto bytes = keys ? file.read(kProofBytesMax) : keys.error();
+  const auto answer =
+      bytes ? client::SignedAnswer::decode(SharedBytes(std::move(*bytes))) : bytes.error();
+  const auto signers = answer ? answer->verify(*keys) : answer.error();
+  if (!signers) return signers.error();
+  Json json{{"ok", true},
+            {"question", question_text(*answer)},
+            {"since", answer->since.value()},
+            {"until", answer->until.value()}};
+  const std::string names = add_signers(json, *signers);
+  Listing listing(options);
+  listing.open(json, "changes");
+  listing.add_text(fmt::format("valid proof of {}; signed by {}\n", question_text(*answer), names));
+  const DifferenceList list(options, listing, {.is_history = answer->question.every_change});
+  for (const kv::Difference& row : answer->rows) {
+    if (auto added = list.add(row); !added) return listing.fail(added.error());
+  }
+  listing.close();
+  return listing.finish();
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,35 @@
+// What the commands about the past share.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cli/commands.hpp"
+#include "client/keys/verified_diff.hpp"
+
+namespace paxledger::cli {
+
+// The value of an option; without one, the present. Errors: configuration.
+[[nodiscard]] Result<kv::Moment> moment_of(const char* option,
+                                           const std::optional<std::string>& text);
+
+struct VerifyAnswerArguments {
+  bool verify = false;
+  std::string keys;  // a cluster.pub
+  std::string save;  // the file for the proof
+};
+// --verify, --keys and --save. Precondition: `app` has --node.
+void add_verify_options(CommandLine& line, CLI::App& app, VerifyAnswerArguments& arguments);
+
+// Gets the signed answer and saves it. Says who signed, and who disagrees; also in `json`.
+[[nodiscard]] Result<client::SignedAnswer> ask_verified(const CommonOptions& options,
+                                                        const Connection& connection,
+                                                        const VerifyAnswerArguments& arguments,
+                                                        const kv::DiffQuery& question, Json& json);
+
+// `verify FILE` for a file of --save.
+[[nodiscard]] Result<ExitCode> verify_answer_file(const CommonOptions& options,
+                                                  net::InputFile& file,
+                                                  const std::string& keys_file);
+
+}  // namespace paxledger::cli
