@@ -5,6 +5,7 @@ from paxledger.aio import AsyncClient
 from paxledger.chain import Block, Chain, Operation, Outcome
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
+from paxledger.client.past import AsyncPast, Past
 from paxledger.client.transactions import AsyncTransaction, Transaction
 from paxledger.cluster.base import BaseCluster
 from paxledger.cluster.faults import Fault, LinkEffect
@@ -50,6 +51,7 @@ from paxledger.errors import (
     VerificationError,
 )
 from paxledger.keys.commits import Commit
+from paxledger.keys.differences import Difference, UndoPlan
 from paxledger.keys.entries import Change, Checkpoint, Entry
 from paxledger.transport.arguments import Key
 
@@ -62,6 +64,7 @@ __all__ = [
     "AsyncLease",
     "AsyncLock",
     "AsyncMessage",
+    "AsyncPast",
     "AsyncSubscription",
     "AsyncTopic",
     "AsyncTransaction",
@@ -84,6 +87,7 @@ __all__ = [
     "ConfigurationError",
     "Conflict",
     "CorruptionError",
+    "Difference",
     "Election",
     "Entry",
     "Error",
@@ -103,6 +107,7 @@ __all__ = [
     "Operation",
     "Outcome",
     "Overloaded",
+    "Past",
     "PendingFutures",
     "ProcessError",
     "Pruned",
@@ -117,6 +122,7 @@ __all__ = [
     "Transaction",
     "Unauthorized",
     "Undecodable",
+    "UndoPlan",
     "UnsupportedType",
     "VerificationError",
     "Watch",

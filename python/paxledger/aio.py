@@ -10,6 +10,7 @@ from typing import Any
 
 from paxledger.client import transactions
 from paxledger.client.base import BaseClient
+from paxledger.client.past import AsyncPast
 from paxledger.client.transactions import AsyncTransaction
 from paxledger.codecs import Codec
 from paxledger.coordination.caches import AsyncCache
@@ -18,7 +19,7 @@ from paxledger.coordination.leases import AsyncLease
 from paxledger.coordination.locks import AsyncElection, AsyncLock
 from paxledger.coordination.topics import AsyncTopic
 from paxledger.coordination.watches import AsyncWatch, WatchArguments
-from paxledger.transport.arguments import Key
+from paxledger.transport.arguments import Key, Moment
 from paxledger.transport.calls import Call, T
 from paxledger.transport.loop_bridge import LoopBridge
 from paxledger.transport.styles import Async
@@ -82,6 +83,10 @@ class AsyncClient(BaseClient):
             self, function, self._choose(codec), timeout, retry_for, guard
         )
         return result
+
+    def as_of(self, when: Moment, *, timeout: float | None = None) -> AsyncPast:
+        """Return the data as it was; see `Client.as_of`. Await it to fix its revision at once."""
+        return AsyncPast(self, when, timeout)
 
     def watch(
         self,

@@ -27,7 +27,7 @@ class Error(Exception):
         code: The word for the kind of error, e.g. "no_quorum".
         message: What happened, where, and what was expected.
         outcome_unknown: Whether a write may have happened nevertheless.
-        written: After `put_many`, how many of its items were written.
+        written: After `put_many` or `undo`, how many of its keys were written.
         leader: The node that the answering node takes for the leader, where it said so.
     """
 

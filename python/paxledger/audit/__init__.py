@@ -3,16 +3,18 @@
     python3 -m paxledger.audit FILE --keys cluster.pub
     python3 -m paxledger.audit DIR [--keys cluster.pub] [--checkpoint FILE] [--archive DIR]
 
-FILE is a receipt or a decompressed backup; - is standard input. DIR is the data directory or the
-archive of a node, or holds several as `node-1/`, `node-2/`, … The first problem of each file is
-printed, and the nodes are compared with each other. The exit code is 0 if all is well, 1 if
-something is wrong, and 2 if there was nothing to read, or a newer format. Nothing is ever written.
+FILE is a receipt, the proof of an answer, or a decompressed backup; - is standard input. DIR is the
+data directory or the archive of a node, or holds several as `node-1/`, `node-2/`, … The first
+problem of each file is printed, and the nodes are compared with each other. The exit code is 0 if
+all is well, 1 if something is wrong, and 2 if there was nothing to read, or a newer format. Nothing
+is ever written.
 
 This is a second implementation of docs/reference/chain-format.md and proof-format.md, on purpose.
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.
 """
 
 from . import old_names as _old_names
+from .answers import Answer, verify_answer
 from .block_files import crc32c
 from .blocks import (
     FORMAT_VERSION,
@@ -36,6 +38,7 @@ from .proofs import Proof, Receipt, verify_receipt
 from .reader import Damage, OtherFormat
 
 __all__ = [
+    "Answer",
     "Block",
     "Checkpoint",
     "ClusterKeys",
@@ -61,6 +64,7 @@ __all__ = [
     "merkle_root",
     "parse_command",
     "tagged_sha256",
+    "verify_answer",
     "verify_consistency",
     "verify_inclusion",
     "verify_receipt",

@@ -61,6 +61,37 @@ class ClusterKeys:
         return cls(int(origin[1], 16), keys)
 
 
+Signatures = tuple[tuple[str, bytes, bytes], ...]
+
+
+def read_signatures(lines: str) -> Signatures:
+    """Read the lines after the text of a note. Raises Damage."""
+    if lines.count("\n") > SIGNATURES_MAX:
+        raise Damage(f"invalid checkpoint: more than {SIGNATURES_MAX} signatures")
+    signatures = []
+    for line in lines.split("\n")[:-1]:
+        signed = _SIGNATURE.fullmatch(line)
+        if not signed or not (data := _from_base64(signed[2])) or len(data) <= 4:
+            raise Damage("invalid checkpoint: malformed signature line")
+        signatures.append((signed[1], data[:4], data[4:]))
+    return tuple(signatures)
+
+
+def signers_of(text: str, signatures: Signatures, keys: ClusterKeys, what: str) -> list[str]:
+    """Return the names of those who signed a text. Raises Damage unless they are a majority."""
+    signers = []
+    for name, key in keys.keys.items():
+        own = (each[2] for each in signatures if each[:2] == (name, key_id(name, key)))
+        if any(ed25519.verify(key, text.encode(), signature) for signature in own):
+            signers.append(name)
+    if 2 * len(signers) <= len(keys.keys):
+        raise Damage(
+            f"{what} has valid signatures of {len(signers)} of {len(keys.keys)} keys, "
+            "expected a majority"
+        )
+    return signers
+
+
 @dataclass(frozen=True)
 class Checkpoint:
     """The digests of the history and of the state after a block."""
@@ -70,7 +101,7 @@ class Checkpoint:
     chain: bytes
     state: bytes
     # Name, key id and signature; not checked before verify().
-    signatures: tuple[tuple[str, bytes, bytes], ...] = field(default=(), compare=False, repr=False)
+    signatures: Signatures = field(default=(), compare=False, repr=False)
 
     @classmethod
     def parse(cls, note: str) -> Checkpoint:
@@ -84,15 +115,7 @@ class Checkpoint:
         chain, state = _from_base64(found[3], 32), _from_base64(found[4], 32)
         if chain is None or state is None or int(found[2]) >= 2**64:
             raise Damage("invalid checkpoint: malformed height or digest")
-        if lines.count("\n") > SIGNATURES_MAX:
-            raise Damage(f"invalid checkpoint: more than {SIGNATURES_MAX} signatures")
-        signatures = []
-        for line in lines.split("\n")[:-1]:
-            signed = _SIGNATURE.fullmatch(line)
-            if not signed or not (data := _from_base64(signed[2])) or len(data) <= 4:
-                raise Damage("invalid checkpoint: malformed signature line")
-            signatures.append((signed[1], data[:4], data[4:]))
-        return cls(int(found[1], 16), int(found[2]), chain, state, tuple(signatures))
+        return cls(int(found[1], 16), int(found[2]), chain, state, read_signatures(lines))
 
     @classmethod
     def decode(cls, value: bytes) -> Checkpoint:
@@ -116,18 +139,7 @@ class Checkpoint:
             raise Damage(
                 f"the checkpoint is of cluster {self.cluster:016x}, the keys of {keys.cluster:016x}"
             )
-        body = self.body().encode()
-        signers = []
-        for name, key in keys.keys.items():
-            own = (each[2] for each in self.signatures if each[:2] == (name, key_id(name, key)))
-            if any(ed25519.verify(key, body, signature) for signature in own):
-                signers.append(name)
-        if 2 * len(signers) <= len(keys.keys):
-            raise Damage(
-                f"checkpoint {self.height} has valid signatures of {len(signers)} of "
-                f"{len(keys.keys)} keys, expected a majority"
-            )
-        return signers
+        return signers_of(self.body(), self.signatures, keys, f"checkpoint {self.height}")
 
     def verify_extends(self, old: Checkpoint, consistency: bytes) -> None:
         """Raise Damage unless `consistency` proves that this history begins with that of `old`."""

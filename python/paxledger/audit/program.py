@@ -9,6 +9,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
+from .answers import ANSWER_MAGIC, Answer, verify_answer
 from .blocks import Block, Head, cluster_id
 from .checkpoints import Checkpoint, ClusterKeys
 from .nodes import NodeAudit, audit_node, check_checkpoint, compare_nodes, find_nodes
@@ -80,17 +81,38 @@ def _audit_file(path: Path, keys: ClusterKeys) -> int:
             print(f"{path}: a complete backup of {count} keys\n{_signed(checkpoint, keys)}")
             return 0
         data = start + file.read()
-    if named := re.match(rb"paxledger/(backup|receipt)/(\d{1,9})\n", data):
+    if named := re.match(rb"paxledger/(answer|backup|receipt)/(\d{1,9})\n", data):
         known = 2 if named[1] == b"receipt" else 1
         if int(named[2]) > known:
             raise OtherFormat.of(f"{path}: the {named[1].decode()}", int(named[2]), known)
+    if data.startswith(ANSWER_MAGIC):
+        print(f"{path}:", *_answer_lines(verify_answer(data, keys)), sep="\n")
+        return 0
     write = verify_receipt(data, keys)
-    when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(write.timestamp // 10**6))
+    when = _time_text(write.timestamp)
     writes = [Step(PUT, write.key, None, write.value)] if write.key else read_steps(write.value)
     print(f"{path}: {', '.join(map(_write_text, writes))}", end=" ")
     print(f"with revision {write.revision} in block {write.height}, at {when}")
     print(_signed(write.checkpoint, keys))
     return 0
+
+
+def _time_text(timestamp: int) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(timestamp // 10**6))
+
+
+def _answer_lines(answer: Answer) -> Iterator[str]:
+    keys = f"the keys from {answer.start!r} {f'below {answer.stop!r}' if answer.stop else 'on'}"
+    yield (
+        f"the {'history' if answer.is_history else 'differences'} of {keys}, "
+        f"above revision {answer.since} and up to {answer.until}"
+        + ("" if answer.user is None else f", by {answer.user!r}")
+        + ("" if answer.limit is None else f", at most {answer.limit}")
+    )
+    for row in answer.rows:
+        values = f"{row.after!r}" if answer.is_history else f"{row.before!r} -> {row.after!r}"
+        yield f"  {row.revision} {_time_text(row.timestamp)} {row.user!r} {row.key!r}: {values}"
+    yield f"signed by {', '.join(answer.signers)}"
 
 
 def _write_text(step: Step) -> str:

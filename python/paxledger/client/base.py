@@ -8,12 +8,12 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 
 from paxledger.chain import Block
-from paxledger.client.operations import Operations
+from paxledger.client.history import HistoryCalls
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest
 from paxledger.keys.block_reader import BlockReader, ChainPage
-from paxledger.keys.entries import Change, Entry
-from paxledger.keys.pages import HistoryCursor, Pages, changes_of
+from paxledger.keys.entries import Entry
+from paxledger.keys.pages import Pages
 from paxledger.transport.arguments import Key, key_bytes, key_range, limit_of, mode_of, revision_of
 from paxledger.transport.calls import Caller, Outcome
 from paxledger.transport.connection import Connection
@@ -23,7 +23,7 @@ from paxledger.transport.waits import Items, Stream, Wait
 _log = logging.getLogger("paxledger")
 
 
-class BaseClient(Operations):
+class BaseClient(HistoryCalls):
     """A connection of its own, and the reads that come in pages."""
 
     def __init__(
@@ -99,8 +99,7 @@ class BaseClient(Operations):
             reverse: The last key first.
             limit: At most so many entries.
             keys_only: Fetch no values.
-            revision: The state at this revision. It must be recent: a node keeps the changes of
-                ten minutes, but at most 32 MiB of old entries. Else it raises Pruned.
+            revision: The state at this revision, as far back as the ledger is kept; see `as_of`.
             verify: Demand a proof that the entries are right and that none is missing. Such a
                 scan fetches all before it yields, and takes neither `reverse` nor `revision`.
             consistency: `"linearizable"` or `"local"`; see `get`.
@@ -132,45 +131,6 @@ class BaseClient(Operations):
             if (page := pages.spool.pop()) is None:
                 return
             yield Items(pages.entries(page))
-
-    @streams
-    def history(
-        self,
-        key: Key | None = None,
-        *,
-        prefix: Key | None = None,
-        revision: int | None = None,
-        after: int = 0,
-        limit: int | None = None,
-        node: int | None = None,
-        codec: str | Codec | None = None,
-        timeout: float | None = None,
-    ) -> Stream[Change]:
-        """Yield the puts and deletes of a key that took effect, the newest first.
-
-        Args:
-            key: It need not exist any more.
-            prefix: Instead: of all keys that begin with this.
-            revision: Only changes up to this revision.
-            after: Only changes above this revision.
-            limit: At most so many.
-            node: See `get`.
-            codec: See `get`.
-            timeout: Seconds for each page.
-
-        Raises:
-            Pruned: After the last change that is kept, if older ones could be missing.
-
-        Example:
-            >>> _ = db.put("timeout", "30"), db.put("timeout", "5")
-            >>> [change.value for change in db.history("timeout")]
-            [b'5', b'30']
-        """
-        cursor = HistoryCursor(key, prefix, revision, after, limit)
-        send = partial(self._core.history, cursor.core)
-        finish = partial(changes_of, cursor.named, self._choose(codec))
-        while cursor.core.has_more():
-            yield Items((yield self._call("history", cursor.named, send, finish, timeout, node)))
 
     @streams
     def chain(

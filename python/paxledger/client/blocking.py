@@ -9,6 +9,7 @@ from typing import Any
 from paxledger.client import transactions
 from paxledger.client.base import BaseClient
 from paxledger.client.futures import PendingFutures
+from paxledger.client.past import Past
 from paxledger.client.transactions import Transaction
 from paxledger.codecs import Codec
 from paxledger.coordination.caches import Cache
@@ -17,7 +18,7 @@ from paxledger.coordination.leases import Lease
 from paxledger.coordination.locks import Election, Lock
 from paxledger.coordination.topics import Topic
 from paxledger.coordination.watches import Watch, WatchArguments
-from paxledger.transport.arguments import Key, missing
+from paxledger.transport.arguments import Key, Moment, missing
 from paxledger.transport.calls import T
 from paxledger.transport.styles import Blocking
 
@@ -88,6 +89,27 @@ class Client(BaseClient):
             1
         """
         return transactions.run(self, function, self._choose(codec), timeout, retry_for, guard)
+
+    def as_of(self, when: Moment, *, timeout: float | None = None) -> Past:
+        """Return the data as it was, with `get`, `entry`, `get_many`, `scan` and `count`.
+
+        Args:
+            when: A revision, a `datetime`, or a text such as `"10m ago"`. A future time is now.
+            timeout: Seconds to find its revision.
+
+        Raises:
+            Pruned: No node has the history that far back.
+            BadRequest: The revision is in the future.
+
+        Example:
+            >>> good = db.put("mode", "safe")
+            >>> _ = db.delete("mode")
+            >>> [entry.value for entry in db.as_of(good).scan("mode")]
+            [b'safe']
+        """
+        past = Past(self, when, timeout)
+        past._fix()
+        return past
 
     def watch(
         self,

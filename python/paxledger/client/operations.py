@@ -370,7 +370,7 @@ class Operations(Caller):
     ) -> Call[list[Any]]:
         """Return the values of any number of keys, all of one state.
 
-        The arguments are those of `get`; `revision` must be a recent one, as for `scan`.
+        The arguments are those of `get`.
 
         Example:
             >>> _ = db.put("user/1", "a")

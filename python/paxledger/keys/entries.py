@@ -72,7 +72,7 @@ class Change:
         user: Who sent it; empty in a cluster without keys.
         created: See `Entry`; 0 for a delete.
         version: The same.
-        height: Of its block. This, `time` and `user` are None from a watch.
+        height: Of its block; None in a verified history. From a watch, so are `time` and `user`.
         lease: Of a put, the id of its lease, or None.
         expired: Whether it is a delete because the time of a lease was up.
         previous: From a watch with `previous`, the entry that it replaces, if any.

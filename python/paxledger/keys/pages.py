@@ -38,13 +38,15 @@ def entries_of(
         yield make_entry(key, decoded, revision, height, created, version, lease)
 
 
-def changes_of(named: Key, codec: Codec, page: Outcome) -> Iterator[Change]:
+def changes_of(named: Key, codec: Codec, page: list[Any]) -> Iterator[Change]:
     """Decode a page of the history."""
-    for data, value, revision, time, *rest, lease, expired in page.value:
+    for data, value, revision, time, *rest, height, lease, expired in page:
         key, deleted = key_like(named, data), value is None
         decoded = None if deleted else decode_value(codec, key, value)
         when = EPOCH + timedelta(microseconds=time)
-        yield Change(key, decoded, revision, deleted, when, *(*rest, lease or None, expired))
+        yield Change(
+            key, decoded, revision, deleted, when, *(*rest, height or None, lease or None, expired)
+        )
 
 
 def values_of(keys: list[Key], default: Any, codec: Codec, found: Outcome) -> list[Any]:

@@ -14,6 +14,7 @@ from paxledger.errors import BadRequest, CodecError, Error, NotFound, Unsupporte
 from paxledger.transport.connection import seconds, whole
 
 Key = str | bytes
+Moment = int | datetime | str
 
 U64_MAX = (1 << 64) - 1
 # datetime.UTC does not exist in Python 3.10.
@@ -126,6 +127,13 @@ def receipt_of(receipt: str | os.PathLike[str] | None) -> Path | None:
     return None if receipt is None else typed_path(receipt, "receipt").absolute()
 
 
+def proof_of(proof: str | os.PathLike[str] | None, verify: bool) -> Path | None:
+    """Return the argument `proof` for the C++ client."""
+    if proof is not None and not verify:
+        raise BadRequest("a proof needs verify=True")
+    return None if proof is None else typed_path(proof, "proof").absolute()
+
+
 def one_key(key: Key) -> tuple[bytes, bytes]:
     """Return the bounds of a range that has only this key."""
     if not (stored := key_bytes(key)):
@@ -133,7 +141,19 @@ def one_key(key: Key) -> tuple[bytes, bytes]:
     return stored, stored + b"\0"
 
 
-def time_of(at: datetime | str | None) -> int | None:
+def moment_of(when: Moment, name: str) -> tuple[int | None, int | None]:
+    """Return a revision and None, or None and a time. A bare number is a revision."""
+    if isinstance(when, str) and when.isascii() and when.strip().isdecimal():
+        when = int(when)
+    if isinstance(when, (str, datetime)):
+        return None, time_of(when, name)
+    if not isinstance(when, int) or isinstance(when, bool):
+        kind = type(when).__qualname__
+        raise TypeError(f"{name} must be a revision, a datetime or a text, not {kind}")
+    return whole(when, name, 0, U64_MAX), None
+
+
+def time_of(at: datetime | str | None, name: str = "at") -> int | None:
     """Return the argument `at` in microseconds. A `datetime` without a zone is local."""
     if at is None:
         return None
@@ -141,7 +161,7 @@ def time_of(at: datetime | str | None) -> int | None:
         try:
             return _core.parse_time(at)
         except ValueError as failure:
-            raise BadRequest(f"invalid at: {failure}") from None
+            raise BadRequest(f"invalid {name}: {failure}") from None
     if not isinstance(at, datetime):
         raise TypeError(f"at must be a datetime or a text, not {type(at).__qualname__}")
     if at.year < EPOCH.year:

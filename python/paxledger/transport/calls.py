@@ -107,6 +107,8 @@ def error_from(outcome: Outcome, what: str, key: Key | None = None) -> Error:
     error = ReceiptError(text) if outcome.written else error_of(outcome.code, text, outcome.reason)
     error.leader = outcome.leader or None
     error.outcome_unknown = outcome.unknown
+    if what == "undo":
+        error.written = outcome.details[2]
     if isinstance(error, (CompareFailed, ReceiptError)):
         error.revision = outcome.revision
     return error

@@ -209,9 +209,9 @@ def test_what_is_pruned_is_never_left_out_silently(make_cluster):
 
         db.put("z/changed", "2")
         assert db.get("z/kept", revision=old) == b"1"
-        for revision in (old, own[-1][0]):
-            with pytest.raises(paxledger.Pruned):
-                db.get("z/changed", revision=revision)
+        with pytest.raises(paxledger.Pruned):
+            db.get("z/changed", revision=old)
+        assert db.get("z/changed", revision=writer.changes[0][0]) == b"1"
         shown = cluster.command("history", "z/changed")
         assert (
             len(shown.stdout.splitlines()) == 2

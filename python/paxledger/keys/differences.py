@@ -1,0 +1,101 @@
+"""What differs between two moments, and the plan to take it back."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import cached_property
+from typing import Any
+
+from paxledger import _core
+from paxledger.codecs import Codec
+from paxledger.transport.arguments import EPOCH, Key, decode_value, key_like
+from paxledger.transport.calls import Outcome
+
+_log = logging.getLogger("paxledger")
+
+
+@dataclass(frozen=True)
+class Difference:
+    """A key whose value or lease differs between two moments.
+
+    Attributes:
+        key: `str` or `bytes`, as it was asked for.
+        before: The decoded value at the first moment; None if it was absent.
+        after: The same at the second moment.
+        change: `"created"`, `"changed"` or `"deleted"`. It tells an absent key from a JSON null.
+        revision: Of its last change.
+        time: Of that change.
+        user: Who made it; empty in a cluster without keys.
+
+    Example:
+        >>> since = db.put("mode", "safe")
+        >>> _ = db.put("mode", "fast")
+        >>> [(each.before, each.after) for each in db.diff("mode", since=since)]
+        [(b'safe', b'fast')]
+    """
+
+    key: Any
+    before: Any
+    after: Any
+    change: str
+    revision: int
+    time: datetime
+    user: str
+
+
+def differences_of(named: Key, codec: Codec, rows: list[Any]) -> Iterator[Difference]:
+    """Decode rows of the C++ client."""
+    for before, (data, after, revision, time, user, *_) in rows:
+        key = key_like(named, data)
+        old, new = (None if v is None else decode_value(codec, key, v) for v in (before, after))
+        change = "deleted" if after is None else "created" if before is None else "changed"
+        yield Difference(
+            key, old, new, change, revision, EPOCH + timedelta(microseconds=time), user
+        )
+
+
+def verified_rows(answer: Outcome) -> list[Any]:
+    """Return the rows of a signed answer, and log a warning for each node that disagrees."""
+    rows: list[Any]
+    rows, dissent = answer.value
+    for sentence in dissent:
+        _log.warning("%s", sentence)
+    return rows
+
+
+class UndoPlan:
+    """What an undo would do. `Client.plan_undo` returns it, and `Client.undo` carries it out.
+
+    Example:
+        >>> _ = db.put("mode", "safe")
+        >>> plan = db.plan_undo(db.put("mode", "fast"))
+        >>> [(each.key, each.before) for each in plan.changes], plan.left_alone, plan.steps
+        ([('mode', b'safe')], {}, 1)
+    """
+
+    def __init__(self, core: _core.Undo, named: Key, codec: Codec) -> None:
+        self._core = core
+        self._named = named
+        self._codec = codec
+
+    @cached_property
+    def changes(self) -> list[Difference]:
+        """The keys that get their value `before` again, in the order in which they are written."""
+        return list(differences_of(self._named, self._codec, self._core.changes()))
+
+    @cached_property
+    def left_alone(self) -> dict[Any, str]:
+        """The keys that differ but are not written, each with the reason."""
+        return {key_like(self._named, key): why for key, why in self._core.left_alone()}
+
+    @property
+    def steps(self) -> int:
+        """The number of transactions. With more than one, the undo is not atomic."""
+        return self._core.steps()
+
+    def __repr__(self) -> str:
+        keys, alone = len(self._core.changes()), len(self.left_alone)
+        return f"<paxledger.UndoPlan: keys {keys}, left alone {alone}, steps {self.steps}>"
