@@ -1,4 +1,4 @@
-paxledger_module(console DEPS base client control ledger kv recipes config
+paxledger_module(console DEPS base client control ledger kv recipes config readable
                  LIBS paxledger::json PRIVATE_LIBS paxledger::http paxledger::log Threads::Threads)
 paxledger_build_quickly(console)
 

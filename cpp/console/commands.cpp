@@ -16,9 +16,10 @@
 
 #include "client/keys/block_reader.hpp"
 #include "client/keys/reads.hpp"
-#include "client/keys/scan.hpp"
 #include "client/proofs/verifier.hpp"
 #include "console/coordination.hpp"
+#include "console/key_list.hpp"
+#include "console/past.hpp"
 #include "control/local_cluster.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/transactions/transaction_results.hpp"
@@ -31,7 +32,6 @@ namespace {
 
 constexpr auto kHealTimeout = std::chrono::seconds(30);
 constexpr auto kVoteTimeout = std::chrono::seconds(5);
-constexpr std::size_t kValueBytesShown = 256;
 constexpr std::size_t kOperationBytesMax = std::size_t{1} << 20;
 constexpr std::uint32_t kChangesAtOnce = 100;
 constexpr std::size_t kOperationsDescribed = 200;
@@ -205,34 +205,41 @@ Result<Json> verify(const Context& context) {
 }
 
 Result<Json> scan(const Context& context) {
-  const auto limit = context.command.value("limit", std::size_t{20});
-  const std::string prefix = bytes_of(context.command, "prefix");
-  const std::string after = bytes_of(context.command, "after");
-  const kv::KeyRange rest{after.empty() ? "" : after + '\0', {}};
-  const auto scanned = client::scan(
-      context.db, {.prefix = prefix, .limit = std::max(limit, limit + 1), .bounds = rest});
-  if (!scanned) return scanned.error();
-  Json entries = Json::array();
-  std::size_t count = 0;
-  const auto read = scanned->pages->drain([&](const kv::ScanItem& item) {
-    if (++count > limit) return;
-    entries.push_back({{"key", to_hex(item.key.view())},
-                       {"value", to_hex(item.value.view().substr(0, kValueBytesShown))},
-                       {"value_bytes", item.value.size()},
-                       {"revision", item.revision.value()}});
-    if (item.lease != kNoLease) entries.back()["lease"] = item.lease.value();
-  });
-  if (!read) return read.error();
-  Json answer{{"entries", std::move(entries)}, {"more", count > limit}};
-  if (!context.command.value("count", false)) return answer;
-  const auto all = client::await([&](const auto& done) {
-    client::count(context.db, kv::KeyRange::of_prefix(prefix).intersection(rest),
-                  kv::Consistency::linearizable, {}, {}, done);
-  });
-  // Nodes of version 0.1 cannot count.
-  answer["count"] = all.ok() ? all.count : count;
-  answer["counted_all"] = all.ok() || count <= limit;
-  return answer;
+  const Json& command = context.command;
+  const std::string after = bytes_of(command, "after");
+  return list_keys(context.db, {bytes_of(command, "prefix"),
+                                after.empty() ? bytes_of(command, "from") : after + '\0',
+                                command.value("limit", std::size_t{20}), revision_in(command),
+                                command.value("count", false), command.value("fold", false)});
+}
+
+// --- The past -----------------------------------------------------------------------------------
+
+Result<Json> kept_time(const Context& context) {
+  return kept_time_json(context.db);
+}
+
+Result<Json> moment(const Context& context) {
+  return revision_json(context.db, context.command.at("time").get<std::uint64_t>());
+}
+
+client::UndoQuery undo_query(const Json& command) {
+  client::UndoQuery query{
+      .since = kv::Moment{Revision(command.at("since").get<std::uint64_t>()), {}},
+      .until = {revision_in(command, "until"), {}}};
+  query.prefix = bytes_of(command, "prefix");
+  query.takes_all_keys = command.value("all", false);
+  return query;
+}
+
+Result<Json> diff(const Context& context) {
+  return plan_json(context.db, undo_query(context.command));
+}
+
+// Keys that have changed after the plan that the page shows are never overwritten.
+Result<Json> undo(const Context& context) {
+  if (!context.command.contains("until")) throw std::invalid_argument("an undo needs until");
+  return carry_out_undo(context.db, undo_query(context.command));
 }
 
 Result<Json> history(const Context& context) {
@@ -351,6 +358,10 @@ const std::map<std::string, Action>& actions() {
       {"delete", {remove}},
       {"commit", {commit}},
       {"revoke", {revoke}},
+      {"undo", {undo}},
+      {"diff", {diff, true}},
+      {"kept_time", {kept_time, true}},
+      {"moment", {moment, true}},
       {"changes", {changes, true}},
       {"coordination", {coordination, true}},
       {"get", {get, true}},

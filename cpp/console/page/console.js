@@ -64,8 +64,8 @@ function makePanels(cluster, send, compact) {
   }
   const first = panels.length, checkpoints = new CheckpointPanel(cluster), chain = new ChainPanel(send, checkpoints.button);
   if (!cluster.plan) {
-    const proof = new ProofPanel();
-    panels.push(new DataPanel(cluster, send, height => chain.open(height), proof.open), checkpoints, proof);
+    const proof = new ProofPanel(), undo = new UndoPanel(cluster, send);
+    panels.push(new DataPanel(cluster, send, height => chain.open(height), proof.open, undo), checkpoints, proof, undo);
   }
   panels.push(new LogPanel(cluster), chain);
   const views = panels.map(panel => panel.view);
@@ -1264,10 +1264,12 @@ const DIFFERENCE_CELLS_MAX = 4_000_000;
 const ROW_HEIGHT = 24;       // as in console.css
 const WATCH_PAUSE_MS = 400;  // after a change, so that busy keys stay readable
 const WATCH_RETRY_MS = 5000;
+const SLIDER_STEPS = 200;
+const CHANGES_OPEN_MAX = 10;
 
 // Which keys are shown: as many as fit into `list`, of how many, and buttons for the others.
 class KeyPager {
-  #pages = [{after: "", skipped: 0}];      // up to the one that is shown
+  #pages = [{from: "", skipped: 0}];       // up to the one that is shown
   #following = null;                       // the page after it
   #size = 0;
   #total = 0;                              // all keys of the cluster
@@ -1290,7 +1292,7 @@ class KeyPager {
     }).observe(list);
   }
 
-  get request() { return {after: this.#pages.at(-1).after, limit: this.#size, count: true}; }
+  get request() { return {from: this.#pages.at(-1).from, limit: this.#size, count: true, fold: true}; }
   rewind() { this.#pages.length = 1; }
 
   setTotal(keys) {
@@ -1302,18 +1304,19 @@ class KeyPager {
   show(answer, isSearch) {
     const {entries, more} = answer, {skipped} = this.#pages.at(-1);
     if (!entries.length && skipped) return this.#turn(this.#pages.slice(0, -1));         // its keys were deleted
-    this.#following = more ? {after: entries.at(-1).key, skipped: skipped + entries.length} : null;
-    this.#shown = {...answer, skipped, isSearch};
+    const keys = entries.reduce((sum, entry) => sum + (entry.keys ?? 1), 0);
+    this.#following = more ? {from: answer.next, skipped: skipped + keys} : null;
+    this.#shown = {...answer, keys, skipped, isSearch};
     this.#previous.disabled = !skipped;
     this.#next.disabled = !more;
     this.#describe();
   }
 
   #describe() {
-    const {entries, more, count: counted, counted_all, skipped, isSearch} = this.#shown, known = skipped + counted;
+    const {keys, more, count: counted, counted_all, skipped, isSearch} = this.#shown, known = skipped + counted;
     const all = counted_all ? count(known, "key")
       : !isSearch && this.#total > known ? count(this.#total, "key") : `more than ${count(known, "key")}`;
-    const part = more || skipped ? `${format(skipped + 1)}–${format(skipped + entries.length)} of ` : "";
+    const part = more || skipped ? `${format(skipped + 1)}–${format(skipped + keys)} of ` : "";
     setText(this.#count, `${part}${all}${isSearch ? " found" : ""}`);
   }
 
@@ -1392,7 +1395,8 @@ class VersionList {
       ? [h({" ": "span", "−": "del", "+": "ins"}[sign], {}, `${sign} ${text}`)]
       : isNear(i - 1) || i === 0 ? [h("span", {}, "  …")] : []);
     this.#cell.replaceChildren(h("b", {}, `Revision ${format(pair[0].revision)} to ${format(pair[1].revision)}`),
-      ...error ? [error] : lines.some(([sign]) => sign !== " ") ? shown : ["The values are the same."]);
+      h("article", {tabindex: 0},
+        ...error ? [error] : lines.some(([sign]) => sign !== " ") ? shown : ["The values are the same."]));
     sorted[0].box.closest("tr").after(this.differenceRow);
     this.differenceRow.scrollIntoView({block: "nearest"});
   }
@@ -1428,6 +1432,95 @@ class KeyWatch {
   }
 }
 
+// Chooses the moment of the key list. Its right end is now, and each step to the left goes further back than the last.
+class TimeSlider {
+  revision = undefined;      // of the chosen moment; undefined: now
+  time = undefined;
+  #kept = null;              // a promise of {oldest, now}, since the slider left its right end
+  #moves = 0;
+  #range = h("input", {type: "range", min: 0, max: SLIDER_STEPS, value: SLIDER_STEPS, "aria-label": "Time",
+                       oninput: () => this.#moveSoon()});
+  #label = h("span", {class: "moment"}, "Now");
+  #changes = h("button", {hidden: true, title: "What has changed since then", onclick: () => this.showChanges()}, "Diff");
+  #now = h("button", {hidden: true, onclick: () => this.reset()}, "Now");
+  view = h("nav", {}, this.#range, this.#label, this.#changes, this.#now);
+
+  constructor(ask, onChange, showChanges) {
+    this.ask = ask;
+    this.onChange = onChange;
+    this.showChanges = showChanges;
+  }
+
+  reset() {
+    this.#range.value = SLIDER_STEPS;
+    return this.#move();
+  }
+
+  #moveSoon = atMost(150, () => this.#move());
+
+  async #move() {
+    const back = 1 - this.#range.value / SLIDER_STEPS, move = ++this.#moves;
+    const kept = await (this.#kept = back ? this.#kept ?? this.ask({action: "kept_time"}) : null);
+    if (!kept) this.#kept = null;
+    const seconds = kept ? Math.max(0, kept.now - kept.oldest) / 1000 : 0;
+    const time = kept ? Math.max(kept.oldest, Math.round(kept.now - 1000 * ((seconds + 1) ** back - 1))) : undefined;
+    const found = kept && await this.ask({action: "moment", time});
+    if (move !== this.#moves || back && !found) return;
+    this.revision = found?.revision;
+    this.time = time;
+    this.#label.textContent = this.#range.ariaValueText = found ? moment(time) : "Now";
+    this.#label.title = found ? `revision ${format(found.revision)}` : "";
+    this.#changes.hidden = this.#now.hidden = !found;
+    this.onChange();
+  }
+}
+
+// What has changed since a moment, and the button that takes exactly that back.
+class UndoPanel {
+  view = h("dialog", {class: "sheet undo", "aria-label": "Changes"});
+
+  constructor(cluster, send) {
+    this.cluster = cluster;
+    this.send = send;
+  }
+
+  // Calls onUndone(answer) after an undo.
+  async open(prefix, {revision: since, time}, onUndone, problem = "") {
+    const question = {prefix, all: !prefix, since}, plan = await this.send({action: "diff", ...question});
+    const error = h("p", {class: "error", role: "alert"}, plan.error ?? problem);
+    const undo = h("button", {class: "confirm", onclick: async () => {
+      undo.disabled = true;
+      const answer = await this.send({action: "undo", ...question, until: plan.until});
+      if (answer.error) return this.open(prefix, {revision: since, time}, onUndone, `Not done: ${answer.error}`);
+      this.view.close();
+      onUndone(answer);
+    }}, `Undo ${count(plan.count ?? 0, "change")}`);
+    this.view.replaceChildren(
+      h("h3", {}, `Changes ${prefix ? `of ${shorten(keyText(prefix), 40)} ` : ""}since ${moment(time)}`),
+      h("ol", {tabindex: 0}, ...plan.error ? [] : this.#itemsOf(plan)), error,
+      h("footer", {}, h("p", {}, plan.steps > 1 ? `The undo takes ${plan.steps} steps, and is not atomic.`
+        : plan.count ? "The undo is one new write, which can be undone too." : ""),
+        ...plan.count && this.cluster.canChange ? [undo] : [],
+        h("button", {autofocus: true, onclick: () => this.view.close()}, "Close")));
+    if (!this.view.open) this.view.showModal();
+  }
+
+  #itemsOf({changes, count: all, left_alone, left_alone_count}) {
+    const line = ([mark, text]) => h({"-": "del", "+": "ins"}[mark] ?? "span", {}, `${{"-": "−", "@": "…"}[mark] ?? mark} ${text}`);
+    const items = changes.map(({key, change, revision, user, time, lines}) =>
+      h("li", {}, h("details", {open: changes.length <= CHANGES_OPEN_MAX},
+        h("summary", {}, h("b", {}, keyText(key)),
+          h("span", {}, [change, `revision ${format(revision)}`, user, moment(time)].filter(Boolean).join(" · "))),
+        h("article", {}, ...lines.map(line)))));
+    const remarks = [
+      ...all ? [] : ["There is nothing to undo."],
+      ...all > changes.length ? [`And ${format(all - changes.length)} more; “paxledger undo --dry-run” lists all.`] : [],
+      ...left_alone.map(({key, reason}) => `${keyText(key)} is left alone: ${reason}.`),
+      ...left_alone_count > left_alone.length ? [`And ${format(left_alone_count - left_alone.length)} more are left alone.`] : []];
+    return [...items, ...remarks.map(text => h("li", {class: "remark"}, text))];
+  }
+}
+
 class DataPanel {
   #key = h("input", {placeholder: "key", "aria-label": "Key", spellcheck: "false", autocomplete: "off",
                      oninput: () => this.#search()});
@@ -1452,9 +1545,12 @@ class DataPanel {
   #history = null;           // the key whose history is shown instead of the search
   #isStale = false;          // keys have changed while the list could not be drawn
   #watch;
+  #slider;
 
-  constructor(cluster, send, openBlock, showProof) {
+  constructor(cluster, send, openBlock, showProof, undo) {
     this.send = send;
+    this.#slider = new TimeSlider(command => this.#ask(command), () => this.#travel(),
+      () => undo.open(this.#prefix, this.#slider, answer => this.#showUndone(answer)));
     this.openBlock = openBlock;
     this.showProof = showProof;
     this.#watch = new KeyWatch(send, () => this.#isShown, () => this.#refresh());
@@ -1467,7 +1563,7 @@ class DataPanel {
       this.#actions.append(h("button", {onclick: () => this.#write("delete")}, "Delete"));
     }
     this.view = h("section", {class: "data"},
-                  form, h("p", {}, this.#answer, this.#actions), this.#list, this.#pager.view);
+                  form, h("p", {}, this.#answer, this.#actions), this.#slider.view, this.#list, this.#pager.view);
   }
 
   sample({keys}) { this.#pager.setTotal(keys); }
@@ -1478,13 +1574,27 @@ class DataPanel {
     if (this.#isStale) this.#refresh();
   }
 
-  get #isShown() { return !document.hidden && this.view.checkVisibility() && this.#history === null; }
+  get #isPast() { return this.#slider.revision !== undefined; }
+  get #isShown() { return !document.hidden && this.view.checkVisibility() && this.#history === null && !this.#isPast; }
   #poll = atMost(2000, () => { if (!this.#watch.works) this.#refresh(); });
 
   // Rows do not move while one is being clicked or reached by keyboard.
   #refresh() {
     this.#isStale = !this.#isShown || this.#rows.matches(":active, :has(:focus-visible)");
     if (!this.#isStale) this.#scan();
+  }
+
+  #travel() {
+    this.#opened = null;
+    this.view.classList.toggle("past", this.#isPast);
+    this.#say(this.#isPast ? `The keys at revision ${format(this.#slider.revision)}` : SEARCH_HINT);
+    this.#pager.rewind();
+    this.#scan();
+  }
+
+  async #showUndone({count: keys, revision}) {
+    await this.#slider.reset();
+    this.#say(`${count(keys, "change")} undone, revision ${format(revision)}`);
   }
 
   #submitOnEnter(event) {                              // Shift and Enter begin a new line
@@ -1518,8 +1628,10 @@ class DataPanel {
     this.#history = null;
     this.#pager.view.hidden = false;
     if (!request.limit) return;                        // the list has no size yet
-    const answer = await this.send({action: "scan", prefix, ...request}), {entries, error} = answer;
-    const isOutdated = prefix !== this.#prefix || request.after !== this.#pager.request.after || scan < this.#answered;
+    const {revision} = this.#slider;
+    const answer = await this.send({action: "scan", prefix, revision, ...request}), {entries, error} = answer;
+    const isOutdated = prefix !== this.#prefix || revision !== this.#slider.revision
+      || request.from !== this.#pager.request.from || scan < this.#answered;
     if (this.#history !== null || isOutdated) return;
     this.#answered = scan;
     const isClicked = this.#rows.matches(":active");
@@ -1527,9 +1639,15 @@ class DataPanel {
     if (error) return this.#say(this.#searchError = error, true);
     if (isClicked) return;
     if (this.#answer.textContent === this.#searchError) this.#say(SEARCH_HINT);
-    this.#fill(entries.map(entry => [() => this.#open(entry), keyText(entry.key), preview(entry.value),
+    this.#fill(entries.map(entry => entry.folder ? this.#folderRow(entry) : [() => this.#open(entry), keyText(entry.key),
+      preview(entry.value),
       entry.lease ? h("span", {class: "leased"}, `lease ${entry.lease} · ${format(entry.revision)}`) : format(entry.revision)]));
-    this.#pager.show(answer, prefix !== "");
+    this.#pager.show(answer, prefix !== "" || this.#isPast);
+  }
+
+  #folderRow({key, folder, keys}) {
+    const enter = () => { this.#key.value = keyText(key); this.#search(); };
+    return [enter, `▸ ${keyText(key)}`, h("i", {}, `${folder === "keys" ? "" : `${folder}, `}${count(keys, "key")}`), ""];
   }
 
   // Each row is what a click does, and the texts of its cells.
@@ -1545,7 +1663,7 @@ class DataPanel {
     this.#actions.hidden = false;
     this.#opened = {key, revision: 0};                 // does not overwrite a value that is not shown
     if (value_bytes > EDITED_BYTES_MAX) return this.#say(`${name} has ${format(value_bytes)} bytes: too long to edit`);
-    const entry = await this.#ask({action: "get", key});
+    const entry = await this.#ask({action: "get", key, revision: this.#slider.revision});
     if (!entry || this.#opened?.key !== key) return;
     this.#opened = {key, revision: entry.revision ?? 0};
     this.#value.value = toText(entry.value ?? "");
@@ -1558,6 +1676,7 @@ class DataPanel {
     const key = fromText(this.#key.value), name = shorten(this.#key.value, 30), isPut = action === "put";
     if (!key) return this.#key.focus();
     if (this.#isWriting) return;
+    if (this.#isPast) return this.#say("The past cannot be changed. Press Diff to undo, or Now.", true);
     const revision = this.#opened?.key === key ? this.#opened.revision : undefined;
     if (this.#staged) {
       this.#stage(this.#staged.set(key, {key, revision, value: isPut ? fromText(this.#value.value) : undefined}));
@@ -1682,6 +1801,8 @@ const setText = (element, text) => { if (element.textContent !== text) element.t
 const setClass = (element, name) => { if (element.classList.value !== name) element.setAttribute("class", name); };
 
 const clock = time => new Date(time).toLocaleTimeString("en-GB");
+const moment = time => new Date(time).toDateString() === new Date().toDateString() ? clock(time)
+  : new Date(time).toLocaleString("en-GB");
 const mix = (a, b, t) => a + (b - a) * t;
 const capitalize = word => word.charAt(0).toUpperCase() + word.slice(1);
 const shorten = (text, length) => text.length > length ? `${text.slice(0, length - 1)}…` : text;

@@ -368,6 +368,53 @@ def test_a_key_shows_its_versions_and_their_difference(cluster: Cluster, page: P
     expect(open_block(page, "other")).to_contain_text("revision 3, 2 keys")
 
 
+def test_a_long_difference_leaves_the_versions_in_sight(
+    db: paxledger.Client, console: Console, open_page: OpenPage
+) -> None:
+    for word in ("old", "new"):
+        db.put("config", "\n".join(f"{word} {number}" for number in range(100)))
+    page = open_page(console.url, viewport=LAPTOP)
+    page.get_by_label("Key").fill("config")
+    button(page, "History").click()
+    expect(page.locator(".difference del").first).to_be_in_viewport()
+    for version in page.locator(".version").all():
+        expect(version).to_be_in_viewport(ratio=0.99)
+
+
+def test_keys_fold_by_prefix(db: paxledger.Client, console: Console, open_page: OpenPage) -> None:
+    db.put_many({f"app/{kind}/{number}": "v" for kind in "ab" for number in range(20)})
+    db.put("app/c/alone", "v")
+    db.topic("app/jobs").publish("m")
+    page = open_page(console.url, viewport=LAPTOP)
+    rows = page.locator(".data td button")
+    expect(rows).to_have_text(["▸ app/a/", "▸ app/b/", "app/c/alone", "▸ app/jobs#topic/"])
+    expect(page.locator(".data .count")).to_have_text("42 keys")
+    rows.last.click()
+    expect(rows).to_have_text([re.compile(r"app/jobs#topic/message/\d+")])
+
+
+def test_the_slider_goes_back_and_the_undo_takes_only_what_it_showed(
+    db: paxledger.Client, console: Console, open_page: OpenPage
+) -> None:
+    db.put("<b>timeout", "<i>5")
+    page = open_page(console.url, viewport=LAPTOP)
+    rows, dialog = page.locator(".data td button"), page.locator(".undo")
+    expect(rows).to_have_text(["<b>timeout"])
+    page.get_by_label("Time", exact=True).fill("0")
+    expect(page.locator(".data output")).to_have_text("The keys at revision 0")
+    expect(rows).to_have_count(0)
+    button(page, "Diff").click()
+    expect(dialog.locator("summary b, ins")).to_have_text(["<b>timeout", "+ <i>5"])
+    db.put("<b>timeout", "6")
+    button(page, "Undo 1 change").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("Not done")
+    expect(dialog.locator("ins")).to_have_text("+ 6")
+    assert db.count() == 1
+    button(page, "Undo 1 change").click()
+    expect(page.locator(".data output")).to_have_text("1 change undone, revision 3")
+    assert db.count() == 0
+
+
 @pytest.mark.parametrize("cluster", [1], indirect=True)  # a new leader would cause a scan
 def test_the_keys_follow_by_watch(db: paxledger.Client, page: Page) -> None:
     sent: list[Any] = []

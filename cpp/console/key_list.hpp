@@ -1,0 +1,28 @@
+// The list of keys: of the present or of the past, and folded by prefixes.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/transport/client.hpp"
+#include "console/event_log.hpp"
+
+namespace paxledger::console {
+
+inline constexpr std::size_t kValueBytesShown = 256;
+
+struct KeyListQuery {
+  std::string prefix;
+  std::string from;
+  std::size_t limit = 0;  // of rows
+  std::optional<Revision> revision;
+  bool counts = false;
+  // The keys of a lock or a topic share a row. If the others need more than one page, so do those
+  // that are equal up to the first "/" at which not all are.
+  bool folds = false;
+};
+
+// {entries, more, next}; if it counts, also {count, counted_all}.
+[[nodiscard]] Result<Json> list_keys(client::Client& db, KeyListQuery query);
+
+}  // namespace paxledger::console
