@@ -196,3 +196,25 @@ def test_history_shows_what_kubectl_changed(make_store, tmp_path):
     assert "+ password: hunter3" in diff(*db, "--show-secrets")
     everything = diff("--prefix=/registry/")
     assert not [line for line in everything if re.search(r"hunter|damaged|^\W*\d+:( |$)", line)]
+
+
+@pytest.mark.skipif(bool(REAL_ETCD), reason="etcd has no undo")
+def test_deleted_objects_come_back_without_a_restart(make_store, tmp_path):
+    store = make_store(nodes=1, fronts=1)
+    with ApiServer(tmp_path / "api", store.urls) as api:
+        kubectl = Kubectl(api)
+        kubectl("create", "namespace", "shop")
+        kubectl("-n", "shop", "create", "deployment", "web", "--image=nginx:1.27")
+        kubectl("-n", "shop", "create", "configmap", "settings", "--from-literal=timeout=30")
+
+        def objects():
+            listed = kubectl("-n", "shop", "get", "configmaps,deployments", "-o", "json")
+            items = json.loads(listed)["items"]
+            return [(each["metadata"]["uid"], each.get("data"), each.get("spec")) for each in items]
+
+        good, since = objects(), store.cluster.json("scan", "--count")["revision"]
+        kubectl("-n", "shop", "delete", "configmaps,deployments", "--all")
+        assert (len(good), objects()) == (2, [])
+        store.cluster.json("undo", "--prefix", "/registry/", "--since", since, "--yes")
+        wait_until("kubectl lists them again", lambda: objects() == good)
+        kubectl("-n", "shop", "scale", "deployment", "web", "--replicas=2")
