@@ -11,6 +11,7 @@
 #include "compat/sim_case.hpp"
 #include "control/health.hpp"
 #include "errors.hpp"
+#include "lab_binding.hpp"
 #include "sim_binding.hpp"
 #include "waiting.hpp"
 
@@ -70,4 +71,5 @@ PYBIND11_MODULE(_core, module) {
   paxledger::bindings::define_client(module);
   paxledger::bindings::define_cluster(module);
   paxledger::bindings::define_sim(module);
+  paxledger::bindings::define_lab(module);
 }

@@ -38,6 +38,8 @@ __all__: list[str] = [
     "decode_results",
     "draw_plan",
     "encode_transaction",
+    "find_violation",
+    "has_keys",
     "leaders_of",
     "parse_duration",
     "parse_time",
@@ -473,6 +475,19 @@ def encode_transaction(
         tuple[int, str, str | None, str, bool, bool, bool, bool, int, int, int, bool]
     ],
 ) -> bytes: ...
+def find_violation(
+    versions: collections.abc.Sequence[str | None],
+    seen: collections.abc.Sequence[tuple[bool, int, str | None, int, int | None]],
+) -> list[int]:
+    """
+    The positions of operations on one key that are not linearizable.
+    """
+
+def has_keys(file: os.PathLike[str] | str | bytes) -> bool:
+    """
+    Whether a cluster serves known users only.
+    """
+
 def leaders_of(arg0: bytes) -> WatchQuery: ...
 def parse_duration(text: str) -> float:
     """
