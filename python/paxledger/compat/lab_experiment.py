@@ -27,9 +27,10 @@ from paxledger.compat.lab_script import Script
 from paxledger.compat.lab_tables import ANSWERS, COLUMNS
 from paxledger.compat.lab_workloads import KINDS
 from paxledger.errors import BadRequest, ClosedError, CodecError, Error, TooLarge
-from paxledger.lab.experiment import _FILL_BATCH, Run, _in_thread
+from paxledger.lab.experiment import _FILL_BATCH, Run
 from paxledger.lab.load import _PAUSE_AFTER_ERROR_S, _POLL_S, Load
 from paxledger.lab.schedule import Player
+from paxledger.lab.threads import in_thread
 from paxledger.lab.workload import Operation, Workload
 from paxledger.transport.connection import whole
 
@@ -129,7 +130,7 @@ class _Run(Run):
         self._script = Script(self._player)
         self._script.add(experiment.schedule, experiment.duration)
         self._load = _Load(experiment, self._connect, self._now)
-        filling = _in_thread(self._load.fill)  # the caller may have a running event loop
+        filling = in_thread(self._load.fill)  # the caller may have a running event loop
         try:
             filling.result()
         except BaseException:
@@ -139,7 +140,7 @@ class _Run(Run):
         self._zero = time.monotonic()
 
     def finish(self) -> None:
-        threads = [_in_thread(work) for work in (self._load.run, self._play, self._watch_nodes)]
+        threads = [in_thread(work) for work in (self._load.run, self._play, self._watch_nodes)]
         try:
             wait(threads[:2], return_when=FIRST_EXCEPTION)
         finally:  # Ctrl-C waits for nothing

@@ -6,8 +6,8 @@ import secrets
 import threading
 import time
 import warnings
-from collections.abc import Callable, Iterable, Sequence
-from concurrent.futures import Future, wait
+from collections.abc import Iterable, Sequence
+from concurrent.futures import wait
 from random import Random
 from typing import Any
 
@@ -15,9 +15,12 @@ from paxledger.aio import AsyncClient
 from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import NodeStatus
 from paxledger.errors import ClosedError
+from paxledger.lab.linearizability import judge
 from paxledger.lab.load import PENDING_MAX, Load
+from paxledger.lab.load_faults import LoadFaults
 from paxledger.lab.result import Result
 from paxledger.lab.schedule import Action, Player
+from paxledger.lab.threads import in_thread
 from paxledger.lab.workload import Workload
 
 _FILL_BATCH = 256
@@ -30,6 +33,7 @@ def start(
     *,
     seed: int | None = None,
     interval: float = 0.1,
+    check: bool = False,
 ) -> Run:
     """Start an experiment in the background. It runs until `stop` is called.
 
@@ -41,6 +45,7 @@ def start(
         schedule: What to do when: `at(2, "kill leader")`, `every(5, "cut 1 2", duration=1)`.
         seed: Determines keys, values and random nodes; None for a random one.
         interval: Seconds between samples of the state of the nodes.
+        check: Record the values, and judge at the end whether they are linearizable.
 
     Raises:
         TypeError: The cluster is simulated.
@@ -53,7 +58,7 @@ def start(
         >>> run.stop().faults["kind"].tolist()
         ['kill']
     """
-    return Run(cluster, workload, schedule, seed=seed, interval=interval)
+    return Run(cluster, workload, schedule, seed=seed, interval=interval, check=check)
 
 
 def run(
@@ -64,6 +69,7 @@ def run(
     duration: float = 10.0,
     seed: int | None = None,
     interval: float = 0.1,
+    check: bool = False,
 ) -> Result:
     """Run an experiment for some seconds, and return what happened. See `start`.
 
@@ -72,7 +78,7 @@ def run(
         >>> run(cluster, Workload(rate=100), schedule, duration=0.6).faults["kind"].tolist()
         ['pause']
     """
-    running = start(cluster, workload, schedule, seed=seed, interval=interval)
+    running = start(cluster, workload, schedule, seed=seed, interval=interval, check=check)
     try:
         running.wait(duration)
     finally:
@@ -91,6 +97,7 @@ class Run:
         *,
         seed: int | None,
         interval: float,
+        check: bool = False,
     ) -> None:
         if not isinstance(cluster, Cluster):
             raise TypeError(
@@ -101,17 +108,31 @@ class Run:
         self._workloads = [workload] if isinstance(workload, Workload) else list(workload)
         self._seed = secrets.randbits(32) if seed is None else seed
         self._interval = interval
-        self._player = Player(cluster, Random(f"{self._seed}/schedule"), self._now)
+        self._clients = LoadFaults(cluster, self._workloads, self._seed, self._now)
+        self._player = Player(cluster, Random(f"{self._seed}/schedule"), self._now, self._clients)
         self._schedule = self._player.add(schedule)
         self._states: list[tuple[Any, ...]] = []
         self._stopped = threading.Event()
         self._duration: float | None = None
-        self._load = Load(self._workloads, self._connect, self._seed, self._now, self._stopped)
+        self._load = Load(
+            self._workloads,
+            self._connect,
+            self._seed,
+            self._now,
+            self._stopped,
+            records_values=check,
+            faults=self._clients if self._clients.is_used else None,
+        )
+        self._since: int | None = None  # the revision before the run, if it is to be judged
+        self._verdict: dict[str, Any] = {}
+        if check:
+            with cluster.client() as db:
+                self._since = db.commit().revision
         for each in self._workloads:
             self._fill(each)
         self._zero = time.monotonic()
         self._threads = [
-            _in_thread(work) for work in (self._load.run, self._watch_nodes, self._play)
+            in_thread(work) for work in (self._load.run, self._watch_nodes, self._play)
         ]
 
     def wait(self, timeout: float) -> None:
@@ -126,9 +147,13 @@ class Run:
         """
         self._stopped.set()
         self._duration = self._duration or self._now()
+        wait(self._threads[-1:])  # the schedule
+        self._clients.mend()
         wait(self._threads)
         for thread in self._threads:
             thread.result()  # raises what went wrong there
+        if self._since is not None and not self._verdict:
+            self._verdict = judge(self._cluster, self._load.values or [], self._since)
         result = self.result()
         for note in result.metadata["notes"]:
             warnings.warn(note, stacklevel=2)
@@ -149,6 +174,7 @@ class Run:
             operations=list(self._load.rows),
             faults=self._faults(),
             heights=list(self._states),
+            values=None if self._load.values is None else list(self._load.values),
             metadata={
                 "duration": self._now() if self._duration is None else self._duration,
                 "seed": self._seed,
@@ -156,6 +182,7 @@ class Run:
                 "workloads": [each.model_dump(mode="json") for each in self._workloads],
                 "schedule": [each.model_dump(mode="json") for each in self._schedule],
                 "notes": notes,
+                **self._verdict,
             },
         )
 
@@ -212,7 +239,7 @@ class Run:
     # --- the result
 
     def _faults(self) -> list[tuple[Any, ...]]:
-        rows = []
+        rows = [tuple(row) for row in list(self._clients.rows)]
         for fault in list(self._cluster._fault_history):
             if fault.end is not None and fault.end < self._zero:
                 continue
@@ -220,19 +247,3 @@ class Run:
             end = None if fault.end is None else fault.end - self._zero
             rows.append((max(0.0, fault.start - self._zero), end, fault.kind, nodes, fault.text))
         return rows
-
-
-def _in_thread(work: Callable[[], None]) -> Future[None]:
-    """Run a function in a thread. Unlike Thread.join(), waiting for a future survives Ctrl-C."""
-    future: Future[None] = Future()
-
-    def target() -> None:
-        try:
-            work()
-            future.set_result(None)
-        except BaseException as failure:
-            future.set_exception(failure)
-
-    # A daemon, so that a program can end without stopping its experiment.
-    threading.Thread(target=target, name=f"paxledger.lab {work.__name__}", daemon=True).start()
-    return future

@@ -14,6 +14,8 @@ from typing import Any
 from paxledger.aio import AsyncClient
 from paxledger.errors import ClosedError, Error
 from paxledger.lab.coordination import coordinate
+from paxledger.lab.linearizability import KINDS, Seen, observe, text_of
+from paxledger.lab.load_faults import LoadFaults
 from paxledger.lab.workload import Operation, Workload
 
 # About 300 MB of records.
@@ -30,6 +32,7 @@ class Load:
     Attributes:
         rows: The requests that have ended: start, end, workload, node, kind, key, outcome. The
             start is when a request was due, even if it was sent later (no coordinated omission).
+        values: What the requests read and wrote, if that is recorded.
     """
 
     def __init__(
@@ -39,7 +42,12 @@ class Load:
         seed: int,
         now: Callable[[], float],
         stopped: threading.Event,
+        *,
+        records_values: bool = False,
+        faults: LoadFaults | None = None,
     ) -> None:
+        self._faults = faults
+        self.values: list[Seen] | None = [] if records_values else None
         self._workloads = workloads
         self._connect = connect
         self._seed = seed
@@ -67,6 +75,8 @@ class Load:
 
     async def _main(self) -> None:
         async with contextlib.AsyncExitStack() as clients:
+            if self._faults is not None:
+                clients.push_async_callback(self._faults.close)
             for number, workload in enumerate(self._workloads):
                 db = await clients.enter_async_context(self._connect(workload))
                 random = Random(f"{self._seed}/{number}")
@@ -118,8 +128,12 @@ class Load:
         self, db: AsyncClient, workload: Workload, operation: Operation, due: float
     ) -> None:
         kind, key, value = operation
+        if self._faults is not None:
+            db = await self._faults.client_of(workload, PENDING_MAX, self._stopped.is_set)
         try:
-            if kind == "get":
+            if self.values is not None and kind in KINDS:
+                await self._observe(self.values, db, workload, operation)
+            elif kind == "get":
                 await db.get(key, consistency=workload.consistency)
             elif kind == "delete":
                 await db.delete(key)
@@ -127,13 +141,29 @@ class Load:
                 await db.put(key, value)
             else:
                 await coordinate(db, operation, workload.timeout)
-        except ClosedError:  # the cluster was closed
-            self._stopped.set()
+        except ClosedError:
+            if self._faults is None:  # the cluster was closed
+                self._stopped.set()
+            else:  # the client was killed
+                self._record(workload, operation, due, "closed" if kind == "get" else "unknown")
         except Error as error:
             unknown = error.outcome_unknown and kind != "get"
             self._record(workload, operation, due, "unknown" if unknown else error.code)
         else:
             self._record(workload, operation, due, "ok")
+
+    async def _observe(
+        self, values: list[Seen], db: AsyncClient, workload: Workload, operation: Operation
+    ) -> None:
+        (kind, key, value), start = operation, self._now()
+        try:
+            found = await observe(db, operation, workload.consistency)
+        except Error as error:
+            if kind != "get" and (error.outcome_unknown or isinstance(error, ClosedError)):
+                text = text_of(value) if kind == "put" else None
+                values.append(Seen(start, self._now(), workload.name, kind, key, text, None))
+            raise
+        values.append(Seen(start, self._now(), workload.name, kind, key, *found))
 
     def _record(self, workload: Workload, operation: Operation, due: float, outcome: str) -> None:
         kind, key, _ = operation

@@ -14,7 +14,8 @@ from pyarrow import parquet
 
 from paxledger import display
 from paxledger._paths import typed_path
-from paxledger.lab import plots
+from paxledger.lab import plots, violation_plot
+from paxledger.lab.linearizability import Seen
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -59,6 +60,18 @@ SCHEMAS = {
         }
     ),
 }
+# Only an experiment with `check=True` has this table.
+_VALUES = pa.schema(
+    {
+        "start": pa.float64(),
+        "end": pa.float64(),
+        "workload": _WORD,
+        "kind": _WORD,
+        "key": _WORD,
+        "value": pa.string(),
+        "revision": pa.float64(),
+    }
+)
 _METADATA_KEY = b"paxledger"
 _VERSION_KEY, _VERSION = b"paxledger.version", b"2"  # also that of files without the key
 _STOPPING = ("kill", "stop", "crash", "lose_disk", "pause")  # kinds of faults
@@ -77,12 +90,16 @@ class Result:
         leaders: A row for each time that a node led: `start`, `end`, `node`, `ballot`.
         heights: The state of each node over time: `time`, `node`, `role`, `height`, `leader`,
             `ballot`.
+        values: With `check=True`, what each request read or wrote: `start`, `end`, `workload`,
+            `kind`, `key`, `value`, `revision`. Else None.
         metadata: Duration, seed, workloads, schedule and notes.
 
     Example:
         >>> len(result.operations) > 0, result.faults["kind"].tolist()
         (True, ['kill'])
     """
+
+    values: pd.DataFrame | None = None
 
     def __init__(
         self,
@@ -92,7 +109,10 @@ class Result:
         heights: Any,
         metadata: dict[str, Any],
         leaders: Any = None,
+        values: Any = None,
     ) -> None:
+        if values is not None:
+            self.values = _frame("values", values)
         self.operations = _frame("operations", operations)
         self.faults = _frame("faults", faults)
         self.heights = _frame("heights", heights)
@@ -103,6 +123,13 @@ class Result:
     def duration(self) -> float:
         """The length of the experiment in seconds."""
         return float(self.metadata["duration"])
+
+    @property
+    def linearizable(self) -> bool | None:
+        """The verdict of `check=True`; None without one. `metadata["failure"]` has the reason."""
+        if self.values is None:
+            return None
+        return {"passed": True, "linearizability": False}.get(self.metadata.get("verdict", ""))
 
     # --- numbers
 
@@ -192,10 +219,19 @@ class Result:
             lines += ["no write succeeded after {text} at {time:.2f} s".format_map(fault)]
         return lines
 
+    def _verdict_lines(self) -> list[str]:
+        if self.values is None or "verdict" not in self.metadata:
+            return []
+        if self.linearizable:
+            return [f"linearizable: {_count(self.values, 'request')} checked"]
+        verdict = "INCONCLUSIVE" if self.linearizable is None else "NOT LINEARIZABLE"
+        return [f"{verdict}: {self.metadata['failure']}"]
+
     def _lines(self) -> list[str]:
         outcomes = self.operations["outcome"].value_counts()
         return [
             self._headline(),
+            *self._verdict_lines(),
             *self._gap_lines(),
             *(f"{outcome}: {n:,}" for outcome, n in outcomes.items() if n and outcome != "ok"),
             *(f"NOTE: {note}" for note in self.metadata.get("notes", ())),
@@ -209,7 +245,10 @@ class Result:
 
     def _repr_html_(self) -> str:
         lines = "<br>".join(map(display.text, self._lines()))
-        return f"<p>{lines}</p>{self.summary().to_html()}"
+        picture = (
+            violation_plot.as_image(self.plot_violation()) if self.linearizable is False else ""
+        )
+        return f"<p>{lines}</p>{picture}{self.summary().to_html()}"
 
     # --- files
 
@@ -225,7 +264,10 @@ class Result:
         text = json.dumps(_finite(self.metadata), allow_nan=False)
         metadata = {_METADATA_KEY: text.encode(), _VERSION_KEY: _VERSION}
         path.mkdir(exist_ok=True)
-        for name, schema in SCHEMAS.items():
+        (path / "values.parquet").unlink(missing_ok=True)
+        for name, schema in (
+            SCHEMAS | ({} if self.values is None else {"values": _VALUES})
+        ).items():
             table = pa.Table.from_pandas(getattr(self, name), schema, preserve_index=False)
             parquet.write_table(table.replace_schema_metadata(metadata), path / f"{name}.parquet")
 
@@ -250,9 +292,8 @@ class Result:
         for action in metadata.get("schedule", ()):
             if isinstance(action, dict) and action.get("until", 0) is None:
                 action["until"] = math.inf
-        frames = {
-            name: parquet.read_table(path / f"{name}.parquet").to_pandas() for name in SCHEMAS
-        }
+        names = [*SCHEMAS, *(["values"] if (path / "values.parquet").exists() else [])]
+        frames = {name: parquet.read_table(path / f"{name}.parquet").to_pandas() for name in names}
         return cls(metadata=metadata, **frames)
 
     # --- plots
@@ -279,6 +320,17 @@ class Result:
             >>> axes = result.plot_gaps()
         """
         return plots.plot_gaps(self.gaps(kind)["gap"], ax)
+
+    def plot_violation(self) -> Figure:
+        """Draw the first requests that are not linearizable, and those before them on their key.
+
+        Raises:
+            ValueError: `linearizable` is not False.
+        """
+        if self.linearizable is not False or self.values is None:
+            raise ValueError("no violation was found; only lab.run(…, check=True) looks for one")
+        violation = [Seen(**each) for each in self.metadata["violation"]]
+        return violation_plot.plot_violation(violation, self.values, self.faults)
 
 
 def gaps_after(times: Any, starts: Any, ends: Any) -> Any:
@@ -317,7 +369,7 @@ def _count(rows: pd.DataFrame, word: str) -> str:
 
 def _frame(name: str, rows: Any) -> pd.DataFrame:
     """Return a data frame with the columns and types of a schema."""
-    schema = SCHEMAS[name]
+    schema = SCHEMAS.get(name, _VALUES)
     frame = pd.DataFrame(
         rows, columns=[each for each in schema.names if each != "latency"], dtype=object
     )

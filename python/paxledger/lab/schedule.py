@@ -10,7 +10,7 @@ import re
 import shlex
 from collections.abc import Callable, Iterable
 from random import Random
-from typing import Any
+from typing import Any, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field, field_serializer, model_validator
 
@@ -20,6 +20,8 @@ from paxledger import _core
 FAULTS = "kill pause cut partition isolate drop delay duplicate reorder crash".split()
 ACTIONS = [*FAULTS, *"stop start restart resume wipe reconnect heal".split()]
 ACTIONS += ["disk_fault", "clock_fault"]  # of simulated clusters
+CLIENT_FAULTS = ("kill_client", "pause_client", "cut_client", "lose_reply")
+ACTIONS += CLIENT_FAULTS
 _NODE_PARAMETERS = ("node", "a", "b", "groups")
 _ROLES = ("leader", "follower", "random")
 
@@ -39,8 +41,9 @@ class Action(BaseModel):
     def _check(self) -> Action:
         if isinstance(self.action, str):
             name, _, _ = parse(self.action)
-            if self.duration is not None and name not in FAULTS:
-                raise ValueError(f"{name!r} has no duration; only {', '.join(FAULTS)} have one")
+            lasting = [*FAULTS, *(each for each in CLIENT_FAULTS if each != "lose_reply")]
+            if self.duration is not None and name not in lasting:
+                raise ValueError(f"{name!r} has no duration; only {', '.join(lasting)} have one")
         return self
 
     @field_serializer("action")
@@ -59,6 +62,8 @@ def at(time: float, action: str | Callable[[Any], Any], *, duration: float | Non
         action: A method of the cluster with its arguments, as in `paxledger fault`:
             "kill leader", "cut 1 2 --one-way", "delay 1 2 50ms", "partition 1 2 | 3 4 5". A node is
             an id, "leader", "follower" or "random". Or a function that takes the cluster.
+            Or a fault of a client: "kill_client", "pause_client", "cut_client" or "lose_reply",
+            with the name of a workload, a role or a worker, or else for a random one.
         duration: Seconds after which the fault is undone.
 
     Example:
@@ -112,7 +117,7 @@ def parse(text: str) -> tuple[str, list[Any], dict[str, Any]]:
             name, _, value = word[2:].partition("=")
             options[name.replace("-", "_")] = _value(value) if value else True
         else:
-            arguments.append(_value(word))
+            arguments.append(word if words[0] in CLIENT_FAULTS else _value(word))
     if words[0] == "partition":
         groups = itertools.groupby(arguments, lambda word: word == "|")
         arguments = [list(group) for separator, group in groups if not separator]
@@ -131,6 +136,16 @@ def _value(word: str) -> Any:
     return float(number) if fraction else int(number)
 
 
+class Clients(Protocol):
+    """The clients that the actions of a schedule can break."""
+
+    def takes(self, action: Action) -> bool:
+        """Return whether it is a fault of a client. Raises ValueError."""
+
+    def strike(self, action: Action) -> tuple[float, Callable[[], None]]:
+        """Inject such a fault. Return its duration, and what undoes it."""
+
+
 class Player:
     """Performs the actions of a schedule on a live or simulated cluster.
 
@@ -138,15 +153,20 @@ class Player:
 
     Attributes:
         failures: What could not be done, and why.
+        performed: When each action has last succeeded, by its `id`.
     """
 
-    def __init__(self, cluster: Any, random: Random, now: Callable[[], float]) -> None:
+    def __init__(
+        self, cluster: Any, random: Random, now: Callable[[], float], clients: Clients | None = None
+    ) -> None:
         self._cluster = cluster
+        self._clients = clients
         self._random = random
         self._now = now
         self._agenda: list[tuple[float, int, Callable[[], None]]] = []
         self._numbers = itertools.count()
         self.failures: list[str] = []
+        self.performed: dict[int, float] = {}
 
     def add(self, schedule: Action | Iterable[Action]) -> list[Action]:
         """Add actions to the agenda, and return them as a list.
@@ -158,7 +178,9 @@ class Player:
         for action in actions:
             if not isinstance(action, Action):
                 raise TypeError(f"expected lab.at(…) or lab.every(…), not {action!r}")
-            if isinstance(action.action, str):
+            if isinstance(action.action, str) and not (
+                self._clients and self._clients.takes(action)
+            ):
                 self._check(action.action)
         for action in actions:
             self._plan(action.time, action)
@@ -179,12 +201,17 @@ class Player:
         def perform() -> None:
             if action.interval is not None and time + action.interval <= action.until + 1e-9:
                 self._plan(time + action.interval, action)
-            fault = self._try(action, lambda: self._call(action.action))
-            if action.duration is not None and fault is not None:
-                end = self._now() + action.duration
-                self._at(end, lambda: self._try(action, lambda: fault.undo()))
+            self._try(action, lambda: self._perform(action))
 
         self._at(time, perform)
+
+    def _perform(self, action: Action) -> None:
+        if self._clients is not None and self._clients.takes(action):
+            duration, undo = self._clients.strike(action)
+            self._at(self._now() + duration, lambda: self._try(action, undo))
+        elif (fault := self._call(action.action)) is not None and action.duration is not None:
+            self._at(self._now() + action.duration, lambda: self._try(action, lambda: fault.undo()))
+        self.performed[id(action)] = self._now()
 
     def _try(self, action: Action, perform: Callable[[], Any]) -> Any:
         try:

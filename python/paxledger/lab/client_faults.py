@@ -1,0 +1,136 @@
+"""Faults of clients, as actions of a schedule, and the faults that a check draws from its seed."""
+
+from __future__ import annotations
+
+import itertools
+import shlex
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from random import Random
+from typing import Any, NamedTuple
+
+from paxledger.lab.schedule import CLIENT_FAULTS, Action, at, parse
+
+# The names of faults of nodes, with their actions.
+NODE_FAULTS = {"kill_node": "kill", "pause_node": "pause", "partition": "isolate"}
+KINDS = (*CLIENT_FAULTS, *NODE_FAULTS)
+
+_DURATION_S = 0.3
+_WORKER_FAULTS_PER_S = 2.5  # for each worker
+_NODE_FAULT_EVERY_S = 2.5
+_CALLS_MAX = 12
+
+
+class ClientFault(NamedTuple):
+    """An action such as "pause_client transfer-2 --call=3".
+
+    Attributes:
+        who: A worker, a role or a workload; empty for any.
+        call: It strikes at this call from its time on, counted from 1.
+        line: Only calls in this line of the source count; 0 for all.
+        inside: It strikes when the request is sent, and not before the call.
+    """
+
+    kind: str
+    who: str = ""
+    duration: float = _DURATION_S
+    call: int = 1
+    line: int = 0
+    inside: bool = False
+
+    @classmethod
+    def of(cls, action: Action, known: Collection[str] | None = None) -> ClientFault | None:
+        """Return None for any other action. Raises ValueError, also if `who` is not `known`."""
+        if not isinstance(action.action, str):
+            return None
+        kind, names, options = parse(action.action)
+        if kind not in CLIENT_FAULTS:
+            return None
+        types = {"call": int, "line": int, "inside": bool}
+        if len(names) > 1 or any(type(v) is not types.get(k) for k, v in options.items()):
+            raise ValueError(
+                f"{action.action!r}: use {kind} [WHO] [--call=N] [--line=N] [--inside]"
+            )
+        if names and known is not None and names[0] not in known:
+            raise ValueError(f"{action.action!r}: there is no {names[0]!r}, only {sorted(known)}")
+        return cls(kind, "".join(names), action.duration or _DURATION_S, **options)
+
+    def at(self, time: float) -> Action:
+        """Return it as an action."""
+        words = [self.kind, self.who and shlex.quote(self.who)]
+        words += [f"--call={self.call}" * (self.call != 1), f"--line={self.line}" * bool(self.line)]
+        text = " ".join(filter(None, [*words, "--inside" * self.inside]))
+        duration = None if self.kind == "lose_reply" else self.duration
+        return at(round(time, 3), text, duration=duration)
+
+
+class Planned(NamedTuple):
+    """One fault of a check. `request` is the name or the action by which the user asked for it."""
+
+    action: Action
+    request: str
+
+
+def split(faults: Any, possible: Sequence[str]) -> tuple[list[str], list[Action]]:
+    """Return the names and the actions of the argument `faults`."""
+    if faults is None:
+        return list(possible), []
+    if isinstance(faults, (str, Action)):
+        faults = [faults]
+    if not isinstance(faults, Iterable):
+        raise TypeError(f"faults must be names or a schedule, not {faults!r:.60}; [] is none")
+    listed = list(faults)
+    names = [each for each in listed if not isinstance(each, Action)]
+    for name in names:
+        if name not in KINDS:
+            raise ValueError(f"unknown fault: {name!r}; use {', '.join(KINDS)}, or lab.at(…)")
+        if name not in possible:
+            raise ValueError(f"this cluster cannot have {name!r}, only {', '.join(possible)}")
+    return list(dict.fromkeys(names)), [each for each in listed if isinstance(each, Action)]
+
+
+def plan(
+    names: Sequence[str], actions: Sequence[Action], workers: list[str], duration: float, seed: int
+) -> list[Planned]:
+    """Return the single faults of a run, in the order of their times."""
+    planned = [
+        *_of_clients([n for n in names if n in CLIENT_FAULTS], workers, duration, seed),
+        *_of_nodes([n for n in names if n in NODE_FAULTS], duration, seed),
+    ]
+    for action in actions:
+        times = itertools.count(action.time, action.interval) if action.interval else [action.time]
+        for time in times:
+            if time > min(duration, action.until + 1e-9):
+                break
+            planned.append(Planned(at(time, action.action, duration=action.duration), str(action)))
+    return sorted(planned, key=lambda each: each.action.time)
+
+
+def _in_turns(kinds: list[str], random: Random) -> Iterator[str]:
+    while kinds:
+        yield from random.sample(kinds, len(kinds))
+
+
+def _of_clients(
+    kinds: list[str], workers: list[str], duration: float, seed: int
+) -> Iterator[Planned]:
+    random = Random(f"{seed}/clients")
+    step = 1 / (_WORKER_FAULTS_PER_S * min(len(workers), 6))
+    for number, kind in enumerate(_in_turns(kinds, random)):
+        if (time := 0.1 + (number + random.random()) * step) >= duration:
+            return
+        seconds = round(random.uniform(0.03, 0.2), 3)
+        call = random.randint(1, _CALLS_MAX // 3 if kind == "lose_reply" else _CALLS_MAX)
+        inside = kind != "lose_reply" and random.random() < 0.25
+        fault = ClientFault(kind, random.choice(workers), seconds, call, 0, inside)
+        yield Planned(fault.at(time), kind)
+
+
+def _of_nodes(kinds: list[str], duration: float, seed: int) -> Iterator[Planned]:
+    """One at a time, so that a majority is left; each kind at least once."""
+    random = Random(f"{seed}/nodes")
+    count = max(len(kinds), int(duration / _NODE_FAULT_EVERY_S))
+    for number, kind in zip(range(count), _in_turns(kinds, random), strict=False):
+        share = duration / count
+        time = round((number + random.uniform(0.3, 0.6)) * share, 3)
+        text = f"{NODE_FAULTS[kind]} {random.choice(['leader', 'leader', 'follower'])}"
+        yield Planned(at(time, text, duration=max(0.001, round(min(0.7, share * 0.4), 3))), kind)

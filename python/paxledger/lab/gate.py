@@ -1,0 +1,121 @@
+"""A TCP relay in front of one client, which can cut it off and lose its replies."""
+
+from __future__ import annotations
+
+import contextlib
+import socket
+import threading
+
+from paxledger.lab.threads import in_thread
+
+_SENT_MAX = 16 << 20
+_CHUNK = 1 << 16
+_CONNECT_S = 5.0
+
+
+class Gate:
+    """Relays connections from loopback ports to servers. Any thread may use it.
+
+    Attributes:
+        sent: The last megabytes that the client has sent. They tell which commands and leases are
+            its own, in whichever language it is written.
+        is_used: Whether it has sent any on a route that is `faulty`.
+        replies_to_pass: One reply is lost after so many; None once that has happened.
+    """
+
+    def __init__(self) -> None:
+        self.sent = bytearray()
+        self.is_used = False
+        self.replies_to_pass: int | None = None
+        self._open = threading.Event()
+        self._open.set()
+        self._lock = threading.Lock()  # guards what follows, and `replies_to_pass`
+        self._sockets: set[socket.socket] = set()
+        self._is_closed = False
+
+    def route(self, endpoint: str, *, faulty: bool = True) -> str:
+        """Return an address that leads to this one, such as `tcp://127.0.0.1:7101`.
+
+        Faults spare a route that is not `faulty`.
+        """
+        scheme, _, address = endpoint.partition("://")
+        host, _, port = address.rpartition(":")
+        listener = socket.create_server(("127.0.0.1", 0))
+        self._keep(listener)
+
+        def accept() -> None:
+            with contextlib.suppress(OSError):  # it is closed
+                while True:
+                    self._relay(listener.accept()[0], (host.strip("[]"), int(port)), faulty)
+
+        address = f"{scheme}://127.0.0.1:{listener.getsockname()[1]}"
+        in_thread(accept)
+        return address
+
+    def cut(self) -> None:
+        """Hold all bytes back, as TCP does while a network is down."""
+        self._open.clear()
+
+    def mend(self) -> None:
+        """Deliver them."""
+        self._open.set()
+
+    def close(self) -> None:
+        """End all connections and threads."""
+        with self._lock:
+            self._is_closed = True
+            sockets = list(self._sockets)
+        self._drop(*sockets)
+        self.mend()
+
+    def _relay(self, client: socket.socket, target: tuple[str, int], faulty: bool) -> None:
+        self._keep(client)
+        try:
+            server = socket.create_connection(target, _CONNECT_S)
+            self._keep(server)
+            for each in (client, server):
+                each.settimeout(None)
+                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        except OSError:  # the node is down
+            self._drop(client)
+            return
+        in_thread(lambda: self._pump(client, server, faulty, is_reply=False))
+        in_thread(lambda: self._pump(server, client, faulty, is_reply=True))
+
+    def _pump(
+        self, source: socket.socket, sink: socket.socket, faulty: bool, *, is_reply: bool
+    ) -> None:
+        with contextlib.suppress(OSError):
+            while chunk := source.recv(_CHUNK):
+                if not is_reply:
+                    self.sent += chunk
+                    self.is_used = self.is_used or faulty
+                    if len(self.sent) > _SENT_MAX:
+                        del self.sent[: _SENT_MAX // 2]
+                elif faulty and self.replies_to_pass is not None and self._loses_reply():
+                    break
+                if faulty and not self._open.is_set():
+                    self._open.wait()
+                sink.sendall(chunk)
+        self._drop(source, sink)
+
+    def _loses_reply(self) -> bool:
+        with self._lock:
+            passing = self.replies_to_pass
+            self.replies_to_pass = passing - 1 if passing else None
+            return passing == 0
+
+    def _keep(self, connection: socket.socket) -> None:
+        with self._lock:
+            if self._is_closed:
+                connection.close()
+            else:
+                self._sockets.add(connection)
+
+    def _drop(self, *connections: socket.socket) -> None:
+        for each in connections:
+            with contextlib.suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)  # unlike close(), it wakes the threads
+            each.close()
+        with self._lock:
+            self._sockets.difference_update(connections)
