@@ -23,6 +23,7 @@ LAYERS = [
     "client",
     "aio",
     "cluster",
+    "workers",
     "lab",
     "sim",
     "notebooks",

@@ -1,0 +1,117 @@
+"""Makes a fault strike at a call of the program.
+
+A fault at a random time rarely hits a window of a millisecond between two calls. So the check
+*arms* a fault, and it strikes some calls later, wherever the program spends its time.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from paxledger.coordination.holds import Held
+
+_LATE_S = 0.25  # after which a fault strikes a worker that makes no calls
+_REPLY_LATE_S = 0.5
+_PLACE_LATE_S = 5.0
+
+
+@dataclass
+class Traced:
+    """A call of the program to a client, or to a lock, a topic, a watch or a transaction."""
+
+    number: int
+    start: float
+    text: str
+    file: str
+    line: int
+    waits_for_others: bool
+    is_future: bool
+    revision: int = 0  # that it wrote
+    is_cut_off: bool = False
+
+
+class Strikes:
+    """The one fault that is armed in this process. Any thread may call it.
+
+    A fault is a dict: `kind`, and where it strikes: `call`, `line` and `inside`, as in
+    `lab.client_faults.ClientFault`.
+    """
+
+    def __init__(self, tell: Callable[..., None], *, is_command: bool) -> None:
+        self._tell, self._is_command = tell, is_command
+        self._armed: deque[dict[str, Any]] = deque(maxlen=1)
+        self._go = threading.Event()
+        self._holds: dict[int, Held] = {}
+        self.granted: deque[int] = deque(maxlen=64)  # leases that the program renews itself
+
+    def arm(self, fault: dict[str, Any]) -> None:
+        """Let a fault strike soon."""
+        late = _REPLY_LATE_S if fault["kind"] == "lose_reply" else _LATE_S
+        late = 0.0 if self._is_command else _PLACE_LATE_S if fault["line"] else late
+        self._armed.append({**fault, "late": time.monotonic() + late})
+
+    def go(self) -> None:
+        """Let the call continue that a fault has struck."""
+        self._go.set()
+
+    def at_call(self, call: Traced, *, inside: bool) -> None:
+        """Strike before a call, or when it has sent a request, if the fault is due there."""
+        if fault := self._take(call, lambda f: f["kind"] != "lose_reply" and f["inside"] == inside):
+            self._go.clear()
+            self._strike(fault, call, "inside" if inside else "before")
+            self._go.wait()
+            call.is_cut_off = fault["kind"] == "cut_client" and not inside
+
+    def loses_reply(self, call: Traced) -> bool:
+        """Return whether the reply to this write is lost."""
+        if fault := self._take(call, lambda fault: fault["kind"] == "lose_reply"):
+            self._strike(fault, call, "inside")
+        return fault is not None
+
+    def strike_if_late(self, call: Traced | None) -> None:
+        """Strike a program that waits, computes or sleeps."""
+        if fault := self._take(None, lambda fault: time.monotonic() >= fault["late"]):
+            if fault["kind"] == "lose_reply":
+                self._tell("missed")
+            else:
+                self._strike(fault, call, "during")
+
+    def _take(
+        self, call: Traced | None, is_due: Callable[[dict[str, Any]], bool]
+    ) -> dict[str, Any] | None:
+        try:
+            fault = self._armed[0]
+            if not is_due(fault) or (call and fault["line"] not in (0, call.line)):
+                return None
+            fault["call"] -= 1
+            return self._armed.pop() if call is None or fault["call"] <= 0 else None
+        except IndexError:  # none is armed, or another thread has taken it
+            return None
+
+    def _strike(self, fault: dict[str, Any], call: Traced | None, place: str) -> None:
+        where = call and (place, call.text, call.file, call.line)
+        self._tell("struck", where, [] if fault["kind"] == "lose_reply" else self.leases())
+        if fault["kind"] == "kill_client":
+            os.killpg(0, signal.SIGKILL)
+
+    # --- leases
+
+    def note(self, held: Held) -> None:
+        """Remember a lease, a lock or a message that the program asks for."""
+        for key, each in list(self._holds.items())[:-2]:  # a release may still be on its way
+            if each._hold is not None and each._hold.ending() is not None:
+                self._holds.pop(key, None)
+        self._holds.pop(id(held), None)
+        self._holds[id(held)] = held
+
+    def leases(self) -> list[int]:
+        """Return the leases that would end if this process fell silent."""
+        holds = [each._hold for each in list(self._holds.values())]
+        return sorted({*self.granted, *(hold.claim()[2] for hold in holds if hold)} - {0})

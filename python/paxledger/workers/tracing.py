@@ -1,0 +1,273 @@
+"""Reports each call of the program to Paxledger, and lets faults strike there.
+
+It wraps the classes of the client in this process, so the client itself knows nothing of checks.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import inspect
+import os
+import reprlib
+import sys
+import time
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Iterator
+from concurrent.futures import Future
+from contextvars import ContextVar
+from pathlib import Path
+from types import FrameType
+from typing import Any
+
+from paxledger import _core
+from paxledger.aio import AsyncClient
+from paxledger.client import transactions
+from paxledger.client.blocking import Client
+from paxledger.client.futures import PendingFutures
+from paxledger.coordination import leases, locks, subscriptions, topics, watches
+from paxledger.coordination.holds import Held
+from paxledger.errors import Error, NotFound, Timeout
+from paxledger.keys.entries import Change, Entry
+from paxledger.keys.pages import Pages
+from paxledger.transport.calls import Call, Outcome
+from paxledger.workers.strikes import Strikes, Traced
+
+PACKAGE = f"{Path(__file__).parents[1]}{os.sep}"
+
+_CLASSES: dict[str, tuple[type, ...]] = {
+    "": (Client, AsyncClient, PendingFutures),
+    "txn.": (transactions.Transaction, transactions.AsyncTransaction),
+    "lease.": (leases.Lease, leases.AsyncLease),
+    "lock.": (locks.Lock, locks.AsyncLock),
+    "election.": (locks.Election, locks.AsyncElection),
+    "topic.": (topics.Topic, topics.AsyncTopic),
+    "subscription.": (subscriptions.Subscription, subscriptions.AsyncSubscription),
+    "message.": (subscriptions.Message, subscriptions.AsyncMessage),
+    "watch.": (watches.Watch, watches.AsyncWatch),
+}
+_NO_REQUEST = {"lock", "topic", "election", "election.lead", "watch.close"}
+_PRIVATE = {"_enter": "acquire", "_leave": "release", "__next__": "next"}
+_WAITS = {"next", "next_batch", "wait_lost", "observe", "batches"}
+# `Call.what` of the requests that write; that of `put_many` is empty.
+_WRITES = {"", *"put delete increment commit delete_prefix delete_all undo publish ack".split()}
+_LOST = Outcome(_core.ErrorCode.timeout.value, None, 0, 0, "the check lost the reply", 0, True)
+_ENTRIES_SHOWN = 3
+
+_current: ContextVar[Traced | None] = ContextVar("paxledger call", default=None)
+
+
+class _Short(reprlib.Repr):
+    def repr_instance(self, value: Any, level: int) -> str:
+        if isinstance(value, (Entry, Change)):
+            shown = "deleted" if getattr(value, "deleted", 0) else self.repr1(value.value, level)
+            return f"<{self.repr1(value.key, level)}: {shown}, revision {value.revision}>"
+        if isinstance(value, subscriptions.BaseMessage):
+            return f"<message {value.revision}: {self.repr1(value._claim.value, level)}>"
+        if isinstance(value, locks.BaseLock):
+            return f"<lock {self.repr1(value.name, level)}>"
+        function = getattr(value, "func", value)
+        return function.__name__ if inspect.isroutine(function) else super().repr_instance(value, 0)
+
+    def repr_bytes(self, value: bytes, level: int) -> str:
+        return repr(value[: self.maxstring]) + ("…" if len(value) > self.maxstring else "")
+
+
+_short = _Short()
+_short.maxstring = _short.maxother = 48
+_short.maxlevel = 3
+short = _short.repr
+
+
+class Tracer:
+    """The calls of this process.
+
+    Attributes:
+        count: Of the calls that have begun.
+        last_start: When the last one began.
+    """
+
+    def __init__(self, tell: Callable[..., None], strikes: Strikes) -> None:
+        self._tell, self._strikes = tell, strikes
+        self._open: dict[int, Traced] = {}
+        self._numbers = iter(range(1, sys.maxsize))
+        self.process = os.getpid()
+        self.count = 0
+        self.last_start = 0.0
+
+    def open_call(self) -> Traced | None:
+        """Return the newest call that has not ended."""
+        return next(reversed(list(self._open.values())), None)
+
+    def install(self) -> None:
+        """Wrap the classes, for as long as the process lives."""
+        for prefix, classes in _CLASSES.items():
+            for owner in classes:
+                for name, method in inspect.getmembers(owner, inspect.isfunction):
+                    shown = prefix + _PRIVATE.get(name, name)
+                    if (name in _PRIVATE or name[0] != "_") and shown not in _NO_REQUEST:
+                        setattr(owner, name, self._traced(method, shown, _awaits(owner, method)))
+        for owner, name in (Call, "start"), (Call, "result"), (Held, "_take"), (Pages, "entries"):
+            around = getattr(self, f"_around_{name.lstrip('_')}")
+            setattr(owner, name, _wrapped(getattr(owner, name), around))
+
+    # --- calls of the program
+
+    def _traced(self, method: Callable[..., Any], name: str, is_async: bool) -> Callable[..., Any]:
+        @functools.wraps(method)
+        def traced(this: Any, /, *args: Any, **kwargs: Any) -> Any:
+            frame = _caller(sys._getframe(1)) if os.getpid() == self.process else None
+            if frame is None:
+                return method(this, *args, **kwargs)
+            words = [*map(short, args), *(f"{key}={short(each)}" for key, each in kwargs.items())]
+            if isinstance(this, (locks.BaseLock, topics.BaseTopic)):
+                text = f"{name.replace('.', f'({short(this.name)}).')}({', '.join(words)})"
+            else:
+                text = f"{name}({', '.join(words)})"
+            place = frame.f_code.co_filename, frame.f_lineno
+            kind = name.rpartition(".")[2] in _WAITS, isinstance(this, PendingFutures)
+            call = Traced(next(self._numbers), 0.0, text, *place, *kind)
+            if is_async:
+                return self._await(call, functools.partial(method, this, *args, **kwargs))
+            with self._running(call):
+                result = method(this, *args, **kwargs)
+            if isinstance(result, Future):
+                result.add_done_callback(lambda done: self._end_future(call, done))
+            else:
+                self._end(call, result)
+            if call.waits_for_others and inspect.isgenerator(result):
+                return self._items(call, result)
+            if call.waits_for_others and inspect.isasyncgen(result):
+                return self._items_async(call, result)
+            return result
+
+        return traced
+
+    async def _await(self, call: Traced, begin: Callable[[], Awaitable[Any]]) -> Any:
+        with self._running(call):
+            result = await begin()
+        self._end(call, result)
+        return result
+
+    def _items(self, call: Traced, items: Generator[Any, Any, Any]) -> Iterator[Any]:
+        """Each step of an endless iterator, such as `election.observe()`, is a call."""
+        with contextlib.closing(items), contextlib.suppress(StopIteration):
+            while True:
+                with self._running(call):
+                    item = next(items)
+                self._end(call, item)
+                yield item
+
+    async def _items_async(
+        self, call: Traced, items: AsyncGenerator[Any, Any]
+    ) -> AsyncIterator[Any]:
+        async with contextlib.aclosing(items):
+            with contextlib.suppress(StopAsyncIteration):
+                while True:
+                    yield await self._await(call, items.__anext__)
+
+    @contextlib.contextmanager
+    def _running(self, call: Traced) -> Iterator[None]:
+        self._strikes.at_call(call, inside=False)
+        call.start = self.last_start = time.monotonic()
+        self.count += 1
+        self._open[call.number] = call
+        self._tell("begin", call.number, call.text, call.file, call.line)
+        outer = _current.get()
+        _current.set(call)
+        try:
+            yield
+        except BaseException as failure:
+            self._fail(call, failure)
+            raise
+        finally:
+            _current.set(outer)
+
+    def _end(self, call: Traced, result: Any) -> None:
+        self._open.pop(call.number, None)
+        if call.text.startswith("grant(") and isinstance(result, int):
+            self._strikes.granted.append(result)
+        is_plain = result is not None or call.text.startswith(("get(", "txn.get("))
+        shown = (
+            short(result) if is_plain and not isinstance(result, Iterator | AsyncIterator) else ""
+        )
+        self._tell("end", call.number, "ok", shown, call.revision)
+
+    def _fail(self, call: Traced, failure: BaseException) -> None:
+        self._open.pop(call.number, None)
+        if isinstance(failure, NotFound) and not call.text.startswith("entry("):
+            vars(failure)["_lacks_lease"] = True
+        unknown = isinstance(failure, Error) and failure.outcome_unknown
+        outcome = "unknown" if unknown else "error"
+        self._tell("end", call.number, outcome, type(failure).__name__, call.revision)
+
+    def _end_future(self, call: Traced, done: Future[Any]) -> None:
+        if (failure := done.exception()) is not None:
+            self._fail(call, failure)
+        else:
+            self._end(call, done.result())
+
+    # --- their requests
+
+    def _around_start(self, start: Callable[..., Any], request: Call[Any], *queue: Any) -> Any:
+        if (call := _current.get()) is None or os.getpid() != self.process:
+            return start(request, *queue)
+        if call.is_cut_off and not call.is_future:  # to wait for the timeout would take too long
+            call.is_cut_off = False
+            text = f"{request.what}: the check has cut this client off"
+            raise Timeout(text, outcome_unknown=request.what in _WRITES)
+        request.send = _SentBy(request.send, call)
+        started = start(request, *queue)
+        self._strikes.at_call(call, inside=True)
+        return started
+
+    def _around_result(self, result: Callable[..., Any], request: Call[Any], outcome: Any) -> Any:
+        has_written = request.what in _WRITES and (isinstance(outcome, int) or not outcome[0])
+        if has_written and isinstance(request.send, _SentBy):
+            call = request.send.call
+            call.revision = outcome if isinstance(outcome, int) else outcome[2]
+            if self._strikes.loses_reply(call):
+                outcome = _LOST
+        return result(request, outcome)
+
+    def _around_take(self, take: Callable[..., Any], held: Held, *args: Any, **kwargs: Any) -> Any:
+        self._strikes.note(held)
+        return take(held, *args, **kwargs)
+
+    def _around_entries(self, entries: Callable[..., Any], *args: Any) -> Iterator[Entry]:
+        for number, entry in enumerate(entries(*args)):
+            if number <= _ENTRIES_SHOWN:
+                self._tell("scanned", short(entry) if number < _ENTRIES_SHOWN else "…")
+            yield entry
+
+
+class _SentBy:
+    """Ties a request to the call that made it; another thread may take its outcome."""
+
+    def __init__(self, send: Callable[..., Any], call: Traced) -> None:
+        self._send: Callable[..., Any] = send._send if isinstance(send, _SentBy) else send
+        self.call = call
+
+    def __call__(self, how: Any) -> Any:
+        return self._send(how)
+
+
+def _awaits(owner: type, method: Callable[..., Any]) -> bool:
+    """Return whether a method returns a coroutine. That of an `operation` is a plain function."""
+    is_operation = owner is AsyncClient and method.__qualname__.startswith("Operations.")
+    return is_operation or inspect.iscoroutinefunction(method)
+
+
+def _wrapped(method: Callable[..., Any], around: Callable[..., Any]) -> Callable[..., Any]:
+    return lambda *args, **kwargs: around(method, *args, **kwargs)
+
+
+def _caller(frame: FrameType | None) -> FrameType | None:
+    """Return the frame of the program; None if this call is a part of one that is traced."""
+    while frame is not None:
+        file = frame.f_code.co_filename
+        if file == __file__:
+            return None
+        if not file.startswith(PACKAGE) and file != contextlib.__file__:
+            return frame
+        frame = frame.f_back
+    return None

@@ -1,0 +1,233 @@
+"""One worker: it calls the user's function again and again, and obeys the check.
+
+A *round* is one call of that function. Each line of the channel is a JSON list:
+
+    in:   ["arm", fault]; ["go"]; ["stop"]
+    out:  [event, time, …], for `Worker._on_EVENT` in lab/crew.py
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import json
+import os
+import select
+import selectors
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Callable, Iterable
+from types import FrameType
+from typing import Any, NoReturn
+
+from paxledger import errors
+from paxledger.aio import AsyncClient
+from paxledger.client.blocking import Client
+from paxledger.codecs import Codec
+from paxledger.transport import connection
+from paxledger.workers.strikes import Strikes
+from paxledger.workers.tracing import PACKAGE, Tracer
+
+Program = Callable[[Any], Any] | list[str]
+
+_POLL_S = 0.02
+_IDLE_S = 0.002  # after a round without a call, which would otherwise flood the check
+_LAST_ROUND_S = 1.0  # for a round that may never end
+_TEXT_MAX = 2000
+_FRAMES_MAX = 20
+# What a fault can cause in a correct program.
+_EXCUSABLE = (
+    TimeoutError,
+    asyncio.TimeoutError,
+    errors.NoQuorum,
+    errors.LockLost,
+    errors.Conflict,
+    errors.SessionExpired,
+    errors.ShuttingDown,
+    errors.Overloaded,
+    errors.Repairing,
+)
+
+
+class CommandFailed(Exception):
+    """A command has ended with another exit code than 0."""
+
+
+def main(
+    channel: socket.socket, program: Program, codec: str | Codec, settings: dict[str, Any]
+) -> NoReturn:
+    """Run until the check says "stop"."""
+    os.environ.update(settings["environment"])
+    # Every client of this process passes the gate, also one that the program opens itself.
+    routes, parse = settings["routes"], connection._endpoints
+    connection._endpoints = lambda addresses: [routes.get(e, e) for e in parse(addresses)]
+    _Worker(channel, program, codec, settings).run()
+
+
+def is_coroutine_function(program: Any) -> bool:
+    """Return whether a function, or an object that can be called, needs an `AsyncClient`."""
+    return any(map(inspect.iscoroutinefunction, (program, type(program).__call__)))
+
+
+class _Worker:
+    def __init__(
+        self, channel: socket.socket, program: Program, codec: str | Codec, settings: dict[str, Any]
+    ) -> None:
+        self._channel, self._program, self._settings = channel, program, settings
+        self._options = {"codec": codec, "timeout": settings["timeout"]}
+        self._sending = threading.RLock()
+        self._strikes = Strikes(self._tell, is_command=isinstance(program, list))
+        self._tracer = Tracer(self._tell, self._strikes)
+        self._stopped_at: float | None = None
+        self._is_last = False
+        self._has_returned: bool = settings["has_returned"]
+        self._task: asyncio.Task[None] | None = None
+
+    def run(self) -> NoReturn:
+        self._tracer.install()
+        threading.Thread(target=self._obey, name="paxledger worker", daemon=True).start()
+        self._tell("ready")
+        if isinstance(self._program, list):
+            self._repeat(_run_command, self._program)
+        elif is_coroutine_function(self._program):
+            asyncio.run(self._repeat_async(self._program))
+        else:
+            self._repeat(self._program, Client(self._settings["file"], **self._options))
+        self._end()
+
+    def _repeat(self, function: Callable[[Any], Any], argument: Any) -> None:
+        while self._wants_round():
+            calls = self._begin_round()
+            try:
+                if inspect.isawaitable(function(argument)):
+                    raise TypeError("the function returned a coroutine; define it with `async def`")
+            except BaseException as failure:
+                time.sleep(self._end_round(calls, failure))
+            else:
+                time.sleep(self._end_round(calls, None))
+
+    async def _repeat_async(self, function: Callable[[Any], Any]) -> None:
+        self._task = asyncio.current_task()
+        db = AsyncClient(self._settings["file"], **self._options)
+        while self._wants_round():
+            calls = self._begin_round()
+            try:
+                await function(db)
+            except BaseException as failure:
+                await asyncio.sleep(self._end_round(calls, failure))
+            else:
+                await asyncio.sleep(self._end_round(calls, None))
+        self._end()
+
+    def _wants_round(self) -> bool:
+        """A worker that was slow to start, or has never had a calm round, gets one more."""
+        return self._stopped_at is None or not (self._is_last or self._has_returned)
+
+    def _begin_round(self) -> int:
+        self._is_last = self._stopped_at is not None
+        self._tell("round")
+        return self._tracer.count
+
+    def _end_round(self, calls_before: int, failure: BaseException | None) -> float:
+        """Report how it ended, and return the seconds until the next one."""
+        if failure is None:
+            self._has_returned = True
+            self._tell("returned")
+            return _IDLE_S if self._tracer.count == calls_before else 0
+        self._tell("raised", type(failure).__name__, _is_excusable(failure), chain_of(failure))
+        return _IDLE_S
+
+    def _tell(self, event: str, *fields: Any) -> None:
+        if os.getpid() == self._tracer.process:  # not in a fork of the program
+            with self._sending:
+                line = json.dumps([event, time.monotonic(), *fields]) + "\n"
+                self._channel.sendall(line.encode())
+
+    def _end(self) -> NoReturn:
+        with self._sending:
+            self._tell("finished", self._strikes.leases())
+            os.killpg(0, signal.SIGKILL)
+        raise AssertionError("survived SIGKILL")
+
+    # --- in a thread
+
+    def _obey(self) -> None:
+        unread = b""
+        while True:
+            if select.select([self._channel], [], [], _POLL_S)[0]:
+                if not (received := self._channel.recv(4096)):
+                    os.killpg(0, signal.SIGKILL)
+                *lines, unread = (unread + received).split(b"\n")
+                for order, *arguments in map(json.loads, lines):
+                    if order == "stop":
+                        self._stopped_at = time.monotonic()
+                    else:
+                        getattr(self._strikes, order)(*arguments)
+            self._strikes.strike_if_late(self._tracer.open_call())
+            if self._stopped_at is not None:
+                self._end_if_endless(self._stopped_at)
+
+    def _end_if_endless(self, stopped_at: float) -> None:
+        """End a round that waits for work or loops for ever, and report one that hangs."""
+        now, call = time.monotonic(), self._tracer.open_call()
+        if now < (late := stopped_at + _LAST_ROUND_S):
+            return
+        waits = call is not None and call.waits_for_others and now > call.start + _LAST_ROUND_S
+        is_busy = isinstance(self._program, list) or self._tracer.last_start > late
+        if waits or (is_busy and not self._has_returned):
+            self._end()
+        if now > stopped_at + self._settings["patience"]:
+            self._tell("stuck", self._stack())
+            self._end()
+
+    def _stack(self) -> list[Any]:
+        top = sys._current_frames().get(threading.main_thread().ident or 0)
+        frames = _frames(list(traceback.walk_stack(top))[-2::-1])  # the lowest starts the nursery
+        if self._task is None or frames:
+            return frames
+        awaited: Any = self._task.get_coro()
+        suspended = []
+        while frame := getattr(awaited, "cr_frame", None):
+            suspended.append((frame, frame.f_lineno))
+            awaited = getattr(awaited, "cr_await", None)
+        return _frames(suspended)
+
+
+def _run_command(command: list[str]) -> None:
+    if code := subprocess.run(command, check=False).returncode:
+        raise CommandFailed(f"exit code {code}" if code > 0 else f"signal {-code}")
+
+
+def _is_excusable(failure: BaseException, depth: int = 0) -> bool:
+    if isinstance(failure, (*_EXCUSABLE, CommandFailed)) or vars(failure).get("_lacks_lease"):
+        return True
+    causes = getattr(failure, "exceptions", None) or [failure.__cause__]  # of a group
+    return depth < 5 and all(each and _is_excusable(each, depth + 1) for each in causes)
+
+
+def chain_of(failure: BaseException) -> list[Any]:
+    """Return an exception and those before it, the first first: [(frames, message)].
+
+    Frames lack their source, because only the process of the check has that of a notebook.
+    """
+    chain: list[Any] = []
+    each: BaseException | None = failure
+    while each is not None and len(chain) < 5:
+        message = "".join(traceback.format_exception_only(each)).strip()
+        message = message.removeprefix(f"{__name__}.")[:_TEXT_MAX]
+        chain.insert(0, (_frames(traceback.walk_tb(each.__traceback__)), message))
+        member = next(iter(getattr(each, "exceptions", ())), None)
+        each = member or each.__cause__ or (None if each.__suppress_context__ else each.__context__)
+    return chain
+
+
+def _frames(stack: Iterable[tuple[FrameType, int]]) -> list[Any]:
+    """Return (file, line, function) of the frames of the program."""
+    frames = [(frame.f_code.co_filename, line, frame.f_code.co_name) for frame, line in stack]
+    ours = (PACKAGE, *asyncio.__path__, selectors.__file__)
+    return [each for each in frames if not each[0].startswith(ours)][-_FRAMES_MAX:]
