@@ -21,7 +21,7 @@ from pathlib import Path
 PACKAGE = Path(__file__).parent
 DOCS = "paxledger-docs"
 # The extra `lab` of pyproject.toml.
-NEEDED = ("jupyterlab", "anywidget", "pandas", "pyarrow", "matplotlib", "pydantic")
+NEEDED = ("jupyterlab", "anywidget", "pandas", "pyarrow", "matplotlib", "pydantic", "cloudpickle")
 
 # Code is matched too, so that nothing in it is taken for a link.
 _LINK = re.compile(r"```.*?```|`[^`\n]*`|\[([^\[\]]*)\]\(([^)\s#:]+)(#[^)\s]*)?\)", re.DOTALL)

@@ -1,0 +1,111 @@
+"""Replays the changes of a cluster into a mapping, and asks an invariant after every revision."""
+
+from __future__ import annotations
+
+import inspect
+import time
+from collections.abc import Callable
+from types import MappingProxyType
+from typing import Any
+
+from paxledger.client.blocking import Client
+from paxledger.codecs import Codec, Lenient
+from paxledger.errors import Timeout
+from paxledger.keys.entries import Change
+from paxledger.lab import sources
+from paxledger.lab.authors import is_internal
+from paxledger.lab.roles import takes
+from paxledger.workers.worker import chain_of
+
+_SILENCE_MAX_S = 30.0
+
+
+def complaint_of(invariant: Callable[..., Any], *arguments: Any) -> str | None:
+    """Return why an invariant does not hold, or None. It may assert, or return a truth value."""
+    try:
+        answer = invariant(*arguments)
+        if answer is None or answer:
+            return None
+    except Exception as failure:
+        return sources.traceback_of(chain_of(failure))
+    code = getattr(invariant, "__code__", None)
+    name = code and f"{code.co_name} ({sources.place(code.co_filename, code.co_firstlineno)})"
+    return f"{name or 'the invariant'} returned {answer!r:.60}"
+
+
+def check_invariant(invariant: Any, name: str, counts: tuple[int, ...], arguments: str) -> None:
+    """Raise TypeError for what would pass without being asked."""
+    if invariant is None:
+        return
+    lazy = inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction
+    is_plain = callable(invariant) and not any(test(invariant) for test in lazy)
+    if not is_plain or not any(takes(invariant, count) for count in counts):
+        raise TypeError(f"{name} must be a plain function of {arguments}, not {invariant!r:.60}")
+
+
+class Oracle:
+    """Follows all keys, from the present revision up to the first that breaks the invariant.
+
+    Attributes:
+        state: Those keys, without the ones of locks and topics.
+        initial: The stored values at the start, of all keys without a lease.
+        held: The keys of messages that a consumer has.
+        revision: Of `state`.
+        count: Of the revisions that were judged.
+        changes: Those of `revision`.
+        complaint: Why the invariant does not hold at `revision`, or None.
+        seconds: Spent on judging.
+    """
+
+    def __init__(self, db: Client, codec: str | Codec, always: Callable[..., Any] | None) -> None:
+        self._db, self._always, reader = db, always, Lenient(codec)
+        self._wants_changes = always is not None and not takes(always, 1)
+        self.revision = db.commit().revision
+        entries = list(db.scan(revision=self.revision, codec="bytes")) if self.revision else []
+        self.initial = {each.key: each.value for each in entries if not each.lease}
+        self._state = {e.key: reader.decode(e.value) for e in entries if not is_internal(e.key)}
+        self.state = MappingProxyType(self._state)
+        self.held: set[str] = set()
+        self.count, self.seconds = 0, 0.0
+        self.changes: list[Change] = []
+        self.complaint = self._ask()
+        self._watch = db.watch(after=self.revision, previous=True, codec=reader)
+
+    def judge(self, seconds: float) -> bool:
+        """Judge the revisions that have arrived, for so long. Return whether there were any."""
+        before, end = self.count, time.monotonic() + seconds
+        while self._judge_next(0) and time.monotonic() < end:
+            pass
+        return self.count > before
+
+    def catch_up(self) -> None:
+        """Judge all revisions that there are. Raises Timeout."""
+        changes = self._db.history(prefix="", after=self.revision, limit=1)
+        newest = max((each.revision for each in changes), default=0)  # a revision may change no key
+        while self.complaint is None and self.revision < newest:
+            if not self._judge_next(_SILENCE_MAX_S):
+                raise Timeout(f"the cluster does not send the changes up to revision {newest}")
+
+    def _judge_next(self, timeout: float) -> bool:
+        start = time.monotonic()
+        if self.complaint is not None or not (batch := self._watch.next_batch(timeout)):
+            return False
+        self.revision, self.count = batch[0].revision, self.count + 1
+        self.changes = []
+        for change in batch:
+            if not is_internal(change.key):
+                self.changes.append(change)
+                if change.deleted:
+                    self._state.pop(change.key, None)
+                else:
+                    self._state[change.key] = change.value
+            elif "#held/" in change.key:
+                (self.held.discard if change.deleted else self.held.add)(change.key)
+        self.complaint = self._ask()
+        self.seconds += time.monotonic() - start
+        return True
+
+    def _ask(self) -> str | None:
+        if self._always is None:
+            return None
+        return complaint_of(self._always, self.state, *[self.changes] * self._wants_changes)
