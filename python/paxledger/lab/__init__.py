@@ -6,7 +6,7 @@
     cluster.kill("leader")
     run.stop().plot()
 
-See docs/guide/experiments.md.
+See docs/guide/experiments.md. `check` tests your own program instead: docs/guide/testing.md.
 """
 
 from __future__ import annotations
@@ -22,18 +22,26 @@ except ImportError as _error:
         name=_error.name,
     ) from _error
 
+from paxledger.lab.checking import check
 from paxledger.lab.experiment import Run, run, start
+from paxledger.lab.findings import Calls
+from paxledger.lab.report import Report
 from paxledger.lab.result import Result
+from paxledger.lab.roles import Role
 from paxledger.lab.schedule import Action, at, every
 from paxledger.lab.workload import Operation, Workload, phonebook
 
 __all__ = [
     "Action",
+    "Calls",
     "Operation",
+    "Report",
     "Result",
+    "Role",
     "Run",
     "Workload",
     "at",
+    "check",
     "every",
     "phonebook",
     "run",

@@ -20,7 +20,17 @@ from lab_cluster import _three, lab_cluster
 
 from paxledger import NoQuorum, lab, sim
 from paxledger.cluster.local import Cluster
-from paxledger.lab import experiment, load, plots, result, schedule, workload
+from paxledger.lab import (
+    checking,
+    experiment,
+    findings,
+    load,
+    plots,
+    result,
+    roles,
+    schedule,
+    workload,
+)
 from waiting import scaled, wait_until
 
 matplotlib.use("Agg")
@@ -283,7 +293,7 @@ def test_the_examples_in_docstrings_hold(
     killed = lab.at(0.3, "kill leader", duration=0.5)
     found = lab.run(lab_cluster, lab.Workload(rate=200), killed, duration=1.5)
     names = {**vars(lab), "cluster": lab_cluster, "result": found, "Random": Random}
-    for module in (experiment, load, plots, result, schedule, workload):
+    for module in (checking, experiment, findings, load, plots, result, roles, schedule, workload):
         for test in doctest.DocTestFinder(exclude_empty=True).find(module, extraglobs=names):
             lab_cluster.heal()
             doctest.DebugRunner().run(test)

@@ -1,0 +1,113 @@
+"""`check`: does a program survive faults?"""
+
+from __future__ import annotations
+
+import contextlib
+import secrets
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from paxledger.cluster.local import Cluster
+from paxledger.codecs import Codec, find_codec
+from paxledger.lab.findings import Calls
+from paxledger.lab.oracle import check_invariant
+from paxledger.lab.report import Report
+from paxledger.lab.roles import pickled, roles_of
+from paxledger.lab.schedule import Action
+from paxledger.lab.shrinking import shrink
+from paxledger.lab.trial import Setup, Trial
+from paxledger.lab.verdict import report_of
+from paxledger.transport.arguments import encode_value
+from paxledger.transport.connection import seconds
+
+
+def check(
+    program: Any,
+    *,
+    data: Mapping[Any, Any] | None = None,
+    always: Callable[..., Any] | None = None,
+    at_end: Callable[[Mapping[str, Any], Calls], Any] | None = None,
+    codec: str | Codec = "bytes",
+    workers: int = 3,
+    duration: float = 10.0,
+    seed: int | None = None,
+    faults: str | Action | Iterable[str | Action] | None = None,
+    cluster: Cluster | None = None,
+    nodes: int = 3,
+    timeout: float = 5.0,
+    patience: float = 10.0,
+) -> Report:
+    """Run a program in several processes, break nodes and clients, and judge every revision.
+
+    It returns as soon as something has failed. See docs/guide/testing.md.
+
+    Args:
+        program: A function or a coroutine function that takes a client, or a command. Each worker
+            calls it again and again. For several roles, a list or a dict of these, or of `Role`.
+        data: Keys and values to store first.
+        always: Asked after every revision, with a mapping of all keys. It fails if it raises, or
+            returns something false other than None. With a second parameter, it also gets the
+            list of `Change` of that revision.
+        at_end: Asked once after healing, with the mapping and the `Calls`.
+        codec: Of `data`, the mapping and the clients.
+        workers: Processes for each role.
+        duration: Seconds of faults.
+        seed: Determines the faults, but not the timing; None for a random one.
+        faults: Names, or actions of `at` and `every`; by default all kinds. The names are
+            "kill_client", "pause_client", "cut_client", "lose_reply", "kill_node", "pause_node"
+            and "partition".
+        cluster: Use this one, and heal it at the end. By default a temporary one.
+        nodes: Of the temporary cluster.
+        timeout: Of the clients, in seconds.
+        patience: Seconds that it waits beyond `duration` for a first write and for each fault to
+            strike, and then for the last calls to return.
+
+    Raises:
+        TypeError: The program cannot be called or pickled.
+        ValueError: An argument is invalid, or `always` is false from the start.
+        FileNotFoundError: A command does not exist.
+        ProcessError: Other processes cannot load the program.
+
+    Example:
+        >>> def transfer(db):
+        ...     db.put("alice", db.get("alice") - 1)
+        ...     db.put("bob", db.get("bob") + 1)
+        >>> accounts = {"alice": 100, "bob": 100}
+        >>> report = check(transfer, data=accounts, always=lambda state: sum(state.values()) == 200,
+        ...                codec="json")
+        >>> report.ok, report.revision
+        (False, 2)
+    """
+    check_invariant(always, "always", (1, 2), "(state) or (state, changes)")
+    check_invariant(at_end, "at_end", (2,), "(state, calls)")
+    if cluster is not None and not isinstance(cluster, Cluster):
+        raise TypeError(f"cluster must be a paxledger.Cluster, not {type(cluster).__name__}")
+    if data is not None and not isinstance(data, Mapping):
+        raise TypeError(f"data must be a mapping of keys to values, not {type(data).__name__}")
+    for name, value in ("duration", duration), ("timeout", timeout), ("patience", patience):
+        if seconds(value, name) == 0:
+            raise ValueError(f"{name} must be more than 0 seconds")
+    roles, writer = roles_of(program, workers), find_codec(codec)
+    stored = {key: encode_value(writer, key, value) for key, value in (data or {}).items()}
+    seed = secrets.randbits(32) if seed is None else seed
+    given = always, at_end, codec, duration, seed, faults, cluster, nodes, timeout, patience
+    return _run(Setup(roles, pickled(roles, codec), stored, *given))
+
+
+def _run(setup: Setup) -> Report:
+    begun = time.monotonic()
+    try:
+        with contextlib.ExitStack() as stack:
+            trial = Trial(setup, stack)
+            trial.run()
+            report = report_of(trial, begun)
+            # A given cluster has changed by now, so further runs take new ones.
+            again = replace(
+                setup, data=trial.oracle.initial, cluster=None, nodes=len(trial.cluster.ids)
+            )
+    except KeyboardInterrupt:
+        raise KeyboardInterrupt("the check was interrupted; its processes have ended") from None
+    report._shrink = lambda timeout: shrink(report, again, _run, timeout)
+    return report

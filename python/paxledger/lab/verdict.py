@@ -1,0 +1,176 @@
+"""Makes the report of a trial: the verdict, and what explains it."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from dataclasses import replace
+from typing import Any, TypeVar
+
+from paxledger.errors import Error
+from paxledger.keys.entries import Change
+from paxledger.lab import sources
+from paxledger.lab.authors import command_of
+from paxledger.lab.client_faults import NODE_FAULTS
+from paxledger.lab.crew import Worker
+from paxledger.lab.findings import Call, Calls, Span, Strike
+from paxledger.lab.oracle import complaint_of
+from paxledger.lab.report import Report
+from paxledger.lab.schedule import at
+from paxledger.lab.trial import Trial
+from paxledger.workers.tracing import short
+
+_RECENT = 6  # calls of each worker
+_CHANGES_SHOWN = 10
+
+S = TypeVar("S", Span, Strike, Call)
+
+
+def report_of(trial: Trial, begun: float) -> Report:
+    """Judge a trial that has run. `begun` is the `time.monotonic()` at which the check began."""
+    workers, zero = trial.workers, trial.zero
+    calls = Calls.sum((each.role_name, each.counts) for each in workers)
+    report = Report(
+        seed=trial.setup.seed,
+        workers={name: role.workers or 0 for name, role in trial.setup.roles.items()},
+        calls=calls,
+        revisions=trial.oracle.count,
+        excused=dict(trial.excused),
+        output={w.name: w.output.decode(errors="replace") for w in workers if w.output},
+        duration=trial.ended_at,
+        started_in=zero - begun,
+    )
+    _judge(trial, report)
+    report.judged_in = trial.oracle.seconds
+    moment = zero + (report.duration if report.time is None else report.time)
+    for worker in workers:
+        before = [call for call in worker.calls if call.start <= moment][-_RECENT:]
+        report.recent[worker.name] = [_shifted(call, zero) for call in before]
+        report.lanes[worker.name] = [_shifted(s, zero) for s in (*worker.activity, *worker.strikes)]
+        for strike in (_shifted(each, zero) for each in worker.strikes if each.start <= moment):
+            strike.action = at(
+                round(strike.start, 3), strike.action.action, duration=strike.action.duration
+            )
+            report.faults.append(strike)
+    _add_nodes(trial, report, moment)
+    report.faults.sort(key=lambda strike: strike.start)
+    return report
+
+
+def _judge(trial: Trial, report: Report) -> None:
+    oracle, at_end = trial.oracle, trial.setup.at_end
+    if oracle.complaint is not None:
+        report.verdict, report.cause, report.traceback = "failed", "always", oracle.complaint
+        report.revision, report.changes = oracle.revision, oracle.changes
+        report.reason = f"revision {oracle.revision} breaks `always`"
+        report.details = [_described(each) for each in oracle.changes[:_CHANGES_SHOWN]]
+        report.details += ["…"] * (len(oracle.changes) > _CHANGES_SHOWN)
+        _find_writer(trial, report)
+    elif trial.trouble is not None:
+        worker, trouble = trial.trouble
+        report.verdict, report.cause, report.traceback = "failed", trouble.name, trouble.text
+        report.writer, report.time = worker.name, trouble.time - trial.zero
+        ended = trouble.name in ("exit", "SystemExit", "CommandFailed")
+        what = "exited" if ended else f"raised {trouble.name}"
+        report.reason = f"{worker.name} {what}, and no fault explains that"
+    elif unfinished := _unfinished(trial, report):
+        report.verdict, report.reason = "inconclusive", "; ".join(unfinished)
+    elif at_end is not None and (complaint := _timed(trial, at_end, report.calls)):
+        report.verdict, report.cause, report.traceback = "failed", "at_end", complaint
+        report.reason = f"`at_end` is false after healing, at revision {oracle.revision}"
+        report.details = [f"state: {short(dict(oracle.state))}", f"calls: {report.calls}"]
+    elif untried := _untried(trial):
+        report.verdict, report.reason = "inconclusive", "; ".join(untried)
+    else:
+        asked = {"`always` held": trial.setup.always, "`at_end` held": at_end}
+        held = [text for text, invariant in asked.items() if invariant is not None]
+        report.reason = ", ".join([*held, "no exception without a fault"])
+
+
+def _timed(trial: Trial, at_end: Any, calls: Calls) -> str | None:
+    start = time.monotonic()
+    complaint = complaint_of(at_end, trial.oracle.state, calls)
+    trial.oracle.seconds += time.monotonic() - start
+    return complaint
+
+
+def _unfinished(trial: Trial, report: Report) -> list[str]:
+    """Return why the last state is not one that `at_end` may be asked about."""
+    reasons = list(trial.doubts)
+    if stuck := [each for each in trial.workers if each.stack is not None]:
+        names, report.traceback = ", ".join(each.name for each in stuck), stuck[0].stack or ""
+        reasons.append(f"{names} hung: no return within {trial.setup.patience:g} s after healing")
+    if trial.oracle.count == 0:
+        reasons.append("no progress: nothing was written")
+    for role in trial.setup.roles:
+        if not any(_has_worked(each) for each in trial.workers if each.role_name == role):
+            reasons.append(f"no progress: no call of {role} returned")
+    return reasons
+
+
+def _has_worked(worker: Worker) -> bool:
+    has_asked = bool(worker.gate.is_used if worker.role.is_command else worker.activity)
+    return worker.counts.done > 0 or (worker.was_cut_short and has_asked and worker.stack is None)
+
+
+def _untried(trial: Trial) -> list[str]:
+    missing = [f"{each} never struck" for each in trial.missing()]
+    return missing and missing + trial.player.failures[:1]
+
+
+def _described(change: Change) -> str:
+    before = "absent" if change.previous is None else short(change.previous.value)
+    return f"{short(change.key)}: {before} → {'deleted' if change.deleted else short(change.value)}"
+
+
+def _find_writer(trial: Trial, report: Report) -> None:
+    senders: list[Worker] = []
+    moment = trial.zero + trial.ended_at
+    with contextlib.suppress(Error):
+        command = command_of(trial.db, trial.oracle.revision)
+        moment = min(moment, time.monotonic() - (time.time() - command.time.timestamp()))
+        senders = [each for each in trial.workers if command.has_passed(each.gate)]
+        if not senders and command.kind in ("revoke_lease", "expire_leases"):
+            report.writer = "the end of a lease"
+    report.time = max(0.0, moment - trial.zero)
+    report.writer = senders[0].name if senders else report.writer
+    # A transaction that writes nothing also reports a revision, so the first answer counts.
+    told = [
+        (w, c) for w in senders or trial.workers for c in w.calls if c.revision == report.revision
+    ]
+    unanswered = [
+        (worker, call)
+        for worker in senders
+        for call in worker.calls
+        if call.start <= moment <= (call.end or moment) and not call.text.startswith("txn.")
+    ]
+    if found := sorted(told, key=lambda each: each[1].end or moment)[:1] or unanswered[-1:]:
+        worker, call = found[0]
+        report.writer, report.source = worker.name, call.place
+        report.code = sources.code(call.file, call.line)
+        report.time = max(report.time, call.start - trial.zero)
+
+
+def _add_nodes(trial: Trial, report: Report, moment: float) -> None:
+    for node in trial.cluster.ids:
+        led = [_shifted(span, trial.zero) for leader, span in trial.leaders if leader == node]
+        report.lanes[f"node {node}"] = led
+    for fault in list(trial.cluster._fault_history):
+        if fault.start >= trial.zero:
+            end = (fault.end or time.monotonic()) - trial.zero
+            # A fault of all links of one node has the other nodes too.
+            nodes = [int(fault.text.split()[1])] if fault.kind == "isolate" else fault.nodes
+            kind = {"kill": "kill_node", "stop": "kill_node", "pause": "pause_node"}.get(fault.kind)
+            for node in nodes:
+                span = Span(fault.start - trial.zero, end, kind or "partition")
+                report.lanes[f"node {node}"].append(span)
+    for action, request in trial.performed():
+        if (start := trial.player.performed[id(action)]) <= moment - trial.zero:
+            text, end = action.model_dump()["action"], start + (action.duration or 0)
+            kind = request if request in NODE_FAULTS else text.split()[0]
+            report.faults.append(Strike(start, end, kind, "nodes", text, action, request))
+
+
+def _shifted(each: S, zero: float) -> S:
+    end: Any = None if each.end is None else each.end - zero
+    return replace(each, start=max(0.0, each.start - zero), end=end)
