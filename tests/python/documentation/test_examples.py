@@ -74,6 +74,15 @@ def test_the_phone_book_takes_the_nodes_that_it_is_given(serving: Any, tmp_path:
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("name", [each.stem for each in SCRIPTS if each.stem != "check_examples"])
+def test_an_example_passes_its_own_check(name: str, tmp_path: Path) -> None:
+    said = run(
+        "-W", "error", ROOT / "examples/check_examples.py", name, "--duration=3", cwd=tmp_path
+    )
+    assert f"{name}: OK" in said
+
+
+@pytest.mark.long
 @by_name
 def test_a_notebook_runs(notebook: Path, tmp_path: Path) -> None:
     run(ROOT / "scripts/store_notebooks.py", "--check", notebook, cwd=tmp_path)
