@@ -19,7 +19,7 @@ namespace paxledger {
 
 // A revision, a time, or a text such as "10m ago" or "2026-02-01 12:00" (UTC).
 struct Moment {
-  template <class Number, std::enable_if_t<std::is_integral_v<Number>, int> = 0>
+  template <class Number, class = std::enable_if_t<std::is_integral_v<Number>>>
   Moment(Number number) : revision(static_cast<std::uint64_t>(number)) {}  // NOLINT: implicit
   Moment(std::chrono::system_clock::time_point when) : time(when) {}       // NOLINT: implicit
   // Both throw BadRequest.

@@ -10,7 +10,6 @@
 #include "client/keys/block_reader.hpp"
 #include "engine/state/applied_state.hpp"
 #include "history/audit.hpp"
-#include "ledger/signed_note.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -115,17 +114,12 @@ class HistoryCheck {
 
   // The values that were replaced since come from the base.
   void compare_bases(std::uint64_t first, Revision since, Revision until) {
-    const kv::DiffQuery query{.since = {since, {}}, .until = {until, {}}, .signs = true};
-    std::map<std::size_t, std::future<Result<kv::DiffPage>>> asked;
-    for (std::size_t node = 0; node < endpoints_.size(); ++node) {
-      if (!has(node, first) || !findings[node].problems.empty()) continue;
-      asked[node] = client::as_future<Result<kv::DiffPage>>([&](const auto& done) {
-        connection_.client->diff(query, {timeout_, endpoints_[node]}, done);
-      });
-    }
+    const auto has_it = [first](const auto& each) { return each.second <= first; };
+    if (std::ranges::count_if(firsts_, has_it) < 2) return;
     Digests digests;
-    for (auto& [node, future] : asked) {
-      if (const auto page = future.get()) digests[node] = ledger::text_of_note(page->body.view());
+    for (const auto& [node, json] :
+         ask_all(first, dump({{"since", since.value()}, {"until", until.value()}}))) {
+      if (findings[node].problems.empty()) digests[node] = get_or(json, "digest", std::string());
     }
     compare(digests, fmt::format("its state at revision {}", since.value()));
   }

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "history/audit.hpp"
+#include "history/differ.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -39,20 +40,35 @@ LongRead audit_segments(Height first, Height last) {
   };
 }
 
+// Unlike a client's diff, it needs no majority.
+LongRead audit_differences(Revision since, Revision until) {
+  const auto differ = std::make_shared<history::Differ>(
+      kv::DiffQuery{.since = {since, {}}, .until = {until, {}}, .signs = true}, until);
+  return [differ, until](history::Reader& reader) -> Result<HistoryPage> {
+    if (until > reader.store().table().span().revision)
+      return Error{ErrorCode::bad_request, "this node lacks that revision"};
+    const auto page = differ->advance(reader);
+    if (!page) return page.error();
+    if (!*page) return HistoryPage(Unfinished{});
+    return page_of_json({{"digest", to_hex((*page)->body.view())}});
+  };
+}
+
 }  // namespace
 
 Result<LongRead> history_audit(std::string_view argument, const kv::StateMachine& state) {
   if (argument.empty()) return audit_base(state);
   const auto json = nlohmann::json::parse(argument, nullptr, false);
-  const auto is_height = [&json](const char* name) {
-    return json.is_object() && json.contains(name) && json.at(name).is_number_unsigned();
+  const auto number = [&json](const char* name) -> std::optional<std::uint64_t> {
+    if (!json.is_object() || !json.contains(name) || !json.at(name).is_number_unsigned()) return {};
+    return json.at(name).get<std::uint64_t>();
   };
-  if (!is_height("first") || !is_height("last")) {
-    return Error{ErrorCode::bad_request,
-                 R"(expected nothing, or {"first": HEIGHT, "last": HEIGHT})"};
-  }
-  return audit_segments(Height(json.at("first").get<std::uint64_t>()),
-                        Height(json.at("last").get<std::uint64_t>()));
+  if (const auto first = number("first"), last = number("last"); first && last)
+    return audit_segments(Height(*first), Height(*last));
+  if (const auto since = number("since"), until = number("until"); since && until)
+    return audit_differences(Revision(*since), Revision(*until));
+  return Error{ErrorCode::bad_request,
+               "expected nothing, the heights first and last, or the revisions since and until"};
 }
 
 }  // namespace paxledger::node
