@@ -15,10 +15,13 @@ MAY_BE_EMPTY = {
     "publish value",
     "user add --prefix",
     "history --prefix",
+    "diff --prefix",
+    "diff prefix",
 }
 MAY_BE_EMPTY |= {"elect value", "elect command", "lock command"}  # arguments of a program too
 # The command refuses an empty one.
 KEYS = {"put key", "get key", "delete key", "delete --prefix", "history key", "increment key"}
+KEYS |= {"undo --prefix"}
 
 
 def refusal(arguments, folder):

@@ -29,6 +29,8 @@ PIPES = [
     ({"--file"}, "cat app | paxledger get k -f - && paxledger get k -f <(cat app)", "v\nv\n"),
     ({"get --keys"}, "cat pub | paxledger get k --verify --keys -", "v\n"),
     ({"scan --keys"}, "cat pub | paxledger scan --verify --keys -", "KEY"),
+    ({"history --keys"}, "cat pub | paxledger history k --verify --keys -", "VALUE"),
+    ({"diff --keys"}, "cat pub | paxledger diff --since 0 --verify --keys -", "+ k"),
     ({"member trust keys"}, "cat pub | paxledger member trust -", "replaced"),
     ({"verify --keys"}, "cat pub | paxledger verify receipt --keys -", "valid receipt"),
     (
