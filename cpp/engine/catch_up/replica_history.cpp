@@ -37,7 +37,10 @@ void Replica::Impl::on_applied(AppliedState::Applied applied) {
       resolve(command_key(applied.commands[i]), applied.results[i]);
     }
   }
-  if (!applied.commands.empty() && applied.commands.back().as<kv::RaiseVersion>() != nullptr) {
+  const auto raises = [](const kv::Command& each) {
+    return each.as<kv::RaiseVersion>() != nullptr;
+  };
+  if (std::ranges::any_of(applied.commands, raises)) {  // V6
     notice(Notice::Level::info, "the cluster has version " + std::to_string(version().value()));
     watch_versions();
   }
