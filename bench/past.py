@@ -134,7 +134,7 @@ def growth(folder: Path, options: argparse.Namespace) -> Figures:
 def undo(folder: Path, options: argparse.Namespace) -> Figures:
     """Of many keys that were overwritten."""
     count = 100_000
-    with Paxledger(folder) as system:
+    with Paxledger(folder / "own") as system:
         wait_for_transactions(system)
         with paxledger.Client(address(system), timeout=60) as db:
 

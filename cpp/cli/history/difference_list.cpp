@@ -40,7 +40,7 @@ std::string short_time(Timestamp time) {
 }
 
 std::string DifferenceList::cell(std::string_view key, std::string_view value) const {
-  constexpr std::size_t kColumns = 32;
+  constexpr std::size_t kColumns = 24;
   if (value.empty()) return "\"\"";
   const bool is_whole = style_.full && !readable::hides_secrets(key, value, style_.readable);
   std::string text =

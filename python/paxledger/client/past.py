@@ -42,32 +42,32 @@ class BasePast:
         return (yield call)
 
     @waits
-    def get(self, key: Key, default: Any = None, **options: Any) -> Steps[Any]:
+    def get(self, /, key: Key, default: Any = None, **options: Any) -> Steps[Any]:
         """Return the value that a key had, or `default`."""
         return (yield from self._read("get", key, default, **options))
 
     @waits
-    def entry(self, key: Key, **options: Any) -> Steps[Entry]:
+    def entry(self, /, key: Key, **options: Any) -> Steps[Entry]:
         """Return the entry that a key had. Raises NotFound."""
         entry: Entry = yield from self._read("entry", key, **options)
         return entry
 
     @waits
     def get_many(
-        self, keys: Iterable[Key], default: Any = None, **options: Any
+        self, /, keys: Iterable[Key], default: Any = None, **options: Any
     ) -> Steps[list[Any]]:
         """Return the values that any number of keys had."""
         values: list[Any] = yield from self._read("get_many", keys, default, **options)
         return values
 
     @waits
-    def count(self, prefix: Key = "", **options: Any) -> Steps[int]:
+    def count(self, /, prefix: Key = "", **options: Any) -> Steps[int]:
         """Return the number of keys that began with `prefix`."""
         count: int = yield from self._read("count", prefix, **options)
         return count
 
     @streams
-    def scan(self, prefix: Key = "", **options: Any) -> Stream[Entry]:
+    def scan(self, /, prefix: Key = "", **options: Any) -> Stream[Entry]:
         """Yield the entries whose keys began with `prefix`."""
         revision = yield from BasePast._fix(self)
         yield from BaseClient.scan(self._client, prefix, revision=revision, **options)

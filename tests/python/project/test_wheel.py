@@ -169,7 +169,7 @@ def test_only_the_module_for_exercises_has_planted_bugs(install: Install, way: s
     code = (
         "import sys; from paxledger import sim; sim.run(duration=1); "
         "print('paxledger._planted' in sys.modules); "
-        "print(sim.run_world(duration=3, faults='all', bug=12).failure)"
+        "print(sim.run_world(duration=3, faults='all', bug=12, seed=4).failure)"
     )
     said = run(install(way) / "bin/python", "-c", code, cwd=install(way))
     assert said.startswith("False\nproposal: ")
