@@ -140,4 +140,33 @@ Result<void> Store::prune(Height first) {
   return storage::remove_heights(*disk_, directory_, kSegmentSuffix, through);
 }
 
+// After a crash between its two steps, open() removes the old file: it does not lead up to the new.
+Result<void> Store::cut(Height first) {
+  if (auto pruned = prune(first); !pruned || this->first() >= first) return pruned;
+  const Height old = this->first();
+  std::optional<Table> loaded;
+  if (!segments_.empty()) {
+    auto opened = segment(0);
+    auto whole = opened ? opened->load(span(0).last) : opened.error();
+    if (!whole) return whole.error();
+    loaded = std::move(*whole);
+  }
+  Table rest = (loaded ? *loaded : table_).from(first);
+  if (loaded || saved_) {
+    const auto header = write_segment(*disk_, directory_, rest);
+    if (!header) return header.error();
+    (loaded ? segments_.front() : *saved_) = *header;
+  }
+  if (!loaded) table_ = std::move(rest);
+  return loaded || saved_ ? storage::remove_heights(*disk_, directory_, kSegmentSuffix, old)
+                          : Result<void>();
+}
+
+std::uint64_t Store::bytes() const {
+  std::uint64_t bytes = saved_ ? saved_->directory_at + saved_->directory_bytes : 0;
+  for (const SegmentHeader& header : segments_)
+    bytes += header.directory_at + header.directory_bytes;
+  return bytes;
+}
+
 }  // namespace paxledger::history

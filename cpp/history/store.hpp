@@ -46,6 +46,9 @@ class Store {
   void prepend(const Store& earlier);
   // Removes the segments that have no block from `first` on. Errors: io.
   Result<void> prune(Height first);
+  // Also gives up what the oldest segment has of the blocks below `first`, such as the names of
+  // keys. Precondition: it has that block. Errors: io, disk_full, damaged.
+  Result<void> cut(Height first);
   // Uses the base that write_base() made, instead of the one before. Errors: io, damaged.
   Result<void> use_base(Height height);
   // Gives up all segments. Errors: io.
@@ -59,6 +62,8 @@ class Store {
   [[nodiscard]] const Span& span(std::size_t part) const {
     return part < segments_.size() ? segments_[part].span : table_.span();
   }
+  // Of the segments on disk.
+  [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] Base* base() const { return base_.get(); }  // may be null
   [[nodiscard]] storage::Disk& disk() const { return *disk_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }

@@ -135,6 +135,20 @@ void Table::add(kv::BlockRecord record) {
   add_below(Revision(UINT64_MAX));
 }
 
+Table Table::from(Height first) const {
+  Table rest({first, Height(first.value() - 1), span_.before, span_.before});
+  for (const BlockPage& page : pages_) {
+    for (const BlockSummary& block : page.blocks()) {
+      if (block.height < first) rest.span_.before = rest.span_.revision = block.revision;
+      if (block.height >= first) rest.add(block);
+    }
+  }
+  for (std::size_t i = count_through(rest.span_.before); i < changes_.size(); ++i) {
+    rest.add(changes_[i]);
+  }
+  return rest;
+}
+
 bool Table::is_full(std::size_t changes_max) const {
   const std::size_t bytes = std::max(changes_.key_bytes(), (pages_.size() - 1) * kBlockPageBytes);
   return !pages_.empty() &&

@@ -66,6 +66,9 @@ class Table {
   void add(const BlockSummary& block);
   void add(const KeyChange& change) { changes_.add(change); }
 
+  // Without the blocks below `first`. Precondition: it has that block.
+  [[nodiscard]] Table from(Height first) const;
+
   [[nodiscard]] bool is_full(std::size_t changes_max) const;
   [[nodiscard]] const Span& span() const { return span_; }
   [[nodiscard]] const std::vector<BlockPage>& pages() const { return pages_; }

@@ -7,9 +7,9 @@
 //   <dir>/snapshots/   the state at recent checkpoints (storage/snapshots/snapshot_file.hpp)
 //   <dir>/history/     outcomes, and an index of the changes of keys (history/segment.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
-//   <dir>/lost/        blocks that the majority lacks, if there are any
-//   (storage/recovery/lost_blocks.hpp) <dir>/sightings    from format 4 on: what it has seen of
-//   peers (storage/sightings_file.hpp)
+//   <dir>/lost/        blocks that the majority lacks (storage/recovery/lost_blocks.hpp)
+//   <dir>/sightings    from format 4 on: what it has seen of peers (storage/sightings_file.hpp)
+//   <dir>/N.pruned     empty; the node has carried out the `prune` of block N
 //
 //   identity := "paxledger-data-directory " decimal LF     format: 2 + the cluster version
 //               "cluster-id " hex[16] LF

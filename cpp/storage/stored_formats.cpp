@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "storage/blocks/block_file.hpp"
+#include "storage/blocks/compressed_file.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/log/log_format.hpp"
 
@@ -29,10 +30,9 @@ std::optional<std::uint16_t> format_of_blocks(Disk& disk, const std::string& dir
   const auto firsts = list_block_files(disk, directory);
   if (!firsts || firsts->empty()) return std::nullopt;
   const std::string path = directory + "/" + block_file_name(firsts->front());
-  const auto file = disk.open(path, Disk::Access::read);
-  const auto size = file ? (*file)->size() : file.error();
-  if (!size) return std::nullopt;
-  FrameReader reader(**file, path, *size);
+  const auto file = open_block_file(disk, path);
+  if (!file) return std::nullopt;
+  FrameReader reader(*file->file, path, file->size);
   if (!reader.read_header()) return std::nullopt;
   const auto step = reader.next(firsts->front());
   if (!step || step->kind != FrameReader::Step::Kind::frame || step->block.size() < 2) {

@@ -10,6 +10,7 @@ import hashlib
 import io
 import os
 import struct
+import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
@@ -35,11 +36,31 @@ class Frame:
         return self.offset + FRAME_HEADER + len(self.block)
 
 
+def is_compressed(file: Path) -> bool:
+    with file.open("rb") as stream:
+        return stream.read(6) == b"PXLK\2\0"
+
+
+def plain_bytes(file: Path) -> bytes:
+    """The content of any file, and of a compressed block file what it was before."""
+    data = file.read_bytes()
+    if not data.startswith(b"PXLK\2\0"):
+        return data
+    size, piece = struct.unpack_from("<QQ", data, 8)
+    pieces = data[FILE_HEADER + 8 * -(-size // piece) :]
+    return subprocess.run(["zstd", "-d"], input=pieces, capture_output=True, check=True).stdout
+
+
+def _decompress(file: Path) -> None:
+    if is_compressed(file):
+        file.write_bytes(plain_bytes(file))
+
+
 def frames(directory: Path) -> list[Frame]:
     """All blocks of a node, in height order."""
     found = []
     for file in sorted((directory / "blocks").glob("*.blocks")):
-        data = file.read_bytes()
+        data = plain_bytes(file)
         offset = FILE_HEADER
         while offset < len(data):
             magic, length, height = struct.unpack_from("<4sIQ", data, offset)
@@ -93,14 +114,17 @@ def lose_unsynced_blocks(directory: Path) -> int:
     synced = synced_height(directory)
     lost = [frame for frame in frames(directory) if frame.height > synced]
     for frame in reversed(lost):
+        _decompress(frame.file)
         os.truncate(frame.file, frame.offset)
         if frame.offset == FILE_HEADER:
             frame.file.unlink()
     return len(lost)
 
 
-def flip(file: Path, offset: int) -> None:
-    """Changes one byte."""
+def flip(file: Path, offset: int, is_stored: bool = False) -> None:
+    """Changes one byte; of the plain ones, unless the offset is one of the file as it is stored."""
+    if not is_stored:
+        _decompress(file)
     with file.open("r+b") as stream:
         stream.seek(offset)
         (byte,) = stream.read(1)
@@ -169,6 +193,8 @@ def forge(directory: Path, change: Callable[[bytes], bytes]) -> int:
     """
     first_changed = 0
     previous: bytes | None = None
+    for file in (directory / "blocks").glob("*.blocks"):
+        _decompress(file)
     for frame in frames(directory):
         entries = commands(frame.block)
         changed = [change(entry) for entry in entries]

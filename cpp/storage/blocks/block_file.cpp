@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/blocks/compressed_file.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/disk/height_files.hpp"
 
@@ -51,10 +52,12 @@ Result<BlockFileHeader> decode_block_file_header(std::string_view data) {
     return damaged("the file's header is damaged");
   }
   const auto version = read_le<std::uint16_t>(data, 4);
-  if (version > kBlockFileFormatVersion) {
+  // open_block_file() has refused it.
+  if (version == kCompressedFileFormatVersion) return damaged("the file's header is invalid");
+  if (version > kCompressedFileFormatVersion) {
     return Error{ErrorCode::configuration, "block file format " + std::to_string(version) +
                                                " is newer than this program, which reads up to " +
-                                               std::to_string(kBlockFileFormatVersion)};
+                                               std::to_string(kCompressedFileFormatVersion)};
   }
   BlockFileHeader header;
   header.cluster = ClusterId(read_le<std::uint64_t>(data, 8));

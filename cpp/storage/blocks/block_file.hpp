@@ -16,6 +16,7 @@
 //   header_crc  := CRC32C of the 20 bytes from magic to block_crc
 //
 // All integers are little-endian. Heights start at 1 and rise by one, also from file to file.
+// Read such a file through open_block_file(), for it may be compressed.
 #pragma once
 
 #include <cstdint>

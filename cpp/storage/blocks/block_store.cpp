@@ -79,6 +79,23 @@ Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
   return opened;
 }
 
+// A compressed file becomes a plain one again. That takes damage or a divergence.
+Result<std::unique_ptr<File>> BlockStore::open_to_write(Height first) {
+  const auto file = std::ranges::find(files_, first, &BlockFile::first);
+  invariant(file != files_.end(), "only a file with an intact header is written to");
+  // The start may have failed to look at a file that it did not need.
+  if (file->compressed_bytes > 0 || file->end == 0) {
+    const auto old = open_block_file(disk_, path_of(first));
+    const auto written =
+        old ? write_plain_file(disk_, path_of(first), {}, *old->file, 0, old->size) : old.error();
+    if (!written) return written.error();
+    file->compressed_bytes = 0;
+    reader_.reset();
+    pieces_->clear();
+  }
+  return disk_.open(path_of(first), Disk::Access::write);
+}
+
 Result<void> BlockStore::cut_off(Height file_first, std::uint64_t offset) {
   const std::string path = path_of(file_first);
   if (offset < kBlockFileHeaderBytes) {
@@ -86,7 +103,7 @@ Result<void> BlockStore::cut_off(Height file_first, std::uint64_t offset) {
     if (!removed) return removed.error();
     return disk_.sync_directory(place_.directory);
   }
-  auto file = disk_.open(path, Disk::Access::write);
+  auto file = open_to_write(file_first);
   if (!file) return file.error();
   const auto truncated = (*file)->truncate(offset);
   if (!truncated) return truncated.error();
@@ -138,16 +155,14 @@ Result<void> BlockStore::move_from(Height file_first, std::uint64_t offset,
 }
 
 bool BlockStore::file_ends_at(Height first, std::uint64_t offset) {
-  auto file = disk_.open(path_of(first), Disk::Access::read);
-  if (!file) return false;
-  const auto size = (*file)->size();
-  return size && *size <= offset;
+  const auto file = open_block_file(disk_, path_of(first));
+  return file && file->size <= offset;
 }
 
 Result<void> BlockStore::open_head() {
   head_.reset();
   if (files_.empty()) return {};
-  auto file = disk_.open(path_of(files_.back().first), Disk::Access::write);
+  auto file = open_to_write(files_.back().first);
   if (!file) return file.error();
   head_ = std::move(*file);
   writeback_end_ = files_.back().end;
@@ -291,6 +306,8 @@ Result<void> BlockStore::quarantine_from(Height first) {
   file.end = place->offset;
   head_.reset();
   reader_.reset();
+  pieces_->clear();
+  is_compression_stale_ = true;
   std::vector<Notice> notices;
   const auto moved = move_from(file_first, place->offset, notices);
   if (!moved) return fail(moved.error());
@@ -307,43 +324,6 @@ Result<void> BlockStore::quarantine_from(Height first) {
   return quarantine_from(files_.back().first.plus(files_.back().frames.count()));
 }
 
-Height BlockStore::first_after_pruning(Height through, Timestamp now) {
-  const HistoryPolicy& policy = options_.history;
-  if (!policy.prunes()) return first_;
-  std::uint64_t bytes = extent().bytes;
-  std::size_t count = 0;
-  // Keep a synced block, so that a crash leaves the file at which the history starts.
-  const Height first_max = std::min(through.next(), synced_);
-  for (std::size_t next = 1; next < files_.size() && files_[next].first <= first_max; ++next) {
-    const bool is_too_much = policy.bytes_max && bytes > *policy.bytes_max;
-    bytes -= files_[next - 1].end;
-    if (!is_too_much) {
-      if (!policy.age_max) break;
-      // All blocks of a file are older than the first one of the next file.
-      const auto ended = began(next);
-      if (!ended || *ended > now) continue;  // a clock was wrong: the next files decide
-      const auto age_max =
-          static_cast<std::uint64_t>(*policy.age_max / std::chrono::microseconds(1));
-      if (now.microseconds() - ended->microseconds() < age_max) break;
-    }
-    count = next;
-  }
-  return count == 0 ? first_ : files_[count].first;
-}
-
-Result<void> BlockStore::prune(Height through, Timestamp now) {
-  if (failed_) return failure_;
-  const Height first = first_after_pruning(through, now);
-  if (first == first_) return {};
-  const auto recorded = write_first_block(disk_, place_.directory, first);
-  if (!recorded) return fail(recorded.error());
-  files_.erase(files_.begin(), files_.begin() + static_cast<std::ptrdiff_t>(file_of(first)));
-  first_ = files_.front().first;
-  previous_.reset();
-  reader_.reset();
-  return {};
-}
-
 BlockStore::Extent BlockStore::extent() const {
   Extent extent;
   extent.height = height_;
@@ -352,6 +332,7 @@ BlockStore::Extent BlockStore::extent() const {
   for (const BlockFile& file : files_) {
     extent.files.push_back({file.first, file.end});
     extent.bytes += file.end;
+    extent.stored_bytes += file.compressed_bytes > 0 ? file.compressed_bytes : file.end;
   }
   return extent;
 }

@@ -14,6 +14,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "ledger/block.hpp"
+#include "storage/blocks/compressed_file.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/disk.hpp"
 #include "storage/notice.hpp"
@@ -32,10 +33,11 @@ struct BlockStoreOptions {
 // Invariants:
 //  1. The files hold the blocks first() … height(), one frame each, in order.
 //  2. synced() <= height(); blocks up to synced() survive a power loss.
-//  3. Files only grow at the end; blocks leave them only for the quarantine, or by prune().
+//  3. Files only grow at the end; blocks leave them only for the quarantine, or by pruning.
 //  4. After blocks were quarantined that the log counts as durable, the files reach that height
 //     again only after all blocks below it are synced.
 //  5. The index takes 8 to 16 bytes for each 64 KiB of the files that were read or written.
+//     The cache of compressed files takes at most 8 MiB.
 //  6. After the first failed write or sync every further append and sync fails. The exception is an
 //     append that fails with `disk_full`: it may be repeated from height() on.
 // Not thread-safe. Does not own the disk.
@@ -73,11 +75,31 @@ class BlockStore {
   // on. It stays at least first() - 1.
   Result<void> quarantine_from(Height first);
 
-  // Gives up the oldest files that the policy does not keep and that have no block above `through`,
-  // but never the last one. sweep_blocks() removes them. Errors: see append().
-  Result<void> prune(Height through, Timestamp now);
+  // Gives up the oldest files that have no block above `through`, if the policy does not keep them
+  // or they end below `unwanted_below`; but never the last one. sweep_blocks() removes them.
+  // Errors: see append().
+  Result<void> prune(Height through, Timestamp now, Height unwanted_below = {});
   // What first() would be after that.
-  [[nodiscard]] Height first_after_pruning(Height through, Timestamp now);
+  [[nodiscard]] Height first_after_pruning(Height through, Timestamp now,
+                                           Height unwanted_below = {});
+  // Gives up the blocks of the oldest file that are below `first`, by copying the others to a new
+  // file. Errors: bad_request (`first` is not within that file), damaged, io, disk_full. Only one
+  // that comes after the copy makes the store fail.
+  Result<void> cut(Height first);
+
+  // Another thread calls compress_block_file() between these two. One runs at a time.
+  struct Compression {
+    Height first;
+    std::string path;
+    std::string target;
+  };
+  // For the first closed file above `after` that is still plain, if there is one.
+  [[nodiscard]] std::optional<Compression> begin_compression(Height after = {});
+  // Replaces the file, unless there are no `bytes` or it has changed. Errors: see append().
+  Result<void> end_compression(const Compression& work, std::optional<std::uint64_t> bytes);
+  [[nodiscard]] bool compresses_pruned_file() const {
+    return compressing_ && *compressing_ < first_;
+  }
 
   [[nodiscard]] Height first() const { return first_; }
   [[nodiscard]] Height height() const { return height_; }
@@ -96,6 +118,7 @@ class BlockStore {
     std::uint64_t bytes = 0;
     Height first{1};
     std::optional<Digest> previous;  // the hash before `first`, if a snapshot tells it
+    std::uint64_t stored_bytes = 0;  // on disk; the other sizes are those of the plain bytes
   };
   [[nodiscard]] Extent extent() const;
 
@@ -104,11 +127,14 @@ class BlockStore {
   Result<void> begin_file(Height first, const Digest& previous);
   Result<void> write(std::span<const ledger::Block> blocks);
   Result<void> write_frames(std::string_view frames);
+  Result<std::unique_ptr<File>> open_to_write(Height first);
   Result<void> open_head();
   Result<void> write_unsynced_again();
   Result<void> cut_off(Height file_first, std::uint64_t offset);
   Result<void> move_from(Height file_first, std::uint64_t offset, std::vector<Notice>& notices);
   [[nodiscard]] bool file_ends_at(Height first, std::uint64_t offset);
+  void begin_with(Height first);
+  Result<void> write_cut(Height first);
   Result<void> index_file(std::size_t file);
   std::optional<Timestamp> began(std::size_t file);
   Result<File*> reader(std::size_t file);
@@ -131,6 +157,9 @@ class BlockStore {
   std::unique_ptr<File> head_;
   std::unique_ptr<File> reader_;  // of the file read last
   std::size_t reader_file_ = 0;
+  std::shared_ptr<PieceCache> pieces_ = std::make_shared<PieceCache>(32);
+  std::optional<Height> compressing_;
+  bool is_compression_stale_ = false;  // its file may have changed
   Height first_;
   std::optional<Digest> previous_;  // see Extent
   Height height_;

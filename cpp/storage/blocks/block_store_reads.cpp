@@ -23,9 +23,10 @@ std::size_t BlockStore::file_of(Height height) const {
 
 Result<File*> BlockStore::reader(std::size_t file) {
   if (reader_ == nullptr || reader_file_ != file) {
-    auto opened = disk_.open(path_of(files_[file].first), Disk::Access::read);
+    auto opened = open_block_file(disk_, path_of(files_[file].first), pieces_);
     if (!opened) return opened.error();
-    reader_ = std::move(*opened);
+    files_[file].compressed_bytes = opened->compressed_bytes;
+    reader_ = std::move(opened->file);
     reader_file_ = file;
   }
   return reader_.get();

@@ -50,10 +50,9 @@ class OldBlockCheck {
   }
 
   Result<void> check_file(Height first, bool is_newest) {
-    auto file = disk_.open(path_of(first), Disk::Access::read);
-    const auto size = file ? (*file)->size() : file.error();
-    if (!size) return size.error();
-    FrameReader reader(**file, path_of(first), *size);
+    const auto file = open_block_file(disk_, path_of(first));
+    if (!file) return file.error();
+    FrameReader reader(*file->file, path_of(first), file->size);
     const auto header = reader.read_header();
     if (!header)
       return Error{header.error().code, damage_at(0, first, header.error().message).message};
@@ -61,7 +60,7 @@ class OldBlockCheck {
       return damage_at(0, first, "the file's header names another cluster or height");
     }
     auto checked = is_newest ? follow_frames(reader, first) : Result<void>();
-    if (checked && all_) checked = verify_file(first, is_newest ? reader.offset() : *size);
+    if (checked && all_) checked = verify_file(first, is_newest ? reader.offset() : file->size);
     end_ = {Height(first.value() - 1), header->previous};
     return checked;
   }

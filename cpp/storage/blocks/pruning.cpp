@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "storage/blocks/block_file.hpp"
+#include "storage/blocks/compressed_file.hpp"
 #include "storage/disk/height_files.hpp"
 
 namespace paxledger::storage {
 namespace {
 
 constexpr std::string_view kFirstSuffix = ".first";
+constexpr std::string_view kCutSuffix = ".cut";
 constexpr std::size_t kArchivedPieceBytes = std::size_t{256} << 10;
 
 Result<std::string> archived_piece(File& file, std::uint64_t offset, const Pace& pace) {
@@ -33,6 +35,23 @@ Result<bool> is_other_file(Disk& disk, const std::string& path, File& source, co
     if (*ours != *theirs) return true;
     if (ours->size() < kArchivedPieceBytes) return false;
   }
+}
+
+// A file that was cut still has the blocks from `next` on, which an archive must not repeat.
+Result<void> end_before(Disk& disk, const std::string& path, Height first, Height next) {
+  const auto file = open_block_file(disk, path);
+  if (!file) return file.error();
+  FrameReader reader(*file->file, path, file->size);
+  if (const auto header = reader.read_header(); !header) {
+    return header.error().code == ErrorCode::io ? header.error() : Result<void>();
+  }
+  std::uint64_t end = 0;
+  for (Height height = first; height <= next; height = height.next()) {
+    end = reader.offset();
+    const auto skipped = reader.skip(height);
+    if (!skipped || !*skipped) return skipped ? Result<void>() : skipped.error();
+  }
+  return write_plain_file(disk, path, {}, *file->file, 0, end);
 }
 
 // Copies, because the archive may be on another file system.
@@ -81,6 +100,33 @@ Result<void> write_first_block(Disk& disk, const std::string& directory, Height 
   return disk.sync_directory(directory);
 }
 
+std::string cut_path(const std::string& directory, Height first) {
+  return directory + "/" + height_name(first, kCutSuffix);
+}
+
+Result<void> finish_cut(Disk& disk, const std::string& directory, Height first) {
+  const auto renamed =
+      disk.rename(cut_path(directory, first), directory + "/" + block_file_name(first));
+  return renamed ? disk.sync_directory(directory) : renamed;
+}
+
+Result<void> settle_block_files(Disk& disk, const std::string& directory) {
+  const auto names = disk.list(directory);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    const auto cut = parse_height_name(name, kCutSuffix);
+    if (!cut && !name.ends_with(".new")) continue;
+    // The last process may have ended between recording the first block and its sync.
+    auto done = disk.sync_directory(directory);
+    const auto first = done ? read_first_block(disk, directory) : done.error();
+    if (!first) return first.error();
+    done = cut == *first ? finish_cut(disk, directory, *first)
+                         : remove_steadily(disk, directory + "/" + name, {});
+    if (!done) return done;
+  }
+  return {};
+}
+
 Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first,
                           const std::string& archive, const Pace& pace) {
   if (first == Height(1)) return {};
@@ -90,6 +136,9 @@ Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first
     if (file >= first) break;
     const std::string path = directory + "/" + block_file_name(file);
     auto done = pace ? pace() : Result<void>();
+    const auto next = std::ranges::upper_bound(*files, file);
+    if (done && !archive.empty() && next != files->end())
+      done = end_before(disk, path, file, *next);
     if (done && !archive.empty()) done = archive_file(disk, path, archive, file, pace);
     if (done) done = remove_steadily(disk, path, pace);
     if (!done) return done;

@@ -46,16 +46,20 @@ Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pa
   auto file = disk.open(path, Disk::Access::write);
   if (auto removed = disk.remove(path); !removed) return removed;
   if (auto settled = disk.sync_directory(parent_of(path)); !settled) return settled;
+  if (file) free_steadily(**file, pace);
+  return {};
+}
+
+void free_steadily(File& file, const Pace& pace) {
   // A reader, such as an auditor or a backup tool, keeps all of it. Its close() frees the space.
-  if (!file || !(*file)->is_abandoned()) return {};
-  const auto size = (*file)->size();
+  if (!file.is_abandoned()) return;
+  const auto size = file.size();
   for (std::uint64_t left = size ? *size : 0; left > kFreedBytesPerStep;) {
     const std::uint64_t before = std::exchange(left, left - kFreedBytesPerStep);
     // After an error, closing the file frees the rest.
-    if (!(*file)->truncate(left) || (is_sync_due(before, left) && !(*file)->sync())) break;
+    if (!file.truncate(left) || (is_sync_due(before, left) && !file.sync())) break;
     if (pace && !pace()) break;
   }
-  return {};
 }
 
 }  // namespace paxledger::storage

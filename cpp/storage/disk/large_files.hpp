@@ -24,5 +24,7 @@ Result<void> write_atomically(Disk& disk, const std::string& temporary, const st
 
 // Removes a file, durably. A file that is open elsewhere, or has a hard link, stays whole.
 Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pace);
+// The same for the space of a file whose name is gone. It must be open for writing.
+void free_steadily(File& file, const Pace& pace);
 
 }  // namespace paxledger::storage

@@ -247,7 +247,21 @@ Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
 
 Result<void> Log::trim(Height blocks_through) {
   if (failed_) return failure_;
-  if (blocks_through <= blocks_through_) return {};
+  return blocks_through > blocks_through_ ? remove_covered(blocks_through) : Result<void>();
+}
+
+Result<bool> Log::forget(Height mark) {
+  if (failed_) return failure_;
+  if (mark > forgets_) {
+    if (auto rotated = rotate(0); !rotated) return rotated.error();
+    forgets_ = mark;
+    forgets_below_ = segments_.back().first;
+    if (auto removed = remove_covered(blocks_through_); !removed) return removed.error();
+  }
+  return segments_.front().first >= forgets_below_;
+}
+
+Result<void> Log::remove_covered(Height blocks_through) {
   std::size_t keep_from = 0;
   Slot complete_above = complete_above_;
   while (keep_from + 1 < segments_.size() &&

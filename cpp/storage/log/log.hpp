@@ -53,6 +53,10 @@ class Log {
   // that height.
   Result<void> trim(Height blocks_through);
 
+  // Works towards a log that has none of the records from before the first call with this `mark`,
+  // and returns whether it is there. It starts a new segment, so that trim() can remove the others.
+  Result<bool> forget(Height mark);
+
   // prepare_spare() has made the file for the next segment.
   void spare_is_ready() { spare_ready_ = true; }
   [[nodiscard]] bool wants_spare() const { return !spare_ready_; }
@@ -75,6 +79,7 @@ class Log {
 
   Log(Disk& disk, LogPlace place, LogOptions options);
   Result<void> write_frame(LogFrameKind kind, std::string_view payload);
+  Result<void> remove_covered(Height blocks_through);
   Result<void> rotate(std::uint64_t bytes_needed);
   Result<void> create_segment(std::uint64_t bytes, bool begins_log);
   Result<void> remove_segments_before(std::uint64_t begin);
@@ -93,6 +98,8 @@ class Log {
   paxos::Ballot promised_;
   Slot complete_above_;
   Height blocks_through_;
+  Height forgets_;                   // the newest mark
+  std::uint64_t forgets_below_ = 0;  // the segment that it started
   bool spare_ready_ = false;
   bool failed_ = false;
   Error failure_;

@@ -56,14 +56,31 @@ void LogThread::trim(Height blocks_through) {
   work_.notify_one();
 }
 
+void LogThread::forget(Height mark) {
+  {
+    const std::lock_guard lock(mutex_);
+    to_forget_ = mark;
+  }
+  work_.notify_one();
+}
+
+// It does not wait for room, since records may still fit. False if the thread must end.
+bool LogThread::try_to_forget(Height mark) {
+  const auto is_done = counters_.timed([&] { return log_->forget(mark); });
+  if (is_done && *is_done) forgotten_ = mark;
+  return is_done || is_done.error().code == ErrorCode::disk_full || fail(is_done.error());
+}
+
 void LogThread::run() {
   ::pthread_setname_np(::pthread_self(), "log");
   for (;;) {
     LogWork work;
+    std::optional<Height> to_forget;
     {
       std::unique_lock lock(mutex_);
-      work_.wait(lock, [this] { return !queue_.empty() || stopping_; });
-      if (queue_.empty()) return;
+      work_.wait(lock, [this] { return !queue_.empty() || to_forget_ || stopping_; });
+      if (queue_.empty() && stopping_) return;
+      to_forget = std::exchange(to_forget_, std::nullopt);
       work = queue_.take(options_.group_bytes_max);
       if (spare_state_ == Spare::ready) {
         log_->spare_is_ready();
@@ -72,7 +89,7 @@ void LogThread::run() {
     }
     const bool written = write_group(std::move(work.records), work.highest) &&
                          (!work.trim_to || write([&] { return log_->trim(*work.trim_to); }));
-    if (!written) return;
+    if (!written || (to_forget && !try_to_forget(*to_forget))) return;
     bool preparer_goes_on = false;
     {
       const std::lock_guard lock(mutex_);

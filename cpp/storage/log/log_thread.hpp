@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -53,6 +54,9 @@ class LogThread {
   void submit(Ticket ticket, std::vector<paxos::DurableRecord> records);
   // See Log::trim.
   void trim(Height blocks_through);
+  // See Log::forget. One attempt: call it again until forgotten() has reached the mark.
+  void forget(Height mark);
+  [[nodiscard]] Height forgotten() const { return forgotten_; }
   // Writes all submissions, unless the disk is full, and ends the threads. Do not call submit()
   // afterwards. Idempotent.
   void stop();
@@ -68,6 +72,7 @@ class LogThread {
   void run_preparer();
   void keep_pace(std::uint64_t prepared);
   bool write_group(std::vector<paxos::DurableRecord> records, Ticket highest);
+  bool try_to_forget(Height mark);
   bool write(const std::function<Result<void>()>& operation);
   bool wait_for_room(std::condition_variable& condition);
   bool fail(const Error& error);
@@ -79,6 +84,7 @@ class LogThread {
   FatalHandler fatal_;
   SyncCounters counters_;
   std::atomic<std::uint64_t> position_ = 0;
+  std::atomic<Height> forgotten_;
   std::atomic<bool> writer_full_ = false;
   std::atomic<bool> preparer_full_ = false;
 
@@ -86,6 +92,7 @@ class LogThread {
   std::condition_variable work_;   // for the writer
   std::condition_variable spare_;  // for the preparer
   LogQueue queue_;
+  std::optional<Height> to_forget_;
   bool stopping_ = false;
   bool failed_ = false;
   // It may become `ready` during a write. The writer hands it to the log before the next one.

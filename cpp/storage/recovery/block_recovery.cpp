@@ -6,6 +6,7 @@
 #include "base/digest.hpp"
 #include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
+#include "storage/blocks/compressed_file.hpp"
 
 namespace paxledger::storage {
 
@@ -66,11 +67,11 @@ Result<void> BlockRecovery::list_files(Height first) {
   if (!firsts) return firsts.error();
   for (auto each = firsts->begin(); each != firsts->end(); ++each) {
     if (*each < first) continue;
-    const auto file = disk_.open(path_of(*each), Disk::Access::read);
-    const auto size = file ? (*file)->size() : file.error();
-    const std::uint64_t bytes = size ? *size : 0;
+    const auto file = open_block_file(disk_, path_of(*each));
+    const std::uint64_t bytes = file ? file->size : 0;
     if (each + 1 != firsts->end() && *(each + 1) <= snapshot_) {
-      result_.files.push_back({*each, FrameIndex(stride_), bytes, false});
+      result_.files.push_back(
+          {*each, FrameIndex(stride_), bytes, false, {}, file ? file->compressed_bytes : 0});
       continue;
     }
     firsts_.push_back(*each);
@@ -151,14 +152,13 @@ Result<void> BlockRecovery::read_file(std::size_t index) {
              : "the file repeats heights of the file before it");
     return {};
   }
-  auto file = disk_.open(path_of(first), Disk::Access::read);
+  const auto file = open_block_file(disk_, path_of(first));
   if (!file) return file.error();
-  const auto size = (*file)->size();
-  if (!size) return size.error();
-  FrameReader reader(**file, path_of(first), *size);
+  FrameReader reader(*file->file, path_of(first), file->size);
   auto headed = has_snapshot ? skip_to_snapshot(reader) : check_header(reader, last);
   if (!headed || result_.rest != Rest::none) return headed;
   if (!has_snapshot) result_.files.push_back({first, FrameIndex(stride_), reader.offset()});
+  result_.files.back().compressed_bytes = file->compressed_bytes;
   auto read = read_frames(reader, last);
   done_before_ += sizes_[index];
   return read;
@@ -268,9 +268,9 @@ void BlockRecovery::find_known_through() {
   for (std::size_t i = 0; i < firsts_.size(); ++i) {
     if (firsts_[i] < result_.rest_file) continue;
     if (firsts_[i] > above && firsts_[i] <= bound) above = Height(firsts_[i].value() - 1);
-    auto file = disk_.open(path_of(firsts_[i]), Disk::Access::read);
+    const auto file = open_block_file(disk_, path_of(firsts_[i]));
     if (!file) continue;
-    FrameReader reader(**file, path_of(firsts_[i]), sizes_[i]);
+    FrameReader reader(*file->file, path_of(firsts_[i]), sizes_[i]);
     std::uint64_t from = firsts_[i] == result_.rest_file ? result_.rest_offset : 0;
     for (;;) {
       const auto found = reader.skip_to_header(from, above, bound);

@@ -45,7 +45,8 @@ struct BlockFile {
   FrameIndex frames;      // of the intact blocks
   std::uint64_t end = 0;  // of the last intact block
   bool indexed = true;    // if not, the file was not read: `frames` is empty, and `end` is its size
-  std::optional<Timestamp> began;  // of its first block, once pruning has read it
+  std::optional<Timestamp> began;      // of its first block, once pruning has read it
+  std::uint64_t compressed_bytes = 0;  // 0: it is plain
 };
 
 struct RecoveredBlocks {

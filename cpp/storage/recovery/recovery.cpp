@@ -86,6 +86,7 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
     const auto made = disk.make_directories(part);
     if (!made) return made.error();
   }
+  if (auto settled = settle_block_files(disk, paths.blocks()); !settled) return settled.error();
 
   const LogPlace log_place{paths.log(), paths.quarantine(), options.cluster, options.node};
   LogReport report;

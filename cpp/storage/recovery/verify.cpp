@@ -63,12 +63,10 @@ class Verifier {
       problem(path_, 0, "the file is missing");
       return {};
     }
-    auto file = disk_.open(path_, Disk::Access::read);
+    const auto file = open_block_file(disk_, path_);
     if (!file) return file.error();
-    const auto size = (*file)->size();
-    if (!size) return size.error();
-    if (*size < extent.bytes) problem(path_, *size, "the file was cut short");
-    FrameReader reader(**file, path_, std::min<std::uint64_t>(*size, extent.bytes));
+    if (file->size < extent.bytes) problem(path_, file->size, "the file was cut short");
+    FrameReader reader(*file->file, path_, std::min(file->size, extent.bytes));
     const auto headed = check_header(reader, extent.first, last);
     if (!headed || !*headed) return headed ? Result<void>() : headed.error();
     auto checked = check_frames(reader, last);
@@ -214,12 +212,10 @@ Result<BlockStore::Extent> extent_on_disk(Disk& disk, const std::string& directo
   extent.first = *start;
   for (const Height first : *firsts) {
     if (first < extent.first) continue;
-    auto file = disk.open(directory + "/" + block_file_name(first), Disk::Access::read);
+    const auto file = open_block_file(disk, directory + "/" + block_file_name(first));
     if (!file) return file.error();
-    const auto size = (*file)->size();
-    if (!size) return size.error();
-    extent.files.push_back({first, *size});
-    extent.bytes += *size;
+    extent.files.push_back({first, file->size});
+    extent.bytes += file->size;
   }
   return extent;
 }

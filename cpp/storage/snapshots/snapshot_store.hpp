@@ -23,13 +23,14 @@ namespace paxledger::storage {
 //  1. A snapshot counts only once its content and its name are durable.
 //  2. No error is fatal, and every call may be repeated: a file is removed after a failed write.
 // One thread may call write(), trim() and verify() while another calls read() and receive().
-// newest() never waits for the disk. Does not own the disk.
+// newest() and heights() never wait for the disk. Does not own the disk.
 class SnapshotStore {
  public:
   SnapshotStore(Disk& disk, const DirectoryPaths& paths, std::set<Height> heights);
 
   // 0 if there is none.
   [[nodiscard]] Height newest() const;
+  [[nodiscard]] std::set<Height> heights() const;
 
   // Returns the next piece, which is not empty, or nothing after the last one.
   using Pieces = std::function<std::optional<std::string>()>;
@@ -62,7 +63,6 @@ class SnapshotStore {
 
  private:
   [[nodiscard]] std::string path_of(Height height, std::string_view suffix = kSnapshotSuffix) const;
-  [[nodiscard]] std::set<Height> heights() const;
   bool forget(Height height);
   Result<void> check(Height height);
   Result<void> store_frame(const SnapshotFrame& frame);

@@ -11,6 +11,7 @@ is ever written.
 
 This is a second implementation of docs/reference/chain-format.md and proof-format.md, on purpose.
 It needs only Python's standard library: copy this folder, and run `python3 -m audit` beside it.
+Before Python 3.14, compressed block files also need the system's libzstd.
 """
 
 from . import old_names as _old_names

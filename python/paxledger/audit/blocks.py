@@ -38,6 +38,7 @@ FIELDS = {
     "raise_ids": ("argument",),
     "limit_results": ("argument",),
     "increment": ("sequence", "argument", "key"),
+    "prune": ("sequence", "argument"),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80

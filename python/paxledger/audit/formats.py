@@ -12,6 +12,7 @@ from pathlib import Path
 from . import blocks
 from .block_files import FILE_NAME, crc32c, read_file_header, read_frames
 from .blocks import FORMAT_VERSION, Block, Command
+from .compressed_files import as_plain
 from .reader import Damage, OtherFormat
 
 DIRECTORY_VERSIONS = (3, 4, 5)  # they have the same chain
@@ -47,9 +48,11 @@ def _first_block_version(root: Path) -> int | None:
     paths = sorted(path for path in folder.iterdir() if FILE_NAME.fullmatch(path.name))
     if not paths:
         return None
-    with contextlib.suppress(Damage, FileNotFoundError), paths[0].open("rb") as file:
+    with contextlib.suppress(Damage, FileNotFoundError), as_plain(paths[0].open("rb")) as file:
+        size = file.seek(0, os.SEEK_END)
+        file.seek(0)
         read_file_header(file)
-        for _, _, block in read_frames(file, os.fstat(file.fileno()).st_size):
+        for _, _, block in read_frames(file, size):
             return int.from_bytes(block[:2], "little")
     return None
 

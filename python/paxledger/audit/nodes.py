@@ -22,6 +22,7 @@ from .block_files import (
 )
 from .blocks import FORMAT_VERSION, KINDS, Block, Head, genesis, parse_command
 from .checkpoints import Checkpoint
+from .compressed_files import as_plain
 from .formats import ChainFormat, find_format
 from .merkle import Frontier
 from .node_files import NodeFiles
@@ -127,7 +128,7 @@ def _audit_file(
     audit: NodeAudit, files: NodeFiles, path: Path, head: Head | None, is_last: bool
 ) -> Head | None:
     """Checks one block file that should continue `head`, which is None after a problem."""
-    with files.take(path) as file:
+    with as_plain(files.take(path)) as file:
         try:
             header = read_file_header(file)
             if audit.cluster is None:
@@ -201,7 +202,7 @@ def _block_files(audit: NodeAudit, listed: NodeFiles) -> list[Path]:
             files[int(path.stem)] = path
         elif path.match(f"{_HEIGHT}.first"):
             audit.first = max(audit.first, int(path.stem))
-        else:
+        elif path.suffix != ".new":  # the node is writing it
             audit.notes.append(f"{path}: not a block file")
     if audit.first > 1 + max((each.checkpoint.height for each in audit.snapshots), default=0):
         audit.problems.append(Problem(live, 0, audit.first, "no snapshot covers the pruned blocks"))

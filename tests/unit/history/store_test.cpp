@@ -30,6 +30,28 @@ TEST(History, EqualsTheModelAfterPowerLossesAndPruning) {
   }
 }
 
+TEST(History, ACutSurvivesEveryCrash) {
+  for (std::uint64_t seed = 1; seed <= 60 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    HistoryNode node(seed);
+    node.grow(30);
+    node.take_snapshot();
+    node.grow(5);
+    node.first_block = Height(node.ledger.prng.between(2, 30));
+    node.disk.crash_at(node.disk.operations() + seed % 15);
+    (void)node.store->cut(node.first_block);
+    node.disk.power_loss(sim::SimulatedDisk::Unsynced::random, node.ledger.prng);
+    node.start();
+    EXPECT_LE(node.store->first(), node.first_block);
+    ASSERT_TRUE(node.store->cut(node.first_block));
+    EXPECT_EQ(node.store->first(), node.first_block);
+    EXPECT_EQ("/node/history/" + node.disk.list("/node/history")->front(),
+              segment_path("/node/history", node.first_block));
+    node.grow(5);
+    node.check();
+  }
+}
+
 TEST(History, BeginsAfterASnapshotThatItDoesNotLeadUpTo) {
   HistoryNode node(1);
   node.grow(30);

@@ -346,5 +346,28 @@ TEST(Log, MakesDurableAgainWhatAFailedSyncLeftInTheCache) {
   EXPECT_EQ(after.report.state.accepted.size(), 3u);
 }
 
+TEST(Log, ForgetsItsRecordsOnceTheirBlocksAreSyncedButNoPromise) {
+  for (std::uint64_t operation = 0; operation < 30; ++operation) {
+    const auto disk = new_log_disk();
+    auto log = new_log(*disk);
+    ASSERT_TRUE(disk->sync_directory("d"));
+    ASSERT_TRUE(log->append(std::vector{accept_record(1, 4), accept_record(2, 4)}));
+    ASSERT_TRUE(log->trim(Height(1)));
+    disk->crash_at(disk->operations() + operation);
+    const auto early = log->forget(Height(1));
+    EXPECT_TRUE(!early || !*early);
+    Prng random(Seed{operation});
+    disk->power_loss(sim::SimulatedDisk::Unsynced::random, random);
+
+    Log::Opened opened = open_log(*disk);
+    EXPECT_TRUE(opened.report.state.accepted.contains(Slot(2)));
+    ASSERT_TRUE(opened.log->trim(Height(2)));
+    EXPECT_TRUE(*opened.log->forget(Height(1)));
+    for (const std::string& path : disk->paths())
+      EXPECT_EQ(disk->content(path).find("value of slot"), std::string::npos);
+    EXPECT_EQ(open_log(*disk).report.state.promised.round, Round(4));
+  }
+}
+
 }  // namespace
 }  // namespace paxledger::storage
