@@ -18,12 +18,13 @@ using Json = nlohmann::ordered_json;
 // In blocks. Heights that a node knows from heartbeats are a little old.
 constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
+constexpr std::uint64_t kDiskWarningDays = 7;
 
 // The worst first.
-constexpr std::array<std::string_view, 15> kProblemKinds = {
-    "lost_writes", "history_differs", "disk_full",   "disk_stalled", "data_full",
-    "down",        "front_down",      "cut_off",     "repairing",    "non_voting",
-    "behind",      "data_near_limit", "unreachable", "unheard",      "old_version"};
+constexpr std::array<std::string_view, 16> kProblemKinds = {
+    "lost_writes", "history_differs", "disk_full", "disk_stalled", "data_full", "down",
+    "front_down",  "cut_off",         "repairing", "non_voting",   "behind",    "data_near_limit",
+    "disk_fills",  "unreachable",     "unheard",   "old_version"};
 
 template <class Value>
 std::optional<Value> reported(const Json& json, const char* name) {
@@ -169,6 +170,14 @@ class Assessment {
       add("history_differs", node, "another history than " + node_list(others));
     }
     if (says(answer, "disk_full")) add("disk_full", node, "disk full");
+    const std::uint64_t growth = number_in(answer, "growth_bytes_per_day");
+    const std::uint64_t days =
+        growth > 0 ? number_in(answer, "disk_free_bytes") / growth : UINT64_MAX;
+    if (days < kDiskWarningDays && !says(answer, "disk_full")) {
+      add("disk_fills", node,
+          fmt::format("disk full within {}, see `paxledger prune`",
+                      days == 0 ? "a day" : fmt::format("{} days", days + 1)));
+    }
     if (says(answer, "disk_stalled")) add("disk_stalled", node, "disk stalled");
     if (answer.contains("version") && !answer.contains("lost_writes")) {
       add("old_version", node, "an older version, which reports fewer problems");

@@ -159,6 +159,12 @@ struct SnapshotsChanged {
   Height newest;  // on disk; 0 if there is none
 };
 
+// Blocks are about to be pruned (kv/commands/prune.hpp), which takes a snapshot above this height.
+// The replica makes one attempt.
+struct SnapshotWanted {
+  Height above;
+};
+
 // The answer to LoadSnapshot.
 struct SnapshotLoaded {
   NodeId to;
@@ -179,7 +185,7 @@ struct DirectoryRaised {
 using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
                            BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
                            HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored,
-                           ConnectionClosed, LinkBusy, DirectoryRaised>;
+                           ConnectionClosed, LinkBusy, DirectoryRaised, SnapshotWanted>;
 
 // --- outputs --------------------------------------------------------------------------------
 

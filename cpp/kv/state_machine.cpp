@@ -93,6 +93,7 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
   repeated_ = false;
   if (!session.results.fits(command.sequence)) return failure(ErrorCode::overloaded);
   CommandResult result = execute();
+  if constexpr (std::is_same_v<Kind, Prune>) sessions_.forget_values();
   if (space_.version < Version(3)) result.explain();
   if (!only_reads(command.operation)) sessions_.keep(session, command, result);
   result.explain();

@@ -233,6 +233,7 @@ void Node::poll_once() {
   if (ready.clients) drain_clients(out);
   begin_reads(out);
   if (replica_->next_deadline() <= now_) replica_->step(engine::TimerFired{wall_now()}, now_, out);
+  ask_for_snapshot(out);
   carry_out(out);
   if (repair_wanted_) repair(*std::exchange(repair_wanted_, std::nullopt));
 }

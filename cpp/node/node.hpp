@@ -147,6 +147,9 @@ class Node {
   void take(LostWritesChanged& event);
 
   // node_snapshots.cpp
+  void ask_for_snapshot(engine::Output& out);
+  void tend_old_files();
+  void prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request);
   void carry_out_snapshots(engine::Output& out);
   [[nodiscard]] bool may_install(NodeId from, const paxos::SnapshotPiece& piece);
   void take(SnapshotsUpdated& event, engine::Output& out);
@@ -230,6 +233,9 @@ class Node {
   net::LogPacer refused_keys_{std::chrono::minutes(1)};  // a removed node tries for ever
   net::LogPacer disk_errors_;
   Instant prune_at_;
+  Instant snapshot_after_;  // for a kv::Prune, after one has failed
+  Height urgent_first_;     // see SnapshotTasks::PruningRound
+  DiskGrowth growth_;
   std::size_t verifications_under_way_ = 0;
   std::optional<RepairRequest> repair_wanted_;
   std::uint64_t repairs_in_a_row_ = 0;

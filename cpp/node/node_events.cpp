@@ -254,8 +254,11 @@ Report Node::report() const {
     report.block_bytes = storage_->block_bytes();
     report.derives_history = storage_->derives_history();
     report.first_block = storage_->snapshots().first_block();
-    report.history_bytes = storage_->snapshots().history_bytes();
+    report.pruned = storage_->snapshots().pruned();
+    report.disk = storage_->snapshots().disk_use();
   }
+  report.growth_per_day = growth_.bytes_per_day();
+  report.archive = configuration_.archive_directory(self_).string();
   report.pending_sends = pending_sends_.tickets();
   report.client_requests = service_->pending().size();
   report.client_connections = service_->pending().connections();

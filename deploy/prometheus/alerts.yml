@@ -109,6 +109,14 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left"
           description: Without space a node accepts no writes. The setting `history` limits what it keeps.
 
+      - alert: PaxledgerDiskFills
+        expr: paxledger_disk_free_bytes / (paxledger_growth_bytes_per_day > 0) < 7
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full in {{ $value | humanize }} days"
+          description: Enlarge it, run `paxledger prune`, or limit what the node keeps with the setting `history`.
+
       - alert: PaxledgerCannotPrune
         expr: increase(paxledger_snapshot_failures_total[1h]) + increase(paxledger_pruning_failures_total[1h]) > 0
         labels: {severity: warning}

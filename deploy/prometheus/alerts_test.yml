@@ -93,6 +93,7 @@ tests:
       - {series: 'paxledger_open_descriptors{job="paxledger", instance="a"}', values: 450x30}
       - {series: 'paxledger_descriptors_max{job="paxledger", instance="a"}', values: 1000x30}
       - {series: 'paxledger_disk_free_bytes{job="paxledger", instance="a"}', values: 9000000000x30}
+      - {series: 'paxledger_growth_bytes_per_day{job="paxledger", instance="a"}', values: 1500000000x30}
       - {series: 'paxledger_snapshot_failures_total{job="paxledger", instance="a"}', values: 0+1x30}
       - {series: 'paxledger_pruning_failures_total{job="paxledger", instance="a"}', values: 0x30}
     promql_expr_test:
@@ -104,6 +105,7 @@ tests:
           - {labels: '{alertname="PaxledgerSlowDisk"}', value: 1}
           - {labels: '{alertname="PaxledgerFewDescriptors"}', value: 1}
           - {labels: '{alertname="PaxledgerLittleDiskSpace"}', value: 1}
+          - {labels: '{alertname="PaxledgerDiskFills"}', value: 1}
           - {labels: '{alertname="PaxledgerCannotPrune"}', value: 1}
 
   - name: lost writes, a full disk, and data at its limit

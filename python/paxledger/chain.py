@@ -53,8 +53,8 @@ class Operation:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
             "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
             "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases",
-            "compact", "raise_ids", "limit_results" or "increment"; "refused" for an invalid
-            command, which changed nothing.
+            "compact", "raise_ids", "limit_results", "increment" or "prune"; "refused" for an
+            invalid command, which changed nothing.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.

@@ -92,6 +92,22 @@ std::string status_table(const Connection& connection, const std::vector<Json>& 
   return format_table(rows);
 }
 
+// Of the node whose disk will be full first.
+std::string disk_text(const std::vector<Json>& nodes) {
+  const auto bytes = [](const Json& node, const char* name) {
+    return get_or(node, name, std::uint64_t{0});
+  };
+  const auto first = std::ranges::min_element(nodes, {}, [&](const Json& node) {
+    const std::uint64_t growth = std::max<std::uint64_t>(bytes(node, "growth_bytes_per_day"), 1);
+    return std::pair(!node.contains("disk_free_bytes"), bytes(node, "disk_free_bytes") / growth);
+  });
+  if (first == nodes.end() || !first->contains("disk_free_bytes")) return {};
+  return fmt::format("Node {} has {} of blocks, grows by {} a day, and has {} free.\n",
+                     bytes(*first, "node"), format_size(bytes(*first, "history_bytes")),
+                     format_size(bytes(*first, "growth_bytes_per_day")),
+                     format_size(bytes(*first, "disk_free_bytes")));
+}
+
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
   const auto nodes = node_status(connection);
   for (const Json& node : nodes) {
@@ -111,7 +127,9 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   }
   json.update(parse(control::to_json(health)));
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
-  print(options, json, status_table(connection, nodes, health) + "\n" + version + health.summary());
+  print(options, json,
+        status_table(connection, nodes, health) + "\n" + disk_text(nodes) + version +
+            health.summary());
   return std::any_of(nodes.begin(), nodes.end(), is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 

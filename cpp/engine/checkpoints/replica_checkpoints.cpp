@@ -86,6 +86,18 @@ void Replica::Impl::write_snapshot() {
   snapshots_.write(*checkpoints_.verified(), *out_);
 }
 
+void Replica::Impl::on(SnapshotWanted& input) {
+  // The place of a quiet watch must not be pruned before its client hears how far it has moved.
+  const Revision newest = applied_.store().revision();
+  for (ClientRead& quiet : answers_.watches().take_due(Instant::never(), newest)) {
+    std::get<Poll>(quiet.what).waits_until = now_;
+    route_read(std::move(quiet), true);
+  }
+  if (snapshots_.is_writing()) return;
+  snapshots_.want_above(input.above);
+  want_checkpoint(input.above.next());
+}
+
 Retention Replica::Impl::retention(Instant now) const {
   if (diverged_ || checkpoints_.wrong_at() || is_disputed()) return {};
   std::vector<Height> heights;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 
 #include "base/state_hasher.hpp"
 #include "engine/io.hpp"
@@ -23,12 +24,16 @@ class SnapshotSchedule {
   // A shorter interval would shorten a start. With this one, snapshots write at most three times as
   // many bytes as blocks do.
   [[nodiscard]] bool is_due(const StateCopy& verified, const AppliedState& applied) const {
+    if (wanted_above_ && verified.height() > std::max(*wanted_above_, newest_)) return true;
     const std::uint64_t interval =
         std::max(interval_bytes_min_, applied.store().tree().encoded_bytes() / 3);
     return verified.height() > newest_ && verified.history_bytes >= history_bytes_ + interval;
   }
 
+  void want_above(Height height) { wanted_above_ = height; }
+
   void write(const StateCopy& verified, Output& out) {
+    if (wanted_above_ < verified.height()) wanted_above_.reset();
     is_writing_ = true;
     history_bytes_ = verified.history_bytes;
     out.snapshot = verified;
@@ -40,6 +45,7 @@ class SnapshotSchedule {
     is_writing_ = false;
   }
 
+  // No exploration prunes by a command.
   void hash_into(StateHasher& hasher) const { hasher.add(newest_, history_bytes_, is_writing_); }
 
  private:
@@ -47,6 +53,7 @@ class SnapshotSchedule {
   std::uint64_t history_bytes_;  // at the last attempt to write one
   std::uint64_t interval_bytes_min_;
   bool is_writing_ = false;
+  std::optional<Height> wanted_above_;
 };
 
 }  // namespace paxledger::engine

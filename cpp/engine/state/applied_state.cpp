@@ -45,6 +45,7 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   store_.advance_time(now, height(), proposal.timestamp);
   const Revision before = store_.revision();
   bool begins_checkpoint = false;
+  bool prunes = false;  // then memory must not answer for what the disk gives up
   kv::BlockRecorder recorder(applied.block, store_);
   applied.results.reserve(applied.commands.size());
   for (const ErrorCode flaw : flaws) {
@@ -55,10 +56,11 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
     const kv::Command& command = applied.commands[applied.results.size()];
     store_.prefetch(applied.commands, applied.results.size());
     begins_checkpoint = begins_checkpoint || command.as<kv::BeginCheckpoint>() != nullptr;
+    prunes = prunes || command.as<kv::Prune>() != nullptr;
     applied.results.push_back(run(command, recorder));
   }
   applied.record = recorder.finish();
-  recent_changes_.trim(recent_bytes_max_, clock_.now(), applied.released);
+  recent_changes_.trim(prunes ? 0 : recent_bytes_max_, clock_.now(), applied.released);
   if (store_.revision() != before) changed_at_ = height();
   if (begins_checkpoint) begin_checkpoint();
   remember_head();

@@ -44,6 +44,7 @@ enum class CommandKind : std::uint8_t {
   raise_ids = 18,
   limit_results = 19,
   increment = 20,
+  prune = 21,
 };
 
 // Does not own its bytes.

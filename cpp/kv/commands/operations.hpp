@@ -3,6 +3,7 @@
 
 #include "kv/commands/increment.hpp"
 #include "kv/commands/operation.hpp"
+#include "kv/commands/prune.hpp"
 
 namespace paxledger::kv {
 
@@ -309,7 +310,7 @@ struct LimitResults {
 using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
-                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment>;
+                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune>;
 
 // 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
 [[nodiscard]] std::string session_text(SessionId session);

@@ -49,6 +49,10 @@ void KeptValues::forget(SessionId session, Sequence through) {
   while (value != values_.end() && value->first <= Key{session, through}) value = erase(value);
 }
 
+void KeptValues::forget_all() {
+  while (!values_.empty()) erase(values_.begin());
+}
+
 KeptValues::Values::iterator KeptValues::erase(Values::iterator value) {
   if (value->second.order <= saved_order_) erased_.push_back(value->first);
   bytes_ -= kValueBytes + value->second.bytes.size();

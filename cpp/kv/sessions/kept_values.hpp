@@ -25,6 +25,7 @@ class KeptValues {
   void keep(SessionId session, Sequence sequence, std::uint64_t order, SharedBytes value);
   [[nodiscard]] std::optional<SharedBytes> find(SessionId session, Sequence sequence) const;
   void forget(SessionId session, Sequence through = Sequence(UINT64_MAX));
+  void forget_all();
 
   void set_limit(Tree& tree, std::uint64_t bytes);
   [[nodiscard]] std::uint64_t limit() const { return limit_; }

@@ -69,6 +69,7 @@ class Sessions {
   [[nodiscard]] std::size_t result_count() const { return results_; }
   [[nodiscard]] const KeptValues& values() const { return values_; }
   void limit_values(Tree& tree, std::uint64_t bytes) { values_.set_limit(tree, bytes); }
+  void forget_values() { values_.forget_all(); }
 
   // Writes what changed since the last call into the tree, and appends the counters. Every command
   // changes a session, so this is done only for checkpoints.

@@ -114,6 +114,7 @@ class WriteTransaction {
   [[nodiscard]] const Tree& tree() const { return space_->tree; }
   [[nodiscard]] Revision revision() const { return space_->revision; }
   [[nodiscard]] Version version() const { return space_->version; }
+  [[nodiscard]] Height height() const { return space_->height; }  // of the block
   [[nodiscard]] bool has_changes() const { return !changes_->empty(); }
   [[nodiscard]] ReadWork& block_work() { return space_->work; }
 
@@ -132,6 +133,8 @@ class WriteTransaction {
   void keep_receipt(std::string_view key, std::string_view value);
   // Later transactions get revisions above this one. Returns the revision of the keyspace.
   Revision skip_to(Revision revision);
+  // One of kv/state_keys.hpp. It takes no revision, and roll_back() does not undo it.
+  void put_state(std::string_view key, std::string_view value) { space_->tree.put({key, value}); }
   // Sets the mark of kv/commands/compaction.hpp that the owner sees.
   CommandResult compact(Revision revision);
 

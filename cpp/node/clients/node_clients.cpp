@@ -107,14 +107,16 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     answer_json(connection, request.id, faults_json(peers_->faults().faults()));
   } else if (request.action == "voters") {
     change_voters(connection, request);
+  } else if (request.action == "prune") {
+    prune_urgently(connection, request);
   } else if (request.action == "dismiss") {
     dismiss_lost_writes(connection, request);
   } else {
     service_->refuse(
         connection, request.id,
-        Error{ErrorCode::bad_request,
-              "unknown action \"" + printable(request.action) +
-                  "\", expected status, queue, verify, history, fault, faults, voters or dismiss"});
+        Error{ErrorCode::bad_request, "unknown action \"" + printable(request.action) +
+                                          "\", expected status, queue, verify, history, fault, "
+                                          "faults, voters, prune or dismiss"});
   }
 }
 

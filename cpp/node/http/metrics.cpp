@@ -191,7 +191,10 @@ void write_storage(MetricsText& text, const Report& report) {
              checkpoint ? checkpoint->checkpoint.height.value() : 0);
   text.gauge("first_block", "Height of the oldest block that is not pruned.",
              report.first_block.value());
-  text.gauge("history_bytes", "Size of the block files that are not pruned.", report.history_bytes);
+  text.gauge("history_bytes", "Size of the block files that are not pruned.",
+             report.disk.block_bytes);
+  text.gauge("growth_bytes_per_day", "Growth of the blocks and their index on disk.",
+             report.growth_per_day);
   const Counters& counters = report.counters;
   text.counter("snapshots_written_total", "Snapshots written.", counters.snapshots_written);
   text.counter("snapshots_received_total", "Snapshots fetched from peers.",

@@ -148,6 +148,11 @@ std::string status_json(const Report& report) {
   json["height"] = status.head.height.value();
   json["head"] = status.head.hash.hex();
   json["first_block"] = report.first_block.value();
+  json["pruned"] = report.pruned.value();
+  json["archive"] = report.archive;
+  json["history_bytes"] = report.disk.block_bytes;
+  json["growth_bytes_per_day"] = report.growth_per_day;
+  json["disk_free_bytes"] = report.disk.free_bytes;
   const auto reason = not_ready_because(report);
   json["ready"] = !reason.has_value();
   json["not_ready_reason"] = reason.value_or("");

@@ -13,6 +13,7 @@
 #include "net/peers/peer_transport.hpp"
 #include "node/counters.hpp"
 #include "node/resources.hpp"
+#include "node/storage/disk_growth.hpp"
 
 namespace paxledger::node {
 
@@ -52,8 +53,11 @@ struct Report {
   bool derives_history = false;
   Counters counters;
   LogReport log;
-  Height first_block;                              // on disk; 0 while the directory is read again
-  std::uint64_t history_bytes = 0;                 // of the block files
+  Height first_block;   // on disk; 0 while the directory is read again
+  Height pruned;        // the block of the last kv::Prune that it has carried out
+  std::string archive;  // may be empty
+  DiskUse disk;
+  std::uint64_t growth_per_day = 0;                // of the history on disk
   std::uint64_t block_bytes = 0;                   // written to the block files
   std::uint64_t pending_sends = 0;                 // log writes whose messages wait for the disk
   std::uint64_t client_requests = 0;               // unanswered requests of clients of this node

@@ -56,6 +56,12 @@ Result<void> HistoryKeeper::follow(storage::BlockStore& blocks) {
   return {};
 }
 
+Result<void> HistoryKeeper::cut(storage::BlockStore& blocks, Height first) {
+  auto done = store_.cut(first);
+  if (!done && done.error().code == ErrorCode::damaged) on_damage(blocks, done.error());
+  return done;
+}
+
 // --- reads ---------------------------------------------------------------------------------------
 
 std::vector<SharedBytes> HistoryKeeper::outcomes(storage::BlockStore& blocks, Height first,

@@ -46,6 +46,11 @@ class HistoryKeeper {
   Result<void> follow(storage::BlockStore& blocks);
   Result<void> save() { return store_.save(); }
   Result<void> prune(storage::BlockStore& blocks) { return store_.prune(blocks.first()); }
+  // See history::Store::cut.
+  Result<void> cut(storage::BlockStore& blocks, Height first);
+  // Both in the block thread.
+  [[nodiscard]] std::uint64_t bytes() const { return store_.bytes(); }
+  [[nodiscard]] bool writes_base() const { return is_rolling_; }
 
   // In the block thread: the last block that may go now. It begins to write the base for the rest.
   [[nodiscard]] Height permit_pruning(Height first_wanted);

@@ -1,6 +1,7 @@
 // Snapshots and pruning: passes the replica's wishes to the disk, and the results back.
 #include <spdlog/spdlog.h>
 
+#include <charconv>
 #include <utility>
 
 #include "engine/checkpoints/snapshot.hpp"
@@ -14,6 +15,45 @@ constexpr Duration kPruningInterval = std::chrono::seconds(1);
 
 }  // namespace
 
+void Node::ask_for_snapshot(engine::Output& out) {
+  if (now_ < std::max(prune_at_, snapshot_after_)) return;
+  const auto mark = kv::PruneMark::of(replica_->applied().store().tree());
+  if (const auto above = storage_->snapshots().snapshot_wanted(mark)) {
+    replica_->step(engine::SnapshotWanted{*above}, now_, out);
+  }
+}
+
+void Node::tend_old_files() {
+  SnapshotTasks& tasks = storage_->snapshots();
+  const kv::StateMachine& state = replica_->applied().store();
+  const auto mark = kv::PruneMark::of(state.tree());
+  if (!disk_state_.full) urgent_first_ = Height(0);
+  tasks.prune({replica_->retention(now_), wall_now(), mark, urgent_first_});
+  // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
+  if (state.version() >= Version(3) && !disk_state_.full) storage_->compress_blocks();
+  if (mark.asked_at > tasks.pruned()) growth_.restart();
+  growth_.add(now_, tasks.disk_use());
+}
+
+// Only on a full disk, so that the ledger has every other pruning before it happens.
+void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request) {
+  const std::string_view text = request.argument;
+  std::uint64_t first = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), first);
+  if (error != std::errc{} || end != text.data() + text.size()) {
+    return service_->refuse(connection, request.id,
+                            {ErrorCode::bad_request, "the argument of prune is a height"});
+  }
+  if (!disk_state_.full) {
+    return service_->refuse(connection, request.id,
+                            {ErrorCode::bad_request, "the disk has room: log the command prune"});
+  }
+  if (std::exchange(urgent_first_, Height(first)) != Height(first)) {
+    spdlog::warn("was told to free its full disk by pruning the blocks below {}", first);
+  }
+  answer_json(connection, request.id, "{}");
+}
+
 // Precondition: the new blocks of `out` were handed to storage.
 void Node::carry_out_snapshots(engine::Output& out) {
   SnapshotTasks& tasks = storage_->snapshots();
@@ -26,7 +66,7 @@ void Node::carry_out_snapshots(engine::Output& out) {
   storage_->offer_state(replica_->applied().store());
   if (now_ >= prune_at_) {
     prune_at_ = now_ + kPruningInterval;
-    tasks.prune(replica_->retention(now_), wall_now());
+    tend_old_files();
   }
   if (out.wrong_state_at) {
     repair_wanted_ = {.first = out.wrong_state_at,
@@ -66,6 +106,7 @@ void Node::take(SnapshotsUpdated& event, engine::Output& out) {
   ++(event.cause == Cause::written ? counters_.snapshots_written : counters_.snapshot_failures);
   replica_->step(engine::SnapshotsChanged{storage_->snapshots().newest()}, now_, out);
   prune_at_ = now_;
+  if (event.cause == Cause::failed) snapshot_after_ = now_ + 10 * kPruningInterval;
 }
 
 void Node::take(SnapshotRead& event, engine::Output& out) {

@@ -229,8 +229,9 @@ void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
       [this](Height synced) { log_->trim(synced); }, end_the_node);
   history_->start(*blocks_);
   snapshots_ = std::make_unique<SnapshotTasks>(disk_, directory_.paths(), std::move(archive),
-                                               std::move(found.snapshots), *blocks_, *history_,
-                                               extent, events_);
+                                               std::move(found.snapshots), *log_, *blocks_,
+                                               *history_, extent, events_);
+  compressor_ = std::make_unique<BlockCompressor>(disk_, *blocks_);
 }
 
 void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> records) {
@@ -377,6 +378,7 @@ void NodeStorage::start_over() {
 
 void NodeStorage::stop() {
   if (snapshots_) snapshots_->stop();
+  if (compressor_) compressor_->stop();
   if (history_) history_->stop();
   if (blocks_) blocks_->stop();
   if (log_) log_->stop();

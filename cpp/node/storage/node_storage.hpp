@@ -21,6 +21,7 @@
 #include "net/polling/wakeup.hpp"
 #include "node/clients/block_reads.hpp"
 #include "node/events.hpp"
+#include "node/storage/block_compressor.hpp"
 #include "node/storage/history_keeper.hpp"
 #include "node/storage/logged_blocks.hpp"
 #include "node/storage/snapshot_tasks.hpp"
@@ -98,6 +99,7 @@ class NodeStorage {
   void verify(RequestKey request, bool while_repairing);
 
   [[nodiscard]] SnapshotTasks& snapshots() const { return *snapshots_; }
+  void compress_blocks() { compressor_->wake(); }
 
   // Copies the blocks from `first` on to a lost file, and waits for it, on a full disk until there
   // is room. A LostWritesChanged event reports it; so does one after open() if there are such
@@ -140,6 +142,7 @@ class NodeStorage {
   std::unique_ptr<HistoryKeeper> history_;   // the same
   std::unique_ptr<storage::BlockThread> blocks_;
   std::unique_ptr<SnapshotTasks> snapshots_;
+  std::unique_ptr<BlockCompressor> compressor_;
 };
 
 }  // namespace paxledger::node

@@ -10,24 +10,28 @@
 #include "engine/checkpoints/snapshot.hpp"
 #include "node/clock.hpp"
 #include "node/storage/snapshot_pace.hpp"
-#include "storage/blocks/pruning.hpp"
 #include "storage/recovery/quarantine.hpp"
 
 namespace paxledger::node {
 
 SnapshotTasks::SnapshotTasks(storage::Disk& disk, storage::DirectoryPaths paths,
                              std::string archive, std::unique_ptr<storage::SnapshotStore> store,
-                             storage::BlockThread& blocks, HistoryKeeper& history,
-                             const storage::BlockStore::Extent& extent, EventMailbox& events)
+                             storage::LogThread& log, storage::BlockThread& blocks,
+                             HistoryKeeper& history, const storage::BlockStore::Extent& extent,
+                             EventMailbox& events)
     : disk_(disk),
       paths_(std::move(paths)),
       archive_(std::move(archive)),
       store_(std::move(store)),
+      log_(log),
       blocks_(blocks),
       history_(history),
       events_(events),
       first_block_(extent.first),
-      history_bytes_(extent.bytes) {}
+      pruned_(read_pruned()) {
+  note_use(extent, 0);
+  note_free_space();
+}
 
 void SnapshotTasks::push(Event event) {
   const bool taken = events_.push(std::move(event));
@@ -68,14 +72,6 @@ storage::Pace SnapshotTasks::pace_by(std::function<std::uint64_t()> bytes_done) 
     hurries_ = waiting_clients_ > 0 || pause.count() == 0;
     return thread_.sleep(hurries_ ? std::chrono::microseconds(0) : pause);
   };
-}
-
-// A step costs about as much as a piece of a snapshot. Later steps do not count, so that a large
-// backlog is pruned without pauses: the next snapshot waits for it.
-storage::Pace SnapshotTasks::pruning_pace() {
-  return pace_by([steps = std::uint64_t{0}]() mutable {
-    return std::min<std::uint64_t>(++steps, 1024) * storage::kSnapshotPieceBytes;
-  });
 }
 
 SnapshotsUpdated::Cause SnapshotTasks::write_now(engine::StateCopy copy) {
@@ -126,45 +122,6 @@ void SnapshotTasks::receive(const paxos::SnapshotPiece& piece) {
     push(SnapshotReceived{piece.height, std::move(received)});
     return {};
   });
-}
-
-void SnapshotTasks::prune(const engine::Retention& retention, Timestamp now) {
-  if (is_pruning_.exchange(true)) return;
-  thread_.run([this, retention, now] {
-    const Height before = newest();
-    const auto unneeded = store_->trim(retention.in_use, pruning_pace());
-    report_loss(before);
-    if (!unneeded) report_pruning(unneeded.error());
-    const Height through = unneeded ? std::min(*unneeded, retention.majority) : Height(0);
-    blocks_.call([this, through, now](storage::BlockStore& blocks) {
-      return prune_blocks(blocks, through, now);
-    });
-  });
-}
-
-Result<void> SnapshotTasks::prune_blocks(storage::BlockStore& blocks, Height through,
-                                         Timestamp now) {
-  const bool is_free = verifications_ == 0 && !history_.is_deriving();
-  if (is_free)
-    through = std::min(through, history_.permit_pruning(blocks.first_after_pruning(through, now)));
-  auto pruned = is_free ? blocks.prune(through, now) : Result<void>();
-  if (pruned && is_free) pruned = history_.prune(blocks);
-  if (!pruned) report_pruning(pruned.error());
-  history_bytes_ = blocks.extent().bytes;
-  if (first_block_.exchange(blocks.first()) != blocks.first()) {
-    spdlog::info("pruned the blocks below {}", blocks.first().value());
-  }
-  thread_.run([this] {
-    const auto swept =
-        storage::sweep_blocks(disk_, paths_.blocks(), first_block_, archive_, pruning_pace());
-    if (!swept) report_pruning(swept.error());
-    is_pruning_ = false;
-  });
-  return pruned;
-}
-
-void SnapshotTasks::report_pruning(const Error& error) {
-  if (error.code != ErrorCode::shutting_down) push(PruningFailed{error});
 }
 
 void SnapshotTasks::verify(RequestKey request, bool while_repairing) {

@@ -182,7 +182,8 @@ Model::Answer Model::run(std::string_view command) {
     expire_leases = 16,
     compact,
     raise_ids,
-    increment = 20
+    increment = 20,
+    prune
   };
   const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
   const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
@@ -209,6 +210,8 @@ Model::Answer Model::run(std::string_view command) {
     if (argument <= compacted_) answer.code = ErrorCode::compare_failed;
     if (argument > revision_) answer.code = ErrorCode::not_found;
     if (answer.code == ErrorCode::ok) compacted_ = argument;
+  } else if (kind == prune) {
+    answer = {.revision = revision_};
   } else if (kind == increment) {
     answer = run_increment(key, present, static_cast<std::int64_t>(argument));
   } else if (kind > transaction) {

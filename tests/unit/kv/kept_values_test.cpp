@@ -31,5 +31,25 @@ TEST(KeptReads, AreNoDataAndStayWithinTheLoggedLimit) {
   EXPECT_EQ(code(reads[2]), ErrorCode::ok);
 }
 
+TEST(KeptReads, GoWithAPruneButTheirCommandsStillRunOnce) {
+  VersionedMachine machine;
+  machine.run(Put{"key", "secret"});
+  machine.run(TransactionWriter().then({Step::Kind::put, {"k"}}).then({.keys = {"key"}}));
+  const Sequence read = machine.sequence;
+  machine.run(Remove{"key"});
+  machine.save();
+  for (const auto& [block, first] : {std::pair(9U, UINT64_MAX), {12U, 4}}) {
+    machine.advance_time({}, Height(block));
+    machine.sequence = machine.sequence.next();
+    machine.apply({Prune{Height(first)}, machine.session, machine.sequence});
+  }
+  machine.reload();
+  EXPECT_EQ(machine.known_result(machine.session, read)->code, ErrorCode::pruned);
+  for (auto cursor = machine.tree().seek({}); const auto entry = cursor.next();)
+    EXPECT_EQ(entry->value.find("secret"), std::string_view::npos);
+  EXPECT_EQ(PruneMark::of(machine.tree()).first, Height(9));
+  EXPECT_EQ(PruneMark::of(machine.tree()).asked_at, Height(12));
+}
+
 }  // namespace
 }  // namespace paxledger::kv

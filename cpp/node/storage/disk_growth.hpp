@@ -1,0 +1,57 @@
+// How fast the history on disk grows.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+
+#include "base/time.hpp"
+
+namespace paxledger::node {
+
+struct DiskUse {
+  std::uint64_t plain_bytes = 0;  // of the block files, before compression
+  std::uint64_t block_bytes = 0;  // as they are stored
+  std::uint64_t index_bytes = 0;  // of the segments of the history
+  std::uint64_t free_bytes = 0;   // of the file system
+};
+
+// Follows the plain bytes, which compression does not make jump, and scales them by what a byte has
+// come to take on disk. It has the samples of one day.
+class DiskGrowth {
+ public:
+  void add(Instant now, const DiskUse& use) {
+    constexpr auto kInterval = std::chrono::minutes(10);
+    if (samples_.empty() || now - samples_.back().time >= kInterval) {
+      samples_.push_back({now, use.plain_bytes});
+    }
+    while (samples_.size() > 1 && now - samples_[1].time >= kDay) samples_.pop_front();
+    now_ = now;
+    use_ = use;
+  }
+  // After a fall that says nothing about the future.
+  void restart() { samples_.clear(); }
+
+  // In the first hour it is only what has grown so far: a short burst is no rate.
+  [[nodiscard]] std::uint64_t bytes_per_day() const {
+    if (samples_.empty() || use_.plain_bytes <= samples_.front().plain_bytes) return 0;
+    const std::chrono::duration<double> observed = now_ - samples_.front().time;
+    const double days = observed < std::chrono::hours(1) ? 1.0 : observed / kDay;
+    const auto grown = static_cast<double>(use_.plain_bytes - samples_.front().plain_bytes);
+    const auto stored = static_cast<double>(use_.block_bytes + use_.index_bytes);
+    return static_cast<std::uint64_t>(grown * stored / static_cast<double>(use_.plain_bytes) /
+                                      days);
+  }
+
+ private:
+  static constexpr std::chrono::hours kDay{24};
+  struct Sample {
+    Instant time;
+    std::uint64_t plain_bytes = 0;
+  };
+  std::deque<Sample> samples_;
+  Instant now_;
+  DiskUse use_;
+};
+
+}  // namespace paxledger::node

@@ -1,0 +1,33 @@
+#include "node/storage/disk_growth.hpp"
+
+#include <gtest/gtest.h>
+
+namespace paxledger::node {
+namespace {
+
+using std::chrono::minutes;
+
+TEST(DiskGrowth, IsThatOfTheLastDayAsItIsStored) {
+  DiskGrowth growth;
+  Instant now;
+  std::uint64_t plain = 1'000'000;
+  const auto run = [&](int count, std::uint64_t per_minute) {
+    for (; count > 0; --count) {
+      now = now + minutes(1);
+      plain += per_minute;
+      growth.add(now, {.plain_bytes = plain, .block_bytes = plain / 5, .index_bytes = plain / 20});
+    }
+    return static_cast<double>(growth.bytes_per_day());
+  };
+  EXPECT_EQ(run(1, 0), 0);
+  EXPECT_NEAR(run(10, 4000), 10'000, 1) << "a burst is not scaled up";
+  EXPECT_NEAR(run(120, 4000), 1'440'000, 10);
+  EXPECT_NEAR(run(1500, 400), 144'000, 10);
+  plain /= 2;
+  EXPECT_EQ(run(1, 0), 0);
+  growth.restart();
+  EXPECT_NEAR(run(120, 400), 144'000, 10);
+}
+
+}  // namespace
+}  // namespace paxledger::node
