@@ -105,6 +105,7 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_history_command(line);
   add_diff_command(line);
   add_undo_command(line);
+  add_prune_command(line);
   add_watch_command(line);
   add_lease_commands(line);
   add_lock_commands(line);

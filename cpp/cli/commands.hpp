@@ -86,6 +86,7 @@ void add_import_command(CommandLine& line);
 void add_history_command(CommandLine& line);
 void add_diff_command(CommandLine& line);
 void add_undo_command(CommandLine& line);
+void add_prune_command(CommandLine& line);
 void add_watch_command(CommandLine& line);
 void add_lease_commands(CommandLine& line);  // lease grant, renew, revoke and list
 void add_lock_commands(CommandLine& line);   // lock, elect and leader

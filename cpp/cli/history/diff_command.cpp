@@ -3,6 +3,7 @@
 
 #include "cli/history/difference_list.hpp"
 #include "cli/history/past_options.hpp"
+#include "cli/recovery/backup_replay.hpp"
 #include "client/keys/diff.hpp"
 
 namespace paxledger::cli {
@@ -32,8 +33,28 @@ Result<kv::DiffQuery> question_of(const DiffArguments& arguments) {
                        .limit = arguments.limit};
 }
 
+Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArguments& arguments,
+                                  const kv::DiffQuery& question) {
+  const auto answer =
+      ask_backup(options, arguments.verification.backup, arguments.verification.keys, question);
+  if (!answer) return answer.error();
+  Listing listing(options, Listing::Lines::allowed);
+  listing.open(Json::object(), "changes");
+  const DifferenceList list(options, listing, arguments.style);
+  for (const kv::Difference& difference : answer->rows) {
+    if (auto added = list.add(difference); !added) return listing.fail(added.error());
+  }
+  listing.close({{"since", answer->since.value()}, {"until", answer->until.value()}});
+  if (answer->rows.empty()) listing.add_text("no differences\n");
+  return listing.finish();
+}
+
 Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& arguments) {
+  if (auto checked = arguments.verification.check(); !checked) return checked.error();
   const auto question = question_of(arguments);
+  if (question && !arguments.verification.backup.empty()) {
+    return show_backup_diff(options, arguments, *question);
+  }
   auto connection = question ? connect(options) : question.error();
   const auto call = connection ? connection->call_to(arguments.node) : connection.error();
   if (!call) return call.error();

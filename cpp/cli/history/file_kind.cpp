@@ -15,6 +15,7 @@ namespace paxledger::cli {
 FileKind kind_of_file(std::string_view start) {
   if (start.empty()) return FileKind::empty;
   if (is_backup(start)) return FileKind::backup;
+  if (start.starts_with("paxledger/history/")) return FileKind::history_backup;
   if (start.starts_with(client::kReceiptMagic) ||
       start.starts_with(client::kTransactionReceiptMagic))
     return FileKind::receipt;
@@ -45,6 +46,8 @@ std::string_view describe(FileKind kind) {
   switch (kind) {
     case FileKind::backup:
       return "a backup";
+    case FileKind::history_backup:
+      return "a backup with history";
     case FileKind::receipt:
       return "a receipt";
     case FileKind::answer:

@@ -11,6 +11,7 @@ namespace paxledger::cli {
 
 enum class FileKind : std::uint8_t {
   backup,
+  history_backup,
   receipt,
   answer,
   history,

@@ -9,6 +9,7 @@
 #include "cli/connection.hpp"
 #include "cli/history/diff_view.hpp"
 #include "cli/history/past_options.hpp"
+#include "cli/recovery/backup_replay.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
@@ -66,28 +67,37 @@ std::vector<std::string> change_row(const kv::PastChange& change,
   return row;
 }
 
-// Reads the value before the change, and adds the difference.
-Result<void> add_history_diff(Listing& listing, const CommonOptions& options,
-                              const HistoryArguments& arguments, client::Client& client,
-                              const client::CallOptions& call, const kv::PastChange& change) {
-  const client::KeyRead read{.key = change.key.view(),
-                             .moment = {.revision = Revision(change.revision.value() - 1)}};
+// One change, and for --diff the value before it.
+struct ListedChange {
+  kv::PastChange change;
+  std::optional<SharedBytes> before;
+  bool is_before_pruned = false;
+};
+
+Result<void> read_before(client::Client& client, const client::CallOptions& call,
+                         ListedChange& listed) {
+  const client::KeyRead read{.key = listed.change.key.view(),
+                             .moment = {.revision = Revision(listed.change.revision.value() - 1)}};
   const client::Outcome before =
       client::await([&](const auto& done) { client::read_key(client, read, call, done); });
-  ValueChange values{.key = change.key.view(),
-                     .is_before_pruned = before.code == ErrorCode::pruned};
-  if (before.ok()) values.before = before.value.view();
+  if (before.ok()) listed.before = before.value;
+  listed.is_before_pruned = before.code == ErrorCode::pruned;
+  const bool is_known = before.ok() || before.code == ErrorCode::not_found;
+  return is_known || listed.is_before_pruned ? Result<void>() : before.error();
+}
+
+void add_history_diff(Listing& listing, const CommonOptions& options,
+                      const HistoryArguments& arguments, const ListedChange& listed) {
+  const kv::PastChange& change = listed.change;
+  ValueChange values{.key = change.key.view(), .is_before_pruned = listed.is_before_pruned};
+  if (listed.before) values.before = listed.before->view();
   if (change.value) values.after = change.value->view();
-  if (!before.ok() && !values.is_before_pruned && before.code != ErrorCode::not_found) {
-    return before.error();
-  }
   if (options.json()) {
     Json json = change_json(change);
     json.erase("value");  // it may be a Secret
     json.erase("value_base64");
     json.update(diff_json(values, arguments.readable));
-    listing.add_item(json);
-    return {};
+    return listing.add_item(json);
   }
   const std::vector<std::string> row = change_row(change, arguments);
   const char* verb = change.expired                          ? "expired"
@@ -97,7 +107,6 @@ Result<void> add_history_diff(Listing& listing, const CommonOptions& options,
   listing.add_text(fmt::format("revision {}  {}  {}{} {}\n{}", row[0], row[1],
                                change.user.empty() ? "" : row[2] + "  ", verb, escape(values.key),
                                diff_text(values, arguments.readable)));
-  return {};
 }
 
 // One page; with --verify, all changes.
@@ -118,49 +127,95 @@ Result<client::History::Page> next_changes(const CommonOptions& options,
   return changes;
 }
 
+class HistoryList {
+ public:
+  HistoryList(const CommonOptions& options, const HistoryArguments& arguments)
+      : options_(options), arguments_(arguments), listing_(options, Listing::Lines::allowed) {
+    listing_.open(Json::object(), "changes");
+  }
+
+  Result<void> add(const ListedChange& listed) {
+    if (arguments_.diff) {
+      if (count_++ > 0) listing_.add_text("\n");
+      add_history_diff(listing_, options_, arguments_, listed);
+    } else {
+      std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
+      if (!arguments_.prefix) std::erase(titles, "KEY");
+      if (count_++ == 0) listing_.add_row(titles);
+      options_.json() ? listing_.add_item(change_json(listed.change))
+                      : listing_.add_row(change_row(listed.change, arguments_));
+    }
+    return listing_.flush_if_large();
+  }
+
+  // After the changes so far.
+  Result<ExitCode> end_with(const Error& error) {
+    return count_ == 0 ? listing_.fail(error) : listing_.end_with(error);
+  }
+  Result<ExitCode> fail(const Error& error) { return listing_.fail(error); }
+
+  Result<ExitCode> finish(const Json& members) {
+    if (count_ == 0 && arguments_.key && arguments_.after == 0 && !arguments_.revision) {
+      return Error{ErrorCode::not_found, shorten(*arguments_.key) + " was never written"};
+    }
+    listing_.close(members);
+    if (count_ == 0) listing_.add_text("no changes\n");
+    return listing_.finish();
+  }
+
+ private:
+  const CommonOptions& options_;
+  const HistoryArguments& arguments_;
+  Listing listing_;
+  std::size_t count_ = 0;
+};
+
+Result<ExitCode> show_backup_history(const CommonOptions& options,
+                                     const HistoryArguments& arguments,
+                                     const kv::DiffQuery& question) {
+  const auto answer =
+      ask_backup(options, arguments.verification.backup, arguments.verification.keys, question);
+  if (!answer) return answer.error();
+  HistoryList list(options, arguments);
+  for (const auto& [before, change] : answer->rows) {
+    const auto added = list.add({change, before ? std::optional(before->value) : std::nullopt});
+    if (!added) return list.fail(added.error());
+  }
+  return answer->is_complete ? list.finish(Json::object())
+                             : list.end_with(before_backup(answer->backup));
+}
+
 Result<ExitCode> show_history(const CommonOptions& options, const HistoryArguments& arguments) {
   if (!arguments.prefix && arguments.key.value_or("").empty()) {
     return Error{ErrorCode::configuration, "name a key that is not empty, or --prefix"};
   }
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.node);
-  if (!call) return call.error();
+  if (auto checked = arguments.verification.check(); !checked) return checked.error();
   const auto history = std::make_shared<client::History>(
       arguments.prefix ? kv::KeyRange::of_prefix(*arguments.prefix)
                        : kv::KeyRange::of_key(*arguments.key),
       std::optional<Revision>(arguments.revision), Revision(arguments.after),
       arguments.limit.value_or(SIZE_MAX));
-  Listing listing(options, Listing::Lines::allowed);
-  listing.open(Json::object(), "changes");
-  std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
-  if (!arguments.prefix) std::erase(titles, "KEY");
-  std::size_t count = 0;
+  if (!arguments.verification.backup.empty()) {
+    return show_backup_history(options, arguments, history->question());
+  }
+  auto connection = connect(options);
+  const auto call = connection ? connection->call_to(arguments.node) : connection.error();
+  if (!call) return call.error();
+  HistoryList list(options, arguments);
   Json members = Json::object();
   for (bool has_more = true; has_more;
        has_more = !arguments.verification.verify && history->has_more()) {
     const auto reply = next_changes(options, arguments, *connection, *call, *history, members);
-    if (!reply) return count == 0 ? listing.fail(reply.error()) : listing.end_with(reply.error());
+    if (!reply) return list.end_with(reply.error());
     for (const kv::PastChange& change : *reply) {
-      if (arguments.diff) {
-        if (count++ > 0) listing.add_text("\n");
-        const auto added =
-            add_history_diff(listing, options, arguments, *connection->client, *call, change);
-        if (!added) return listing.end_with(added.error());
-      } else {
-        if (count++ == 0) listing.add_row(titles);
-        options.json() ? listing.add_item(change_json(change))
-                       : listing.add_row(change_row(change, arguments));
-      }
-      if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
+      ListedChange listed{change};
+      const auto read =
+          arguments.diff ? read_before(*connection->client, *call, listed) : Result<void>();
+      if (!read) return list.end_with(read.error());
+      if (auto added = list.add(listed); !added) return list.fail(added.error());
     }
   }
-  if (count == 0 && arguments.key && arguments.after == 0 && !arguments.revision) {
-    return Error{ErrorCode::not_found, shorten(*arguments.key) + " was never written"};
-  }
-  listing.close(members);
-  if (count == 0) listing.add_text("no changes\n");
-  return listing.finish();
+  return list.finish(members);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <iostream>
 #include <utility>
 
 #include "cli/history/difference_list.hpp"
@@ -47,15 +48,37 @@ Result<kv::Moment> moment_of(const char* option, const std::optional<std::string
                fmt::format("invalid {}: {}", option, moment.error().message)};
 }
 
+Result<void> confirm(const std::string& summary) {
+  std::cerr << summary << " Continue? [y/N] " << std::flush;
+  std::string answer;
+  if (!std::getline(std::cin, answer)) {
+    std::cerr << "\n";
+    return Error{ErrorCode::configuration, "nobody answered; add --yes. Nothing was written"};
+  }
+  std::erase_if(answer, [](char each) { return each == ' ' || each == '\r'; });
+  for (const char* yes : {"y", "Y", "yes", "Yes", "YES"}) {
+    if (answer == yes) return {};
+  }
+  return Error{ErrorCode::bad_request, "not confirmed; nothing was written"};
+}
+
 void add_verify_options(CommandLine& line, CLI::App& app, VerifyAnswerArguments& arguments) {
   auto* verify =
       app.add_flag("--verify", arguments.verify, "Demand an answer that a majority signed")
           ->excludes("--node");
   add_keys_option(line, app, arguments.keys,
-                  "File of `paxledger member keys` [those of the first use]")
-      ->needs(verify);
+                  "File of `paxledger member keys` [those of the first use]");
+  line.add_input(app, "--backup", arguments.backup,
+                 "Read this file of `backup --history`, without a cluster")
+      ->excludes(verify)
+      ->excludes("--node");
   add_path(app, "--save", arguments.save, "Save the signed answer, for `paxledger verify`")
       ->needs(verify);
+}
+
+Result<void> VerifyAnswerArguments::check() const {
+  if (keys.empty() || verify || !backup.empty()) return {};
+  return Error{ErrorCode::configuration, "--keys requires --verify or --backup"};
 }
 
 Result<client::SignedAnswer> ask_verified(const CommonOptions& options,

@@ -13,12 +13,18 @@ namespace paxledger::cli {
 [[nodiscard]] Result<kv::Moment> moment_of(const char* option,
                                            const std::optional<std::string>& text);
 
+// Asks on the terminal. Errors: bad_request (no), configuration (no answer).
+[[nodiscard]] Result<void> confirm(const std::string& summary);
+
 struct VerifyAnswerArguments {
   bool verify = false;
-  std::string keys;  // a cluster.pub
-  std::string save;  // the file for the proof
+  std::string keys;    // a cluster.pub
+  std::string save;    // the file for the proof
+  std::string backup;  // a file of `backup --history`, to ask instead of a cluster
+
+  [[nodiscard]] Result<void> check() const;
 };
-// --verify, --keys and --save. Precondition: `app` has --node.
+// --verify, --keys, --save and --backup. Precondition: `app` has --node.
 void add_verify_options(CommandLine& line, CLI::App& app, VerifyAnswerArguments& arguments);
 
 // Gets the signed answer and saves it. Says who signed, and who disagrees; also in `json`.

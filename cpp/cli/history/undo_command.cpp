@@ -1,7 +1,6 @@
 // undo: shows a plan, asks, and takes the changes back.
 #include <fmt/format.h>
 
-#include <iostream>
 #include <memory>
 
 #include "cli/history/difference_list.hpp"
@@ -56,20 +55,6 @@ std::string summary_of(const client::UndoQuery& query, const client::Undo& undo)
                     " That is too much for one transaction, so it takes {} steps and is NOT atomic."
                     " If it is interrupted, run it again with --since {}.",
                     undo.plan.steps.size(), undo.since.value());
-}
-
-Result<void> confirm(const std::string& summary) {
-  std::cerr << summary << " Continue? [y/N] " << std::flush;
-  std::string answer;
-  if (!std::getline(std::cin, answer)) {
-    std::cerr << "\n";
-    return Error{ErrorCode::configuration, "nobody answered; add --yes. Nothing was written"};
-  }
-  std::erase_if(answer, [](char each) { return each == ' ' || each == '\r'; });
-  for (const char* yes : {"y", "Y", "yes", "Yes", "YES"}) {
-    if (answer == yes) return {};
-  }
-  return Error{ErrorCode::bad_request, "not confirmed; nothing was written"};
 }
 
 Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArguments& arguments) {

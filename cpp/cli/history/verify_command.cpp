@@ -17,6 +17,7 @@
 #include "cli/history/history_check.hpp"
 #include "cli/history/outcome_check.hpp"
 #include "cli/history/past_options.hpp"
+#include "cli/recovery/continue_backup.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/proofs/receipt.hpp"
@@ -346,6 +347,8 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
     return verify_history(options, *file);
   }
   if (!is_history && kind == FileKind::backup) return verify_backup(options, *file, arguments.keys);
+  if (!is_history && kind == FileKind::history_backup)
+    return verify_history_backup(options, *file, arguments.keys);
   if (!is_history && kind == FileKind::answer)
     return verify_answer_file(options, *file, arguments.keys);
   if (!is_history && kind == FileKind::receipt)

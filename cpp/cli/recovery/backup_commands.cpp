@@ -6,7 +6,10 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/file_kind.hpp"
+#include "cli/history/past_options.hpp"
 #include "cli/recovery/backup_file.hpp"
+#include "cli/recovery/backup_replay.hpp"
+#include "cli/recovery/continue_backup.hpp"
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/scan.hpp"
@@ -20,14 +23,14 @@ namespace {
 struct BackupArguments {
   std::string file;
   std::string keys;  // a cluster.pub, or empty
+  bool history = false;
+  std::optional<std::string> at;
   bool lower_revisions = false;
 };
 
 Result<BackupSummary> check_backup(net::InputFile& file, const std::string& keys_file) {
-  if (keys_file.empty()) return read_backup(file, std::nullopt);
-  const auto keys = client::read_keys(keys_file);
-  if (!keys) return keys.error();
-  return read_backup(file, *keys);
+  const auto keys = keys_of(keys_file);
+  return keys ? read_backup(file, *keys) : keys.error();
 }
 
 Json backup_json(const BackupSummary& summary, bool signatures_checked) {
@@ -41,9 +44,7 @@ Json backup_json(const BackupSummary& summary, bool signatures_checked) {
 
 std::string backup_text(const BackupSummary& summary, bool signatures_checked) {
   return fmt::format("{} keys at checkpoint {}, {}", summary.keys,
-                     summary.checkpoint.height.value(),
-                     signatures_checked ? "signed by a majority"
-                                        : "whose signatures were NOT checked (--keys does that)");
+                     summary.checkpoint.height.value(), signatures_text(signatures_checked));
 }
 
 // Checks that the history continues the remembered checkpoint. Errors: pruned, only if more than
@@ -62,10 +63,31 @@ Result<client::Proven> check_history(client::Verifier& verifier) {
   return Error{ErrorCode::no_quorum, "too few nodes confirm this: " + first.error().message};
 }
 
+// What the file is now. A history is never replaced, nor is a file that it cannot continue.
+Result<FileKind> kind_of_earlier(const std::string& path, bool with_history) {
+  if (is_stream(path) && with_history) {
+    return Error{ErrorCode::configuration, "--history continues a file, so it cannot use a pipe"};
+  }
+  std::error_code error;
+  if (is_stream(path) || !std::filesystem::is_regular_file(path, error)) return FileKind::empty;
+  auto file = net::InputFile::open(path);
+  const auto start = file ? file->peek(kFileStartBytes) : file.error();
+  if (!start) return with_history ? Result<FileKind>(start.error()) : FileKind::unknown;
+  const FileKind kind = kind_of_file(*start);
+  const bool fits = with_history ? kind == FileKind::history_backup || kind == FileKind::backup ||
+                                       kind == FileKind::empty
+                                 : kind != FileKind::history_backup;
+  if (fits) return kind;
+  return Error{ErrorCode::configuration,
+               fmt::format("{} is {}; {}name another file", path, describe(kind),
+                           with_history ? "" : "continue it with --history, or ")};
+}
+
 Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
   if (auto checked = check_not_terminal(arguments.file, "a backup"); !checked)
     return checked.error();
-  auto connection = connect(options);
+  const auto earlier = kind_of_earlier(arguments.file, arguments.history);
+  auto connection = earlier ? connect(options) : earlier.error();
   if (!connection) return connection.error();
   auto verifier = connection->verifier(arguments.keys);
   if (!verifier) return verifier.error();
@@ -78,6 +100,23 @@ Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arg
     say("warning: checking only the signatures of this backup: " + linked.error().message);
     *verifier = std::make_shared<client::Verifier>(*connection->client, trust.keys);
   }
+  const auto check_is_newer = [&](Height height) -> Result<void> {
+    if (linked || height > trust.checkpoint.height) return {};
+    return Error{ErrorCode::unverified,
+                 fmt::format("the node says that checkpoint {} is too old, but offers checkpoint "
+                             "{}: the history was rolled back, or the node lies",
+                             trust.checkpoint.height.value(), height.value())};
+  };
+  if (arguments.history) {
+    const auto saved =
+        continue_backup(*connection, *verifier, arguments.file, *earlier, check_is_newer);
+    if (!saved) return saved.error();
+    Json json = history_backup_json(saved->backup, true);
+    json.update({{"new_blocks", saved->new_blocks}, {"history_checked", linked.ok()}});
+    return print(options, json,
+                 fmt::format("saved {} new blocks. The backup has {}", saved->new_blocks,
+                             history_backup_text(saved->backup, true)));
+  }
   const auto progress = [](std::size_t keys) {
     show_progress(fmt::format("fetching: {} keys", keys));
   };
@@ -85,12 +124,7 @@ Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arg
       *connection->client,
       {.progress = progress, .verifier = *verifier, .range = kv::KeyRange{}, .keep_proofs = true});
   if (!scanned) return scanned.error();
-  if (!linked && scanned->height <= trust.checkpoint.height) {
-    return Error{ErrorCode::unverified,
-                 fmt::format("the node says that checkpoint {} is too old, but offers checkpoint "
-                             "{}: the history was rolled back, or the node lies",
-                             trust.checkpoint.height.value(), scanned->height.value())};
-  }
+  if (auto newer = check_is_newer(scanned->height); !newer) return newer.error();
   const auto summary = write_backup(arguments.file, *scanned->pages);
   if (!summary) return summary.error();
   Json json = backup_json(*summary, true);
@@ -125,48 +159,98 @@ bool is_restored(const kv::Entry& entry) {
   return !entry.key.starts_with(kv::kStatePrefix) && entry.key != kv::kNodesKey;
 }
 
+// What a restore takes from either kind of backup.
+struct RestoreSource {
+  BackupSummary summary;
+  std::function<Result<void>(const EntryVisitor&)> visit;
+  std::optional<Revision> at;  // of the data, if it has a history
+};
+
+Result<RestoreSource> open_plain_backup(net::InputFile& file, const BackupArguments& arguments) {
+  if (arguments.at) {
+    return Error{ErrorCode::configuration,
+                 file.name() + " has one moment only; --at needs a file of `backup --history`"};
+  }
+  const auto summary = check_backup(file, arguments.keys);
+  if (!summary) return summary.error();
+  const auto visit = [&file, checkpoint = summary->checkpoint](const EntryVisitor& each) {
+    const auto rewound = file.rewind();
+    const auto again = rewound ? read_backup(file, std::nullopt, each) : rewound.error();
+    if (!again || again->checkpoint == checkpoint) return again ? Result<void>() : again.error();
+    return Result<void>(
+        Error{ErrorCode::unverified, file.name() + " was replaced during the restore"});
+  };
+  return RestoreSource{*summary, visit};
+}
+
+Result<RestoreSource> open_history_backup(net::InputFile& file, const BackupArguments& arguments) {
+  const auto moment = moment_of("--at", arguments.at);
+  const auto keys = moment ? keys_of(arguments.keys) : moment.error();
+  auto state = keys ? state_in_backup(file, *keys, *moment) : keys.error();
+  if (!state) return state.error();
+  // New revisions must exceed all old ones, also those after the moment.
+  BackupSummary summary{.checkpoint = state->backup.end.checkpoint,
+                        .revision = state->backup.end.revision,
+                        .origin = state->origin,
+                        .leases = std::move(state->leases)};
+  for (const kv::KeyRange& part : kv::KeyRange().visible_parts())
+    summary.keys += state->tree.totals(part).keys;
+  const auto visit = [tree = state->tree](const EntryVisitor& each) -> Result<void> {
+    for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
+      if (auto visited = each(*entry); !visited) return visited;
+    }
+    return {};
+  };
+  return RestoreSource{std::move(summary), visit, state->revision};
+}
+
+// Nothing changes before all of it is checked, so it is read twice.
+Result<RestoreSource> open_backup(net::InputFile& file, const BackupArguments& arguments) {
+  const auto kept = file.keep();
+  const auto start = kept ? file.peek(kFileStartBytes) : kept.error();
+  if (!start) return start.error();
+  const FileKind kind = kind_of_file(*start);
+  if (kind == FileKind::backup) return open_plain_backup(file, arguments);
+  if (kind == FileKind::history_backup) return open_history_backup(file, arguments);
+  return invalid_backup(
+      fmt::format("{} is {}, not a file of `paxledger backup`", file.name(), describe(kind)));
+}
+
 Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& arguments) {
   const auto cluster = local_cluster(options);
   if (!cluster) return cluster.error();
   if (auto unused = check_unused(**cluster); !unused) return unused.error();
   auto file = net::InputFile::open(arguments.file);
-  if (!file) return file.error();
-  // Nothing changes before all of it is checked, so it is read twice.
-  if (auto kept = file->keep(); !kept) return kept.error();
-  const auto start = file->peek(kFileStartBytes);
-  if (!start) return start.error();
-  if (const FileKind kind = kind_of_file(*start); kind != FileKind::backup) {
-    return Error{ErrorCode::unverified,
-                 fmt::format("invalid backup: {} is {}, not a file of `paxledger backup`",
-                             file->name(), describe(kind))};
-  }
-  const auto summary = check_backup(*file, arguments.keys);
-  if (!summary) return summary.error();
+  const auto source = file ? open_backup(*file, arguments) : file.error();
+  if (!source) return source.error();
+  const BackupSummary& summary = source->summary;
   std::uint64_t left_out = 0;
-  const auto copy = [&](const EarlierData::Put& put) -> Result<void> {
-    if (auto rewound = file->rewind(); !rewound) return rewound;
-    const auto again = read_backup(*file, std::nullopt, [&](const kv::Entry& entry) {
-      const auto found = summary->leases.find(entry.lease);
+  const auto copy = [&](const EarlierData::Put& put) {
+    return source->visit([&](const kv::Entry& entry) {
+      const auto found = summary.leases.find(entry.lease);
       const auto lease =
-          found == summary->leases.end() ? std::nullopt : std::optional(found->second);
+          found == summary.leases.end() ? std::nullopt : std::optional(found->second);
       if (is_left_out(entry, lease)) return ++left_out, Result<void>();
       return is_restored(entry) ? put(entry, lease) : Result<void>();
     });
-    if (!again) return again.error();
-    if (again->checkpoint == summary->checkpoint) return {};
-    return Error{ErrorCode::unverified, file->name() + " was replaced during the restore"};
   };
   const auto name =
-      found_cluster((*cluster)->configuration(), {.revision = summary->revision,
-                                                  .origin = summary->origin,
-                                                  .keys = summary->keys,
+      found_cluster((*cluster)->configuration(), {.revision = summary.revision,
+                                                  .origin = summary.origin,
+                                                  .keys = summary.keys,
                                                   .lower_revisions = arguments.lower_revisions,
                                                   .copy = copy});
   if (!name) return name.error();
-  Json json = backup_json(*summary, !arguments.keys.empty());
+  const bool is_checked = !arguments.keys.empty();
+  Json json = backup_json(summary, is_checked);
   json["cluster"] = *name;
-  std::string text = fmt::format("restored {}. The new cluster {} is running",
-                                 backup_text(*summary, !arguments.keys.empty()), *name);
+  std::string what = backup_text(summary, is_checked);
+  if (source->at) {
+    json["at"] = source->at->value();
+    what = fmt::format("{} keys as they were at revision {}, from a history {}", summary.keys,
+                       source->at->value(), signatures_text(is_checked));
+  }
+  std::string text = fmt::format("restored {}. The new cluster {} is running", what, *name);
   mention_leased_keys(left_out, json, text);
   return print(options, json, text);
 }
@@ -196,6 +280,10 @@ void add_backup_commands(CommandLine& line) {
     add_keys_option(line, *app, arguments->keys,
                     "cluster.pub: a majority must have signed the data");
   }
+  backup_app->add_flag("--history", arguments->history,
+                       "Keep every change: add the new blocks to the file, or begin it");
+  restore_app->add_option("--at", arguments->at,
+                          "A revision or a time, of a file of `backup --history` [its end]");
   restore_app->add_flag("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
 }
 

@@ -12,6 +12,7 @@
 #include "base/byte_reader.hpp"
 #include "cli/history/file_kind.hpp"
 #include "cli/terminal.hpp"
+#include "client/proofs/trust.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
@@ -23,10 +24,6 @@ namespace {
 
 constexpr std::string_view kBackupMagic = "paxledger/backup/1\n";
 constexpr std::size_t kBackupPageBytesMax = std::size_t{1} << 26;
-
-Error invalid_backup(const std::string& problem) {
-  return {ErrorCode::unverified, "invalid backup: " + problem};
-}
 
 // Writes one zstd frame.
 class Compressor {
@@ -129,38 +126,6 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
   return {};
 }
 
-// Checks that pages are the proofs of one whole state.
-class PageChecker {
- public:
-  PageChecker(std::optional<ledger::ClusterKeys> keys, EntryVisitor visit)
-      : keys_(std::move(keys)), visit_(std::move(visit)) {}
-
-  Result<void> add(std::string_view bytes) {
-    const auto page = kv::decode_proof(bytes);
-    if (!page) return invalid_backup(page.error().message);
-    const auto checkpoint = keys_ && from_.empty() ? ledger::verify_note(page->note, *keys_)
-                                                   : ledger::parse_note(page->note);
-    if (!checkpoint) return invalid_backup(checkpoint.error().message);
-    if (from_.empty()) summary_.checkpoint = *checkpoint;
-    const bool advances = page->range.to.empty() || page->range.to > from_;
-    if (*checkpoint != summary_.checkpoint || page->range.from != from_ || !advances) {
-      return invalid_backup("a page does not continue the one before it");
-    }
-    from_ = page->range.to;
-    return add_entries(*page, summary_, visit_);
-  }
-
-  // Precondition: a page was added.
-  [[nodiscard]] bool is_complete() const { return from_.empty(); }
-  [[nodiscard]] const BackupSummary& summary() const { return summary_; }
-
- private:
-  std::optional<ledger::ClusterKeys> keys_;
-  EntryVisitor visit_;
-  BackupSummary summary_;
-  std::string from_;  // of the next page
-};
-
 // A stream cannot be read back, so with `checks` each page is checked before it is written.
 Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages, bool checks) {
   auto output = Output::open(file);
@@ -188,8 +153,34 @@ Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages,
 
 }  // namespace
 
-Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages) {
-  if (is_stream(file)) return write_pages(file, pages, true);
+Error invalid_backup(const std::string& problem) {
+  return {ErrorCode::unverified, "invalid backup: " + problem};
+}
+
+Result<std::optional<ledger::ClusterKeys>> keys_of(const std::string& keys_file) {
+  if (keys_file.empty()) return std::optional<ledger::ClusterKeys>();
+  auto keys = client::read_keys(keys_file);
+  if (!keys) return keys.error();
+  return std::optional(std::move(*keys));
+}
+
+Result<void> PageChecker::add(std::string_view bytes) {
+  const auto page = kv::decode_proof(bytes);
+  if (!page) return invalid_backup(page.error().message);
+  const auto checkpoint = keys_ && from_.empty() ? ledger::verify_note(page->note, *keys_)
+                                                 : ledger::parse_note(page->note);
+  if (!checkpoint) return invalid_backup(checkpoint.error().message);
+  if (from_.empty()) summary_.checkpoint = *checkpoint;
+  const bool advances = page->range.to.empty() || page->range.to > from_;
+  if (*checkpoint != summary_.checkpoint || page->range.from != from_ || !advances) {
+    return invalid_backup("a page does not continue the one before it");
+  }
+  from_ = page->range.to;
+  return add_entries(*page, summary_, visit_);
+}
+
+Result<void> replace_backup(const std::filesystem::path& file,
+                            const std::function<Result<void>(const std::string&)>& write) {
   if (std::filesystem::exists(file) &&
       !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
     return Error{ErrorCode::io, "cannot replace " + file.string() + ": not a regular file"};
@@ -199,12 +190,21 @@ Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Sp
   if (descriptor < 0) return client::io_error("write " + file.string());
   ::close(descriptor);
   storage::PosixDisk disk;
-  auto summary = write_pages(partial, pages, false);
-  auto done = summary ? disk.rename(partial, file) : Result<void>(summary.error());
+  auto done = write(partial);
+  if (done) done = disk.rename(partial, file);
   if (done) done = disk.sync_directory(std::filesystem::absolute(file).parent_path());
-  if (done) return summary;
-  (void)disk.remove(partial);
-  return done.error();
+  if (!done) (void)disk.remove(partial);
+  return done;
+}
+
+Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages) {
+  if (is_stream(file)) return write_pages(file, pages, true);
+  Result<BackupSummary> summary = BackupSummary();
+  const auto done = replace_backup(file, [&](const std::string& partial) {
+    summary = write_pages(partial, pages, false);
+    return summary ? Result<void>() : summary.error();
+  });
+  return done ? summary : done.error();
 }
 
 bool is_backup(std::string_view start) {
@@ -213,7 +213,7 @@ bool is_backup(std::string_view start) {
 
 Result<BackupSummary> read_backup(net::InputFile& file,
                                   const std::optional<ledger::ClusterKeys>& keys,
-                                  const EntryVisitor& visit) {
+                                  const EntryVisitor& visit, const PageVisitor& visit_page) {
   Decompressor in(file);
   const auto magic = in.read(kBackupMagic.size());
   if (!magic) return magic.error();
@@ -224,7 +224,9 @@ Result<BackupSummary> read_backup(net::InputFile& file,
     if (!visit) show_progress("checking the backup: " + amount_read(file));
     const auto bytes = read_page(in);
     if (!bytes) return bytes.error();
-    if (auto added = checker.add(*bytes); !added) return added.error();
+    auto added = checker.add(*bytes);
+    if (added && visit_page) added = visit_page(*bytes);
+    if (!added) return added.error();
   } while (!checker.is_complete());
   if (auto finished = in.finish(); !finished) return finished.error();
   return checker.summary();

@@ -8,6 +8,8 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "base/result.hpp"
 #include "client/transport/spool.hpp"
@@ -28,9 +30,40 @@ struct BackupSummary {
   std::map<LeaseId, kv::Lease> leases;
 };
 
-// Replaces `file`, atomically and durably, by one that only its owner can read. Reads it back
-// before that. Or writes to a stream. Errors: io, unverified (the proofs of `pages` are not those
-// of a whole state).
+using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
+using PageVisitor = std::function<Result<void>(std::string_view proof)>;
+
+[[nodiscard]] Error invalid_backup(const std::string& problem);
+// Those of a cluster.pub; nothing if its name is empty.
+[[nodiscard]] Result<std::optional<ledger::ClusterKeys>> keys_of(const std::string& keys_file);
+
+// Checks that pages are the proofs of one whole state.
+class PageChecker {
+ public:
+  PageChecker(std::optional<ledger::ClusterKeys> keys, EntryVisitor visit)
+      : keys_(std::move(keys)), visit_(std::move(visit)) {}
+
+  Result<void> add(std::string_view bytes);
+
+  // Precondition: a page was added.
+  [[nodiscard]] bool is_complete() const { return from_.empty(); }
+  [[nodiscard]] const BackupSummary& summary() const { return summary_; }
+
+ private:
+  std::optional<ledger::ClusterKeys> keys_;
+  EntryVisitor visit_;
+  BackupSummary summary_;
+  std::string from_;  // of the next page
+};
+
+// Replaces `file`, atomically and durably, by one that only its owner can read. `write` gets the
+// path of that one, and fills and syncs it. Errors: io, those of `write`.
+[[nodiscard]] Result<void> replace_backup(
+    const std::filesystem::path& file,
+    const std::function<Result<void>(const std::string&)>& write);
+
+// By replace_backup(), and reads it back before that. Or writes to a stream. Errors: io, unverified
+// (the proofs of `pages` are not those of a whole state).
 [[nodiscard]] Result<BackupSummary> write_backup(const std::filesystem::path& file,
                                                  client::Spool& pages);
 
@@ -39,9 +72,9 @@ struct BackupSummary {
 
 // Verifies a backup; its signatures only if `keys` are given. Calls `visit` for each entry of a
 // verified page. Errors: io, unverified, those of `visit`.
-using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
 [[nodiscard]] Result<BackupSummary> read_backup(net::InputFile& file,
                                                 const std::optional<ledger::ClusterKeys>& keys,
-                                                const EntryVisitor& visit = {});
+                                                const EntryVisitor& visit = {},
+                                                const PageVisitor& visit_page = {});
 
 }  // namespace paxledger::cli

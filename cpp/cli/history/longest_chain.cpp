@@ -1,0 +1,29 @@
+#include "cli/history/longest_chain.hpp"
+
+#include "cli/cluster/status_command.hpp"
+#include "client/keys/block_reader.hpp"
+
+namespace paxledger::cli {
+
+Result<LongestChain> find_longest_chain(Connection& connection) {
+  client::Client& client = *connection.client;
+  const std::vector<Json> nodes = node_status(connection);
+  client::CallOptions call;
+  std::uint64_t oldest = UINT64_MAX;
+  for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+    const auto first = get_or(nodes[endpoint], "first_block", UINT64_MAX);
+    if (!is_ready(nodes[endpoint]) || first >= oldest) continue;
+    oldest = first;
+    call.endpoint = endpoint;
+  }
+  const client::Outcome fresh =
+      client::await([&](const auto& done) { client.catch_up(call, done); });
+  if (!fresh.ok()) return fresh.error();
+  call.endpoint = fresh.endpoint;
+  const auto first = client::read_first_height(client, call);
+  const auto last = first ? client::read_height(client, call) : first;
+  if (!last) return last.error();
+  return LongestChain{call, *first, *last};
+}
+
+}  // namespace paxledger::cli

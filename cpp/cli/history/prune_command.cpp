@@ -1,0 +1,229 @@
+// prune: has every node give up the history before a moment, and waits for that.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <thread>
+
+#include "cli/cluster/status_command.hpp"
+#include "cli/history/longest_chain.hpp"
+#include "cli/history/past_options.hpp"
+#include "client/keys/block_reader.hpp"
+#include "client/keys/diff.hpp"
+#include "config/moments.hpp"
+#include "kv/commands/prune.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+struct PruneArguments {
+  std::optional<std::string> before;
+  bool yes = false;
+  bool dry_run = false;
+};
+
+// Whether nothing in this block is later than the moment.
+Result<bool> is_before(client::Client& client, const client::CallOptions& call, Height height,
+                       const kv::Moment& moment) {
+  bool is_earlier = false;
+  const auto judge = [&](const ledger::Block& block,
+                         const client::Outcomes& /*outcomes*/) -> Result<void> {
+    is_earlier = block.header.proposal.timestamp <= *moment.time;
+    return {};
+  };
+  if (moment.time) {
+    const auto read = client::read_blocks(client, call, height, height, judge);
+    return read ? Result<bool>(is_earlier) : read.error();
+  }
+  const auto page = client.chain(height, call).get();
+  if (!page) return page.error();
+  if (!page->outcomes || page->outcomes->empty() || page->outcomes->front().empty()) {
+    return Error{ErrorCode::pruned, "the node does not know the revisions of block " +
+                                        std::to_string(height.value()) + "; name a time instead"};
+  }
+  const std::string_view encoded = page->outcomes->front().view();
+  const auto outcomes = kv::decode_outcomes(encoded);
+  if (!outcomes) return outcomes.error();
+  return kv::revision_before(encoded) < *moment.revision &&
+         std::ranges::all_of(*outcomes, [&](const kv::Outcome& outcome) {
+           return outcome.revision <= *moment.revision;
+         });
+}
+
+// A future moment is a mistake, and would prune everything.
+Result<void> check_is_past(client::Client& client, const kv::Moment& moment) {
+  const auto now = config::parse_moment("now");
+  if (now && moment.time > now->time) {
+    return Error{ErrorCode::configuration, "--before is in the future; `now` prunes everything"};
+  }
+  if (!moment.revision) return {};
+  const auto known = client::await<Result<Revision>>(
+      [&](const auto& done) { client::find_revision(client, moment, {}, done); });
+  return known || known.error().code == ErrorCode::pruned ? Result<void>() : known.error();
+}
+
+struct Horizon {
+  Height first;  // to keep
+  bool is_now = false;
+};
+
+Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
+  client::Client& client = *connection.client;
+  const auto source = find_longest_chain(connection);
+  if (!source) return source.error();
+  if (moment.is_present()) return Horizon{source->last.next(), true};
+  Height low = source->first;
+  Height high = source->last.next();
+  while (low < high) {
+    const Height middle((low.value() + high.value()) / 2);
+    const auto is_earlier = is_before(client, source->call, middle, moment);
+    if (!is_earlier) return is_earlier.error();
+    if (*is_earlier) {
+      low = middle.next();
+    } else {
+      high = middle;
+    }
+  }
+  return Horizon{low == source->first ? Height(0) : low};
+}
+
+// A node with a full disk cannot log the command, so it hears of it directly.
+void free_full_disks(Connection& connection, const std::vector<Json>& nodes, Height first) {
+  for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+    if (!get_or(nodes[endpoint], "disk_full", false)) continue;
+    const std::string argument = std::to_string(first.value());
+    (void)connection.client->admin("prune", argument, {connection.status_timeout, endpoint}).get();
+  }
+}
+
+Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon,
+                                Clock::time_point until) {
+  for (;;) {
+    const std::vector<Json> nodes = node_status(connection);
+    free_full_disks(connection, nodes, horizon.first);
+    const kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first};
+    const client::Outcome logged = connection.client->execute(command).get();
+    if (logged.ok()) break;
+    const auto is_full = [](const Json& node) { return get_or(node, "disk_full", false); };
+    if (std::ranges::none_of(nodes, is_full) || Clock::now() >= until) return logged.error();
+    show_progress("waiting for room on the disks");
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+  const client::Outcome mark = connection.client->get(kv::kPruneKey).get();
+  if (!mark.ok()) return mark.error();
+  return kv::PruneMark::parse(mark.value.view());
+}
+
+bool has_pruned(const Json& node, const kv::PruneMark& mark) {
+  return get_or(node, "pruned", std::uint64_t{0}) >= mark.asked_at.value();
+}
+
+std::vector<Json> await_nodes(Connection& connection, const kv::PruneMark& mark,
+                              Clock::time_point until) {
+  for (;;) {
+    std::vector<Json> nodes = node_status(connection);
+    const auto working = std::ranges::count_if(nodes, [&](const Json& node) {
+      return get_or(node, "reachable", false) && !has_pruned(node, mark);
+    });
+    if (working == 0 || Clock::now() >= until) return nodes;
+    free_full_disks(connection, nodes, mark.first);
+    show_progress(fmt::format("waiting for {} of {} nodes", working, nodes.size()));
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+}
+
+// Says which nodes are done, and where the old values may still be.
+ExitCode report_pruning(const CommonOptions& options, const Connection& connection,
+                        const std::vector<Json>& nodes, const kv::PruneMark& mark) {
+  std::map<std::string, std::string> states;
+  for (const Json& node : nodes) {
+    for (const auto voter : node.value("voters", std::vector<std::uint32_t>()))
+      states[fmt::format("node {}", voter)] = "not asked; it prunes by itself if it runs";
+  }
+  Json json{{"first_block", mark.first.value()},
+            {"height", mark.asked_at.value()},
+            {"pruned", Json::array()},
+            {"not_pruned", Json::array()},
+            {"archives", Json::array()}};
+  std::string copies;
+  for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+    const Json& node = nodes[endpoint];
+    const auto id = get_or(node, "node", std::uint32_t{0});
+    const std::string name = id == 0 ? connection.name(endpoint) : fmt::format("node {}", id);
+    states[name] = !get_or(node, "reachable", false) ? "does not answer; it prunes when it is back"
+                   : !has_pruned(node, mark) ? "not done; it goes on, and its log names any failure"
+                   : !node.value("lost_writes", Json()).is_null()
+                       ? "keeps blocks that the majority lacks; see `paxledger lost show`, dismiss "
+                         "them, and prune again"
+                       : "";
+    if (const auto archive = get_or(node, "archive", std::string()); !archive.empty()) {
+      json["archives"].push_back({{"name", name}, {"folder", archive}});
+      copies += fmt::format("{} has moved its blocks to the archive {}\n", name, escape(archive));
+    }
+  }
+  std::string text = fmt::format("block {} prunes the blocks below {}\n", mark.asked_at.value(),
+                                 mark.first.value());
+  for (const auto& [name, state] : states) {
+    state.empty() ? json["pruned"].push_back(name)
+                  : json["not_pruned"].push_back({{"name", name}, {"reason", state}});
+    text += fmt::format("{}: {}\n", escape(name), state.empty() ? "pruned" : state);
+  }
+  json["ok"] = json["not_pruned"].empty();
+  const ExitCode printed = print(
+      options, json,
+      text + copies +
+          "Out of its reach: backups, exports, saved proofs, the folders of removed nodes, and "
+          "those that `upgrade` and `recover` have kept.");
+  return printed == ExitCode::ok && !json["not_pruned"].empty() ? ExitCode::other : printed;
+}
+
+Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& arguments) {
+  constexpr auto kWaitMax = std::chrono::minutes(10);
+  if (options.json() && !arguments.yes && !arguments.dry_run) {
+    return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
+  }
+  // Not the time of this machine, whose clock may be behind.
+  const auto moment =
+      arguments.before == "now" ? kv::Moment() : moment_of("--before", arguments.before);
+  auto connection = moment ? connect(options) : moment.error();
+  if (!connection) return connection.error();
+  if (auto past = check_is_past(*connection->client, *moment); !past) return past.error();
+  const auto horizon = find_horizon(*connection, *moment);
+  if (!horizon) return horizon.error();
+  if (horizon->first == Height(0)) {
+    return print(options, {{"ok", true}, {"first_block", nullptr}}, "nothing is as old as that");
+  }
+  const std::string summary = fmt::format(
+      "{} goes for good: no earlier moment can be read or restored. Present values stay.",
+      horizon->is_now ? "All history"
+                      : fmt::format("The history before block {}", horizon->first.value()));
+  if (arguments.dry_run) {
+    return print(options, {{"ok", true}, {"first_block", horizon->first.value()}}, summary);
+  }
+  if (auto agreed = arguments.yes ? Result<void>() : confirm(summary); !agreed)
+    return agreed.error();
+
+  const auto until =
+      Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
+  const auto mark = log_prune(*connection, *horizon, until);
+  if (!mark) return mark.error();
+  return report_pruning(options, *connection, await_nodes(*connection, *mark, until), *mark);
+}
+
+}  // namespace
+
+void add_prune_command(CommandLine& line) {
+  const auto arguments = std::make_shared<PruneArguments>();
+  auto* app = line.add(line.app, "prune", "Delete the history before a moment, on all nodes", prune,
+                       arguments);
+  app->add_option("--before", arguments->before,
+                  "A revision, \"30d ago\", \"2026-02-01 12:00\" (UTC) or now")
+      ->required();
+  auto* yes = app->add_flag("-y,--yes", arguments->yes, "Do not ask");
+  app->add_flag("--dry-run", arguments->dry_run, "Only say what would go")->excludes(yes);
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,225 @@
+#include "cli/recovery/history_backup.hpp"
+
+#include <zstd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/byte_reader.hpp"
+#include "cli/history/file_kind.hpp"
+#include "cli/terminal.hpp"
+#include "kv/commands/command.hpp"
+#include "kv/state_keys.hpp"
+#include "kv/tree/proof.hpp"
+#include "ledger/chain.hpp"
+#include "storage/disk/crc32c.hpp"
+#include "storage/disk/large_files.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+constexpr char kPageRecord = 1;
+constexpr char kBlocksRecord = 2;
+constexpr char kSealRecord = 3;
+constexpr std::size_t kHistoryHeaderBytes = kHistoryBackupMagic.size() + 12;
+constexpr std::size_t kRecordHeaderBytes = 5;
+constexpr std::size_t kBlocksRecordBytes = std::size_t{4} << 20;
+constexpr std::size_t kRecordBytesMax = std::size_t{1} << 29;  // more than the largest block
+
+std::string history_header(std::uint64_t length) {
+  std::string header(kHistoryBackupMagic);
+  append_le(header, length);
+  append_le(header, storage::crc32c(header));
+  return header;
+}
+
+class HistoryReader {
+ public:
+  HistoryReader(net::InputFile& file, const HistoryVisitor& visit)
+      : file_(file), visit_(visit), pages_(std::nullopt, [this](const kv::Entry& entry) {
+          if (entry.key == kv::kEngineKey) start_head_ = ByteReader(entry.value).digest();
+          return visit_.entry ? visit_.entry(entry) : Result<void>();
+        }) {}
+
+  Result<HistoryBackup> run() {
+    const auto header = file_.read(kHistoryHeaderBytes);
+    if (!header) return header.error();
+    if (auto known = check_version(*header, kHistoryBackupMagic); !known) return known.error();
+    if (header->size() == kHistoryHeaderBytes) {
+      backup_.length = read_le<std::uint64_t>(*header, kHistoryBackupMagic.size());
+    }
+    if (*header != history_header(backup_.length)) return invalid_backup("its header is damaged");
+    char kind = 0;
+    while (offset_ < backup_.length) {
+      show_progress("reading the backup: " + amount_read(file_));
+      const auto content = read_record(kind);
+      const auto taken = content ? take(kind, *content) : content.error();
+      if (!taken) return taken.error();
+    }
+    if (kind != kSealRecord) return invalid_backup("it does not end with a checkpoint");
+    for (;;) {  // what an interrupted run has left, so that the file can be rewound
+      const auto rest = file_.read(kBlocksRecordBytes);
+      if (!rest) return rest.error();
+      if (rest->empty()) return std::move(backup_);
+    }
+  }
+
+ private:
+  Result<std::string> read(std::size_t size) {
+    offset_ += size;
+    if (offset_ > backup_.length) return invalid_backup("a record goes beyond its end");
+    auto bytes = file_.read(size);
+    return bytes && bytes->size() < size ? invalid_backup("the file is truncated") : bytes;
+  }
+
+  Result<SharedBytes> read_record(char& kind) {
+    const auto head = read(kRecordHeaderBytes);
+    if (!head) return head.error();
+    kind = head->front();
+    const auto packed =
+        read(std::min<std::size_t>(read_le<std::uint32_t>(*head, 1), kRecordBytesMax));
+    if (!packed) return packed.error();
+    const auto size = ZSTD_getFrameContentSize(packed->data(), packed->size());
+    if (size > kRecordBytesMax) return invalid_backup("a record is damaged");
+    std::string content(size, '\0');
+    if (ZSTD_decompress(content.data(), size, packed->data(), packed->size()) != size) {
+      return invalid_backup("a record is damaged");
+    }
+    return SharedBytes(std::move(content));
+  }
+
+  Result<void> take(char kind, const SharedBytes& content) {
+    if (kind == kPageRecord && !has_begun_ && (!backup_.start || !pages_.is_complete())) {
+      auto added = pages_.add(content.view());
+      backup_.start = pages_.summary().checkpoint;
+      return added;
+    }
+    if (!std::exchange(has_begun_, true) && backup_.start) {
+      if (!pages_.is_complete()) return invalid_backup("pages are missing");
+      chain_.emplace(backup_.start->height, start_head_);
+      backup_.start_revision = pages_.summary().revision;
+    }
+    if (kind == kSealRecord) return take_seal(content.view());
+    if (kind != kBlocksRecord) return invalid_backup("a record is out of place");
+    for (ByteReader in(content.view()); !in.empty();) {
+      const auto block = ledger::decode_block(SharedBytes::copy_of(in.sized()));
+      if (!block) return invalid_backup(block.error().message);
+      // The seal tells whether this is the genesis of its cluster.
+      if (!chain_) chain_.emplace(Height(0), start_head_ = block->header.previous);
+      if (auto linked = chain_->append(*block); !linked)
+        return invalid_backup(linked.error().message);
+      if (backup_.start && !is_start_logged_) find_start(*block);
+      if (auto visited = visit_.block ? visit_.block(*block) : Result<void>(); !visited)
+        return visited;
+    }
+    return {};
+  }
+
+  // Other keys may have signed the first state. The blocks after it vouch for it.
+  void find_start(const ledger::Block& block) {
+    const auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
+    for (const std::string_view bytes : commands ? *commands : std::vector<std::string_view>()) {
+      const auto command = kv::parse_command(bytes);
+      const auto* const logged = command ? command->as<kv::LogCheckpoint>() : nullptr;
+      if (logged == nullptr) continue;
+      const auto record = ledger::decode_checkpoint(logged->record);
+      is_start_logged_ = is_start_logged_ || (record && record->checkpoint == backup_.start);
+    }
+  }
+
+  Result<void> take_seal(std::string_view proof) {
+    auto seal = Seal::of(proof);
+    if (!seal) return seal.error();
+    const ledger::Checkpoint& checkpoint = seal->checkpoint;
+    if (!chain_ || chain_->height() != checkpoint.height || chain_->hash() != seal->head) {
+      return invalid_backup("its blocks do not lead to checkpoint " +
+                            std::to_string(checkpoint.height.value()));
+    }
+    if (backup_.start ? !is_start_logged_ && checkpoint != backup_.start
+                      : start_head_ != ledger::genesis(checkpoint.cluster)) {
+      return invalid_backup("its blocks do not continue its first state");
+    }
+    backup_.end = std::move(*seal);
+    return {};
+  }
+
+  net::InputFile& file_;
+  const HistoryVisitor& visit_;
+  PageChecker pages_;
+  HistoryBackup backup_;
+  std::uint64_t offset_ = kHistoryHeaderBytes;
+  bool has_begun_ = false;  // the pages are over
+  Digest start_head_;
+  bool is_start_logged_ = false;
+  std::optional<ledger::Chain> chain_;
+};
+
+}  // namespace
+
+kv::KeyRange sealed_range() {
+  return {std::string(kv::kCountersKey), std::string(kv::kEngineKey) + '\0'};
+}
+
+Result<Seal> Seal::of(std::string_view proof) {
+  const auto page = kv::decode_proof(proof);
+  const auto checkpoint = page ? ledger::parse_note(page->note) : page.error();
+  const auto entries = checkpoint ? kv::verify_range(page->tree, checkpoint->state, sealed_range())
+                                  : checkpoint.error();
+  if (!entries) return invalid_backup(entries.error().message);
+  Seal seal{.checkpoint = *checkpoint, .note = page->note};
+  for (const kv::Entry& entry : *entries) {
+    if (entry.key == kv::kCountersKey) seal.revision = ByteReader(entry.value).id<Revision>();
+    if (entry.key == kv::kEngineKey) seal.head = ByteReader(entry.value).digest();
+  }
+  return seal;
+}
+
+Result<HistoryBackup> read_history_backup(net::InputFile& file,
+                                          const std::optional<ledger::ClusterKeys>& keys,
+                                          const HistoryVisitor& visit) {
+  auto backup = HistoryReader(file, visit).run();
+  if (!backup || !keys) return backup;
+  const auto checkpoint = ledger::verify_note(backup->end.note, *keys);
+  return checkpoint ? backup : invalid_backup(checkpoint.error().message);
+}
+
+HistoryBackupWriter::HistoryBackupWriter(storage::File& file, std::uint64_t length)
+    : file_(file), length_(std::max<std::uint64_t>(length, kHistoryHeaderBytes)) {}
+
+Result<void> HistoryBackupWriter::write_record(char kind, std::string_view content) {
+  const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
+                                                                     ZSTD_freeCCtx);
+  if (context == nullptr) return Error{ErrorCode::io, "no memory to compress the backup"};
+  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1);
+  std::string packed(ZSTD_compressBound(content.size()), '\0');
+  const std::size_t size =
+      ZSTD_compress2(context.get(), packed.data(), packed.size(), content.data(), content.size());
+  if (ZSTD_isError(size) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(size)};
+  std::string record(1, kind);
+  append_sized(record, std::string_view(packed).substr(0, size));
+  return storage::write_steadily(file_, std::exchange(length_, length_ + record.size()), record);
+}
+
+Result<void> HistoryBackupWriter::add_page(std::string_view proof) {
+  return write_record(kPageRecord, proof);
+}
+
+Result<void> HistoryBackupWriter::write_blocks() {
+  return blocks_.empty() ? Result<void>() : write_record(kBlocksRecord, std::exchange(blocks_, {}));
+}
+
+Result<void> HistoryBackupWriter::add_block(const ledger::Block& block) {
+  append_sized(blocks_, ledger::encode_block(block));
+  return blocks_.size() < kBlocksRecordBytes ? Result<void>() : write_blocks();
+}
+
+Result<void> HistoryBackupWriter::seal(std::string_view proof) {
+  auto done = write_blocks();
+  if (done) done = write_record(kSealRecord, proof);
+  if (done) done = file_.truncate(length_);  // an interrupted run may have left more
+  if (done) done = file_.sync();
+  if (done) done = file_.write_at(0, history_header(length_));
+  return done ? file_.sync() : done;
+}
+
+}  // namespace paxledger::cli
