@@ -13,6 +13,7 @@
 #include "etcd/api/messages.hpp"
 #include "etcd/service/async.hpp"
 #include "etcd/service/memory.hpp"
+#include "etcd/service/page_counts.hpp"
 
 namespace paxledger::etcd {
 
@@ -74,6 +75,7 @@ class Backend {
   [[nodiscard]] Revision newest() const { return newest_; }
   [[nodiscard]] ResponseHeader header(Revision revision) const;
   ResponseHeader identity;  // all but the revision
+  PageCounts page_counts;
 
  private:
   Async<client::Outcome> read(const wire::ViewRequest& request);

@@ -12,6 +12,7 @@ RangeReader::RangeReader(Backend& backend, const kv::Step& get, const ViewOption
       is_one_key_(!get.keys.to),
       scanned_{options.is_local, options.revision, true} {
   get_.keys = {};
+  if (options.revision) count_ = backend.page_counts.find(*options.revision, rest_);
 }
 
 SharedBytes RangeReader::next_request() const {
@@ -39,6 +40,8 @@ Async<Result<std::vector<KeyValue>>> RangeReader::next() {
   if (!entries.empty() && !get_.reverse) rest_.from = std::string(entries.back().key) + '\0';
   taken_ += page.size();
   has_ended_ = !found.more || taken_ >= get_.limit;
+  if (has_ended_ && found.more && taken_ > 0)
+    backend_->page_counts.add(outcome.revision, rest_, *count_ - taken_);
   co_return page;
 }
 
