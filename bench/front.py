@@ -46,8 +46,8 @@ CONFIG_MAP_BYTES = 1024
 class WithFront(Paxledger):
     """Nodes of Paxledger, and one front that all load goes through."""
 
-    def __init__(self, folder: Path, programs: Path) -> None:
-        super().__init__(folder, programs=programs)
+    def __init__(self, folder: Path, programs: Path, settings: str = "") -> None:
+        super().__init__(folder, programs=programs, settings=settings)
         self.front_port = free_port()
 
     def __enter__(self) -> WithFront:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure reads of the past, and the undo.
+"""Measure reads of the past, the undo, and the disk.
 
     scripts/bench --past [OPTION…] [PART…]
 
@@ -20,10 +20,13 @@ from pathlib import Path
 from typing import Any
 
 import features
+import kubelets
 import paxledger
-from clusters import ROOT, Etcd, Paxledger
+from chain_files import is_compressed, plain_bytes
+from clusters import ROOT, Etcd, Paxledger, wait_for
 from features import VALUE, Figures, address, wait_for_transactions
 from front import WithFront
+from kube_apiserver import ApiServer
 
 KEYS, PAGE, CHANGES = 20_000, 500, 200_000
 TRANSACTION_KEYS = 100  # etcd allows 128
@@ -153,5 +156,23 @@ def undo(folder: Path, options: argparse.Namespace) -> Figures:
                 yield f"undo of {count:,} keys, ms; their put_many", 1000 * undoing, 1000 * writing
 
 
+def disk(folder: Path, options: argparse.Namespace) -> Figures:
+    """Of the closed block files and the index. Small files keep the run short."""
+    settings = "limits: {block_file: 4MiB, checkpoint_bytes: 4MiB}"
+    for number in range(options.rounds):
+        with WithFront(folder / str(number), ROOT / "build/bin", settings) as own:
+            wait_for_transactions(own)
+            with ApiServer(own.folder / "api", f"http://127.0.0.1:{own.front_port}") as api:
+                kubelets.run(api, seconds=900)
+            node = own.folder / "data/node-1"
+            closed = sorted(node.glob("blocks/*.blocks"))[:-1]
+            wait_for(partial(is_compressed, closed[-1]), "the compression")
+            index = sum(file.stat().st_size for file in node.glob("history/*"))
+            stored = index + sum(file.stat().st_size for file in closed)
+            plain = index + sum(len(plain_bytes(file)) for file in closed)
+            yield "disk for a ledger of kube-apiserver, MB; uncompressed", stored / 1e6, plain / 1e6
+
+
 if __name__ == "__main__":
-    features.main({"etcd": against_etcd, "growth": growth, "undo": undo}, "Measure the past.")
+    PARTS = {"etcd": against_etcd, "growth": growth, "undo": undo, "disk": disk}
+    features.main(PARTS, "Measure the past.")
