@@ -77,7 +77,9 @@ Result<bool> PastKeys::find(Reader& reader) {
     if (!window_) begin_window(reader);
     while (through_ < present_.revision) {
       if (reader.is_spent()) return false;
-      const auto swept = reader.sweep(*window_, through_, present_.revision, take);
+      auto swept = reader.pass_unless_replacing(at_, through_);
+      if (swept && *swept < present_.revision)
+        swept = reader.sweep(*window_, *swept, present_.revision, take);
       if (!swept) return swept.error();
       through_ = *swept;
     }

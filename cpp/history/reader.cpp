@@ -78,6 +78,23 @@ Result<Revision> Reader::sweep(const kv::KeyRange& range, Revision after, Revisi
   return part + 1 == store_.part_count() ? until : std::min(store_.span(part).revision, until);
 }
 
+Result<Revision> Reader::pass_unless_replacing(Revision at, Revision after) {
+  for (std::size_t part = part_of(after.next()); part + 1 < store_.part_count(); ++part) {
+    std::optional<Revision>& known = store_.header(part).oldest_replaced;
+    // One for each reader, so that no question pays for all.
+    if (!known && !std::exchange(has_read_whole_segment_, true)) {
+      Revision oldest(UINT64_MAX);
+      const auto read =
+          visit(part, {}, {}, [&](const KeyChange& change) { note_replaced(oldest, change); });
+      if (!read) return read.error();
+      known = oldest;
+    }
+    if (known <= at) break;
+    after = store_.span(part).revision;
+  }
+  return after;
+}
+
 Result<std::vector<Span>> Reader::spans(std::size_t part) {
   if (part + 1 < store_.part_count()) {
     const auto opened = segment(part);
@@ -244,8 +261,10 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
 // --- what the blocks say ------------------------------------------------------------------------
 
 Result<OpenBlock*> Reader::block_of(Revision revision) {
-  const auto open = open_blocks_.lower_bound(revision);
-  if (open != open_blocks_.end() && open->second.before() < revision) return &open->second;
+  constexpr std::size_t kReadBytesMin = 4096;  // a small block keeps so much of its file in memory
+  auto& [open_blocks, open_bytes] = *blocks_.open;
+  const auto open = open_blocks.lower_bound(revision);
+  if (open != open_blocks.end() && open->second.before() < revision) return &open->second;
   const std::size_t part = part_of(revision);
   const auto summary =
       find_block(part, [revision](const Span& span) { return span.before < revision; });
@@ -255,7 +274,8 @@ Result<OpenBlock*> Reader::block_of(Revision revision) {
   auto block = bytes ? OpenBlock::open(**summary, std::move(*bytes)) : bytes.error();
   if (!block) return block.error();
   block_bytes_ += block->memory_bytes();
-  return &open_blocks_.insert_or_assign((*summary)->revision, std::move(*block)).first->second;
+  open_bytes += block->memory_bytes() + kReadBytesMin;
+  return &open_blocks.insert_or_assign((*summary)->revision, std::move(*block)).first->second;
 }
 
 Result<OpenBlock::Described> Reader::describe_in_order(const KeyChange& change) {
@@ -264,6 +284,7 @@ Result<OpenBlock::Described> Reader::describe_in_order(const KeyChange& change) 
   const std::size_t before = (*block)->memory_bytes();
   auto described = (*block)->describe(change);
   block_bytes_ += (*block)->memory_bytes() - before;
+  blocks_.open->memory_bytes += (*block)->memory_bytes() - before;
   return described;
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,11 +20,18 @@
 
 namespace paxledger::history {
 
+// Blocks that were read. The pages of one listing often need the same ones.
+struct OpenBlocks {
+  std::map<Revision, OpenBlock> blocks;  // by the revision after each
+  std::size_t memory_bytes = 0;
+};
+
 // The blocks of the node.
 struct Blocks {
   Height first;  // that is not pruned
   // One encoded block. Precondition: the node has it.
   std::function<Result<SharedBytes>(Height)> read;
+  std::shared_ptr<OpenBlocks> open = std::make_shared<OpenBlocks>();  // readers only add to them
 };
 
 // The state for which a question is asked. The store has all its blocks.
@@ -73,6 +81,9 @@ class Reader {
   // in their order. Returns the revision that it has reached. `visit` may make the range smaller.
   Result<Revision> sweep(const kv::KeyRange& range, Revision after, Revision until,
                          const ChangeVisitor& visit);
+  // Passes the segments from `after` on that replace no value of `at` or before, and returns the
+  // revision that it has reached.
+  Result<Revision> pass_unless_replacing(Revision at, Revision after);
   // Those that the user took in the segment of this revision, rising.
   Result<std::vector<Revision>> revisions_by(std::string_view user, Revision revision);
   Result<kv::PastChange> describe(const KeyChange& change);
@@ -147,10 +158,10 @@ class Reader {
   std::map<std::size_t, Segment> segments_;  // a few
   BlockPage page_;
   std::vector<BlockSummary> page_blocks_;
-  std::map<Revision, OpenBlock> open_blocks_;  // by the revision after each
-  std::size_t block_bytes_ = 0;                // of these, and of what was read of the base
-  std::size_t searched_bytes_ = 0;             // of segments
+  std::size_t block_bytes_ = 0;     // of the blocks that it opened, and read of the base
+  std::size_t searched_bytes_ = 0;  // of segments
   std::size_t sweeps_ = 0;
+  bool has_read_whole_segment_ = false;
 };
 
 }  // namespace paxledger::history

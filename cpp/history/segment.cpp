@@ -132,10 +132,15 @@ bool visit_page(std::string_view page, Revision before, const kv::KeyRange& rang
 
 std::pair<SegmentHeader, std::string> encode_segment(const Table& table) {
   KeyPageWriter keys(table.span().before);
-  table.visit_sorted([&keys](const KeyChange& change) { keys.add(change); });
+  Revision oldest_replaced(UINT64_MAX);
+  table.visit_sorted([&](const KeyChange& change) {
+    keys.add(change);
+    note_replaced(oldest_replaced, change);
+  });
   keys.finish();
 
   SegmentHeader header{table.span(), keys.hashes.size() / kKeysPerBucket + 1};
+  header.oldest_replaced = oldest_replaced;
   std::string filter(header.buckets * kBucketBytes, '\0');
   for (const std::uint64_t hash : keys.hashes) {
     const auto [bucket, bits] = place_of(hash, header.buckets);

@@ -15,6 +15,7 @@
 // of a change counts from that of the one before, or from `before`.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -35,7 +36,15 @@ struct SegmentHeader {
   std::uint64_t buckets = 0;
   std::uint64_t directory_at = 0;
   std::uint64_t directory_bytes = 0;
+  // The oldest revision of a value that its changes replace. It is not stored, so a reader finds it
+  // again after a start.
+  mutable std::optional<Revision> oldest_replaced;
 };
+
+// Lowers `oldest` for this change.
+inline void note_replaced(Revision& oldest, const KeyChange& change) {
+  if (change.previous != Revision(0)) oldest = std::min(oldest, change.previous);
+}
 
 [[nodiscard]] std::string segment_path(const std::string& directory, Height first);
 

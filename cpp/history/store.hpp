@@ -68,6 +68,7 @@ class Store {
   [[nodiscard]] storage::Disk& disk() const { return *disk_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] const Table& table() const { return table_; }
+  [[nodiscard]] const SegmentHeader& header(std::size_t part) const { return segments_[part]; }
   [[nodiscard]] Result<Segment> segment(std::size_t part) const {
     return Segment::open(*disk_, directory_, segments_[part]);
   }

@@ -12,6 +12,7 @@ namespace paxledger::node {
 namespace {
 
 constexpr std::size_t kLoadBytes = std::size_t{1} << 20;
+constexpr std::size_t kOpenBlockBytesMax = std::size_t{16} << 20;  // between two reads
 
 Result<HistoryPage> ask(history::Reader& reader, const HistoryRead& asked) {
   if (const auto* const long_read = std::get_if<LongRead>(&asked.query))
@@ -56,6 +57,11 @@ Result<void> HistoryKeeper::follow(storage::BlockStore& blocks) {
   return {};
 }
 
+Result<void> HistoryKeeper::prune(storage::BlockStore& blocks) {
+  *open_blocks_ = {};
+  return store_.prune(blocks.first());
+}
+
 Result<void> HistoryKeeper::cut(storage::BlockStore& blocks, Height first) {
   auto done = store_.cut(first);
   if (!done && done.error().code == ErrorCode::damaged) on_damage(blocks, done.error());
@@ -94,8 +100,9 @@ Result<void> HistoryKeeper::read(storage::BlockStore& blocks, Revision revision,
     if (found->empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
     return found->front();
   };
-  history::Reader reader(store_, {blocks.first(), read_block});
+  history::Reader reader(store_, {blocks.first(), read_block, open_blocks_});
   auto page = work(reader);
+  if (!page || open_blocks_->memory_bytes > kOpenBlockBytesMax) *open_blocks_ = {};
   if (page || has_block_failed) return page;
   const ErrorCode code = page.error().code;
   if (code == ErrorCode::io || code == ErrorCode::damaged) {

@@ -45,7 +45,8 @@ class HistoryKeeper {
   // After blocks were appended. Errors of these three: io; disk_full only of save().
   Result<void> follow(storage::BlockStore& blocks);
   Result<void> save() { return store_.save(); }
-  Result<void> prune(storage::BlockStore& blocks) { return store_.prune(blocks.first()); }
+  // About every second. It also frees the blocks that reads have opened.
+  Result<void> prune(storage::BlockStore& blocks);
   // See history::Store::cut.
   Result<void> cut(storage::BlockStore& blocks, Height first);
   // Both in the block thread.
@@ -96,6 +97,7 @@ class HistoryKeeper {
   Result<history::State> await_state();
 
   history::Store store_;
+  std::shared_ptr<history::OpenBlocks> open_blocks_ = std::make_shared<history::OpenBlocks>();
   const ClusterId cluster_;
   storage::BlockThread* blocks_ = nullptr;
   std::mutex mutex_;
