@@ -20,8 +20,12 @@ struct DiskUse {
 // come to take on disk. It has the samples of one day.
 class DiskGrowth {
  public:
-  void add(Instant now, const DiskUse& use) {
+  // What a node fetches while it catches up was not written just now.
+  void add(Instant now, const DiskUse& use, bool catches_up = false) {
     constexpr auto kInterval = std::chrono::minutes(10);
+    if (catches_up && use.plain_bytes > use_.plain_bytes) {
+      for (Sample& sample : samples_) sample.plain_bytes += use.plain_bytes - use_.plain_bytes;
+    }
     if (samples_.empty() || now - samples_.back().time >= kInterval) {
       samples_.push_back({now, use.plain_bytes});
     }

@@ -1,6 +1,7 @@
 // Snapshots and pruning: passes the replica's wishes to the disk, and the results back.
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -32,7 +33,11 @@ void Node::tend_old_files() {
   // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
   if (state.version() >= Version(3) && !disk_state_.full) storage_->compress_blocks();
   if (mark.asked_at > tasks.pruned()) growth_.restart();
-  growth_.add(now_, tasks.disk_use());
+  constexpr std::uint64_t kUsualLagMax = 64;
+  const auto is_ahead = [this](const engine::PeerStatus& peer) {
+    return peer.head.height > height().plus(kUsualLagMax);
+  };
+  growth_.add(now_, tasks.disk_use(), std::ranges::any_of(replica_->status(now_).peers, is_ahead));
 }
 
 // Only on a full disk, so that the ledger has every other pruning before it happens.

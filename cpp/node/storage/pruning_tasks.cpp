@@ -129,6 +129,7 @@ Result<void> SnapshotTasks::finish_pruning(const kv::PruneMark& mark) {
   }
   if (!is_clean || !*is_clean) return is_clean ? Result<void>() : is_clean.error();
   if (log_.forgotten() < mark.asked_at) {
+    if (blocks_.is_disk_full()) return {};  // the syncs would pile up
     blocks_.sync([this, mark](Height /*synced*/) { log_.forget(mark.asked_at); });
     return {};
   }

@@ -53,6 +53,12 @@ PIPES = [
         "cat app | paxledger etcd -f - --cert-file none.crt --key-file none.key 2>&1 | cat; true",
         "none.crt",
     ),
+    (
+        {"history --backup", "diff --backup"},
+        "paxledger backup all --history && cat all | paxledger history k --backup - && "
+        "cat all | paxledger diff --since 0 --backup -",
+        "+ k",
+    ),
     ({"txn from"}, "cat txn | paxledger txn - -o json", "revision"),
     ({"import from"}, "paxledger scan -o jsonl | paxledger import -", "1 key"),
     (

@@ -179,10 +179,13 @@ def test_full_disks_are_freed(
     )
     assert cluster.node(1).metric("growth_bytes_per_day") > 1e6
     assert client.put(b"kept", value).ok
-    while client.put(b"key", os.urandom(100_000), deadline=2).ok:
-        pass
     small_disk.fill()
-    wait_until("no writes", lambda: cluster.json("status")["takes_writes"] is False)
+
+    def takes_no_writes() -> bool:
+        client.put(b"key", os.urandom(100_000), deadline=1)
+        return cluster.json("status")["takes_writes"] is False
+
+    wait_until("the disks are full", takes_no_writes, 60)
 
     result = json.loads(cluster.command("prune", "--before", "now", "-y", "-o", "json").stdout)
     assert result["ok"], result

@@ -23,7 +23,10 @@ TEST(DiskGrowth, IsThatOfTheLastDayAsItIsStored) {
   EXPECT_NEAR(run(10, 4000), 10'000, 1) << "a burst is not scaled up";
   EXPECT_NEAR(run(120, 4000), 1'440'000, 10);
   EXPECT_NEAR(run(1500, 400), 144'000, 10);
-  plain /= 2;
+  plain *= 2;
+  growth.add(now, {.plain_bytes = plain}, true);
+  EXPECT_NEAR(run(1, 400), 144'000, 10) << "catching up is no growth";
+  plain /= 4;
   EXPECT_EQ(run(1, 0), 0);
   growth.restart();
   EXPECT_NEAR(run(120, 400), 144'000, 10);
