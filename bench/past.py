@@ -174,5 +174,5 @@ def disk(folder: Path, options: argparse.Namespace) -> Figures:
 
 
 if __name__ == "__main__":
-    PARTS = {"etcd": against_etcd, "growth": growth, "undo": undo, "disk": disk}
+    PARTS: features.Parts = {"etcd": against_etcd, "growth": growth, "undo": undo, "disk": disk}
     features.main(PARTS, "Measure the past.")

@@ -113,6 +113,7 @@ Result<void> finish_cut(Disk& disk, const std::string& directory, Height first) 
 Result<void> settle_block_files(Disk& disk, const std::string& directory) {
   const auto names = disk.list(directory);
   if (!names) return names.error();
+  const std::string folder = directory + "/";
   for (const std::string& name : *names) {
     const auto cut = parse_height_name(name, kCutSuffix);
     if (!cut && !name.ends_with(".new")) continue;
@@ -121,7 +122,7 @@ Result<void> settle_block_files(Disk& disk, const std::string& directory) {
     const auto first = done ? read_first_block(disk, directory) : done.error();
     if (!first) return first.error();
     done = cut == *first ? finish_cut(disk, directory, *first)
-                         : remove_steadily(disk, directory + "/" + name, {});
+                         : remove_steadily(disk, folder + name, {});
     if (!done) return done;
   }
   return {};
