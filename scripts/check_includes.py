@@ -52,7 +52,7 @@ ROWS = {
     "etcd": f"base {NET} kv ledger client config terminal",
     "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk/posix_disk.hpp readable history/audit.hpp",
+    "storage/disk readable history/audit.hpp history/reader.hpp",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 
