@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import os
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -161,7 +162,7 @@ def test_a_node_with_a_full_disk_serves_on_and_recovers_by_itself(
         load.wait_progress(50)
         client = cluster.client(cluster.others(node)[0])
         for number in range(60):
-            key, value = f"large/{number}".encode(), bytes([number]) * 1_000_000
+            key, value = f"large/{number}".encode(), os.urandom(1_000_000)
             assert client.put(key, value, deadline=10).ok
             load.promise.values[key] = value
             load.promise.changes += 1
@@ -273,7 +274,7 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     numbers = itertools.count()
 
     def refused() -> bool:
-        reply = client.put(b"large/%d" % next(numbers), bytes(300_000), deadline=1)
+        reply = client.put(b"large/%d" % next(numbers), os.urandom(300_000), deadline=1)
         return reply.code == OVERLOADED and "disks" in reply.message
 
     wait_until("a write is refused because the disks are full", refused)
