@@ -191,7 +191,7 @@ def check_repair(
 def test_verify_of_a_running_node_finds_a_flipped_byte_and_the_node_mends_it(
     cluster: Cluster,
 ) -> None:
-    promise = fill(cluster)
+    promise = fill(cluster, large=0)  # no closed file, which the node would replace
     node = cluster.others(cluster.leader())[0]
     target = frames(node.directory)[5]
     flip(target.file, target.offset + 24 + 96 + 4 + 3)
@@ -216,7 +216,7 @@ def test_verify_of_a_running_node_finds_a_flipped_byte_and_the_node_mends_it(
 
 def test_verify_of_a_running_node_finds_rewritten_files_whose_hashes_fit(cluster: Cluster) -> None:
     assert cluster.client().put(b"alice", b"555-0100").ok
-    promise = fill(cluster)
+    promise = fill(cluster, large=0)  # no closed file, which the node would replace
     node = cluster.others(cluster.leader())[0]
     assert forge(node.directory, forged_command) > 0
     report = json.loads(node.client().admin("verify").value)
@@ -227,7 +227,7 @@ def test_verify_of_a_running_node_finds_rewritten_files_whose_hashes_fit(cluster
 
 
 def test_what_a_running_node_repairs_names_the_place_once(cluster: Cluster) -> None:
-    fill(cluster)
+    fill(cluster, large=0)  # no closed file, which the node would replace
     node = cluster.others(cluster.leader())[0]
     target = frames(node.directory)[5]
     # Slow links make the repair long enough to look at.

@@ -18,7 +18,7 @@ from cluster_fixtures import MakeCluster
 from failures.test_disk_failures import SmallDisk, small_disk  # noqa: F401
 from load import Load, check_kept
 from paxledger import op
-from recovery.test_snapshots import LIMITS, fill
+from recovery.test_snapshots import LIMITS, fill, wait_compressed
 from waiting import scaled, wait_until
 
 USAGE, REFUSED, OTHER = 2, 6, 8
@@ -42,14 +42,6 @@ def audit(*arguments: object) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "audit", *map(str, arguments)]
     return subprocess.run(
         command, cwd=ROOT / "python/paxledger", capture_output=True, text=True, check=False
-    )
-
-
-def wait_compressed(node: Node) -> None:
-    wait_until(
-        "all closed files are compressed",
-        lambda: all(map(is_compressed, node.files("blocks/*.blocks")[:-1])),
-        60,
     )
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from chain_files import flip, forge, forge_snapshot
+from chain_files import flip, forge, forge_snapshot, is_compressed
 from cluster import Cluster, Node, wait_log
 from cluster_fixtures import MakeCluster
 from load import Load, Promise, check_kept
@@ -54,6 +54,14 @@ def wait_pruned(*nodes: Node) -> None:
         return bool(1 < first == int(node.files("blocks/*.blocks")[0].stem))
 
     wait_until("old files are gone", lambda: all(map(is_pruned, nodes)))
+
+
+def wait_compressed(node: Node) -> None:
+    wait_until(
+        "all closed files are compressed",
+        lambda: all(map(is_compressed, node.files("blocks/*.blocks")[:-1])),
+        60,
+    )
 
 
 def test_a_start_uses_the_snapshot_and_keep_keeps_every_block(make_cluster: MakeCluster) -> None:
@@ -231,8 +239,9 @@ def test_damage_below_the_snapshot_is_repaired(make_cluster: MakeCluster, histor
     cluster = make_cluster(settings=f"{LIMITS}history: {history}\n").start()
     promise = fill(cluster)
     node = cluster.node(2)
+    wait_compressed(node)  # or the node could replace the damaged file
     files = node.files("blocks/*.blocks")
-    flip(files[1], 5000)
+    flip(files[1], files[1].stat().st_size // 2, is_stored=True)
     assert files[1].name in cluster.command("verify", "--node", 2).stdout
     node.wait_status("has repaired", lambda status: status["counters"]["repairs"])
     check_kept(cluster, promise)
