@@ -26,7 +26,7 @@ else()
 endif()
 target_include_directories(planted BEFORE PUBLIC ${generated} ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::Threads
-                                     paxledger::crc32c paxledger::msgpack paxledger::json paxledger::sodium)
+                                     paxledger::crc32c paxledger::zstd paxledger::msgpack paxledger::json paxledger::sodium)
 # A planted bug may deserve its warning. With -O1 and no debug information, the build takes a third less.
 target_compile_options(planted PUBLIC -w -O1 -g0)
 # Failures name the original files.
