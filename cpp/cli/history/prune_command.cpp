@@ -90,20 +90,25 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   return Horizon{low == source->first ? Height(0) : low};
 }
 
-// A node with a full disk cannot log the command, so it hears of it directly.
-void free_full_disks(Connection& connection, const std::vector<Json>& nodes, Height first) {
+// A node with a full disk cannot log the command, so it hears of it directly. Errors: the refusal
+// of a node, if waiting would not help.
+Result<void> free_full_disks(Connection& connection, const std::vector<Json>& nodes, Height first) {
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
     if (!get_or(nodes[endpoint], "disk_full", false)) continue;
     const std::string argument = std::to_string(first.value());
-    (void)connection.client->admin("prune", argument, {connection.status_timeout, endpoint}).get();
+    const client::Outcome told =
+        connection.client->admin("prune", argument, {connection.status_timeout, endpoint}).get();
+    if (told.code == ErrorCode::bad_request || told.code == ErrorCode::unauthorized)
+      return told.error();
   }
+  return {};
 }
 
 Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon,
                                 Clock::time_point until) {
   for (;;) {
     const std::vector<Json> nodes = node_status(connection);
-    free_full_disks(connection, nodes, horizon.first);
+    if (auto told = free_full_disks(connection, nodes, horizon.first); !told) return told.error();
     const kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first};
     const client::Outcome logged = connection.client->execute(command).get();
     if (logged.ok()) break;
@@ -129,7 +134,7 @@ std::vector<Json> await_nodes(Connection& connection, const kv::PruneMark& mark,
       return get_or(node, "reachable", false) && !has_pruned(node, mark);
     });
     if (working == 0 || Clock::now() >= until) return nodes;
-    free_full_disks(connection, nodes, mark.first);
+    (void)free_full_disks(connection, nodes, mark.first);  // the report names such a node
     show_progress(fmt::format("waiting for {} of {} nodes", working, nodes.size()));
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
   }

@@ -49,9 +49,16 @@ void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest
     return service_->refuse(connection, request.id,
                             {ErrorCode::bad_request, "the argument of prune is a height"});
   }
+  // The command must be able to follow, or the ledger would never show this.
+  if (replica_->applied().store().version() < kv::Prune::need().version) {
+    return service_->refuse(
+        connection, request.id,
+        {ErrorCode::bad_request, "pruning by a command needs cluster version 3"});
+  }
   if (!disk_state_.full) {
-    return service_->refuse(connection, request.id,
-                            {ErrorCode::bad_request, "the disk has room: log the command prune"});
+    return service_->refuse(
+        connection, request.id,
+        {ErrorCode::compare_failed, "the disk has room: log the command prune"});
   }
   if (std::exchange(urgent_first_, Height(first)) != Height(first)) {
     spdlog::warn("was told to free its full disk by pruning the blocks below {}", first);

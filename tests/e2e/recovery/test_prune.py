@@ -212,5 +212,10 @@ def test_nothing_is_compressed_while_the_last_release_may_return(make_cluster: M
     cluster: Cluster = make_cluster(1, settings=LIMITS + "cluster_version: 2\n").start()
     fill(cluster)
     assert "version 3" in cluster.command("prune", "--before", "now", "--yes").stderr
-    time.sleep(1.5)  # it would begin within a second
-    assert not any(map(is_compressed, cluster.node(1).files("blocks/*.blocks")))
+    assert "version 3" in cluster.client().admin("prune", "100").message
+    node = cluster.node(1)
+    for _ in range(2):  # the round that measures the size would also start the compression
+        size = node.status()["history_bytes"]
+        assert cluster.client().put(b"more", bytes(10_000)).ok
+        node.wait_status("has grown", lambda status, size=size: status["history_bytes"] > size)
+    assert not any(map(is_compressed, node.files("blocks/*.blocks")))
