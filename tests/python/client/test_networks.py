@@ -89,11 +89,13 @@ def test_a_large_reply_on_a_slow_link_is_neither_cut_nor_asked_for_twice(machine
 def sent_bytes():
     return next(int(line.split()[1]) for line in open("/proc/net/dev") if "lo:" in line)
 
+# The window fits the queue of the link. Else TCP, used to loopback, loses most packets and stalls.
+shell("ip route change local 127.0.0.1 dev lo table local proto kernel scope host window 32768")
 db = paxledger.Client(NODES, timeout=20)
 db.put("k", bytes(1_000_000))
 for node in 1, 2, 3:
     db.get("k", node=node)
-shell("tc qdisc add dev lo root tbf rate 2500kbit burst 32kbit latency 100ms")
+shell("tc qdisc add dev lo root tbf rate 2500kbit burst 32kbit latency 400ms")
 before = sent_bytes()
 assert len(db.get("k")) == 1_000_000
 print(sent_bytes() - before)
