@@ -218,6 +218,11 @@ def test_verify_of_a_running_node_finds_rewritten_files_whose_hashes_fit(cluster
     assert cluster.client().put(b"alice", b"555-0100").ok
     promise = fill(cluster, large=0)  # no closed file, which the node would replace
     node = cluster.others(cluster.leader())[0]
+    # A block that reaches the file after the forgery would not link to it.
+    wait_until(
+        "all blocks are in the file",
+        lambda: frames(node.directory)[-1].height == node.status()["height"],
+    )
     assert forge(node.directory, forged_command) > 0
     report = json.loads(node.client().admin("verify").value)
     assert not report["ok"]
