@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from dataclasses import dataclass
 
 from .reader import Damage, Reader
@@ -70,9 +71,12 @@ def _read_parts(data: bytes, depth: int) -> list[Step]:
     """The conditions and steps of all branches."""
     if depth > DEPTH_MAX:
         raise ValueError("too large")
-    reader = Reader(data)
-    when = Reader(reader.string())
-    steps = read_steps(reader.string()) + read_steps(reader.string())
+    reader, lists = Reader(data), [b""] * 3
+    with contextlib.suppress(Damage):  # nodes take a list that ends too late as empty
+        for index in range(3):
+            lists[index] = reader.string()
+    when = Reader(lists[0])
+    steps = read_steps(lists[1]) + read_steps(lists[2])
     parts = list(steps)
     while when.left:
         target, relation = when.integer(1), when.integer(1)
@@ -80,7 +84,7 @@ def _read_parts(data: bytes, depth: int) -> list[Step]:
         when.take(when.integer(4) if target == 1 else 8)
         if not (1 <= target <= 6 and 1 <= relation <= 6):
             raise Damage("an unknown condition")
-    if reader.left:
+    if len(data) != 12 + sum(map(len, lists)):
         raise Damage("bytes follow the transaction")
     for step in steps:
         if step.kind == NESTED:
