@@ -64,6 +64,11 @@ enum class Reason : std::uint8_t {
   ranges_too_deep = 10,
   not_a_number = 11,
   number_out_of_range = 12,
+  no_group = 13,
+  too_many_groups = 14,
+  invalid_cursor = 15,
+  invalid_retention = 16,
+  lease_has_other_keys = 17,
 
   // Of a node.
   data_limit = 64,

@@ -44,7 +44,8 @@ bool OpenBlock::read(Command& command) {
     memory_bytes_ += sizeof(Write) + write.key.size();
     if (write.to) return void(command.deleted_ranges.emplace_back(write.keys().range(), order++));
     const bool is_put = write.kind == kv::KeyAccess::Kind::put;
-    command.writes.push_back({std::string(write.key), order++,
+    command.writes.push_back({std::string(write.key),
+                              write.is_computed ? std::uint16_t{0} : order++,
                               is_put ? std::optional(write.value) : std::nullopt, write.lease});
   });
   if (!std::ranges::is_sorted(command.writes, {}, &Write::key)) {

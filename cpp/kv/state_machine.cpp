@@ -62,6 +62,7 @@ std::optional<StateMachine> StateMachine::load(Tree tree) {
   machine.space_.receipts = counters.number<std::uint64_t>();
   if (!machine.sessions_.load(machine.space_.tree, counters)) return std::nullopt;
   if (!machine.space_.leases.load(machine.space_.tree)) return std::nullopt;
+  machine.space_.topics.load(machine.space_.tree);
   return machine;
 }
 
@@ -72,6 +73,7 @@ void StateMachine::advance_time(ClusterTime now, Height height, Timestamp timest
   space_.now = now;
   space_.work = {};
   space_.leases.sweep(space_.tree);
+  space_.topics.sweep(space_.tree);
 }
 
 template <class Kind>
@@ -186,8 +188,8 @@ const std::string* StateMachine::owner_of(SessionId id) const {
 void StateMachine::hash_into(StateHasher& hasher) const {
   // The version is in the tree.
   const auto& [space, sessions, changes, owner, repeated] = *this;
-  const auto& [tree, revision, keys, receipts, leases, version, height, timestamp, now, work,
-               granted] = space;
+  const auto& [tree, revision, keys, receipts, leases, topics, version, height, timestamp, now,
+               work, granted] = space;
   hasher.add(tree.size(), sessions, revision, receipts, leases.last());
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     hasher.add(entry->key, entry->value, entry->created, entry->revision, entry->version,

@@ -40,7 +40,7 @@ struct Effect {
 };
 
 // Invariants:
-//  1. Each command that changes keys raises revision() by one.
+//  1. Each command that changes keys raises revision(): by one, or by the number of its messages.
 //  2. A repeated command whose result is kept changes nothing and returns that result.
 //  3. After save(), the tree holds the whole state: load() of it behaves as this one does.
 class StateMachine {
@@ -79,6 +79,11 @@ class StateMachine {
 
   [[nodiscard]] const Tree& tree() const { return space_.tree; }
   [[nodiscard]] const Leases& leases() const { return space_.leases; }
+  [[nodiscard]] TopicPage topics(const TopicQuery& query) const {
+    TopicPage page = list_topics(space_.tree, space_.topics, query);
+    page.version = version();
+    return page;
+  }
   [[nodiscard]] const KeptValues& kept_values() const { return sessions_.values(); }
   // An estimate, of the tree and the indexes of leases. Kept values have a limit of their own.
   [[nodiscard]] std::uint64_t memory_bytes() const {

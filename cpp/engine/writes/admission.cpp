@@ -48,6 +48,7 @@ std::uint64_t growth_in(const kv::Tree& tree, const kv::Operation& operation) {
 // or commands in flight may prove that wrong, so the reserve has a limit too.
 bool helps_to_free(const kv::Tree& tree, const kv::Operation& operation, std::uint64_t growth) {
   constexpr std::size_t kSmallValueBytesMax = 1024;
+  if (kv::traits_of(operation).helps_to_free) return true;
   int ranges_left = 4;  // each may be deep
   std::uint64_t excused = 0;
   kv::for_each_access(operation, [&](const kv::KeyAccess& access) {

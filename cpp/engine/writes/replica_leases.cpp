@@ -15,6 +15,32 @@ std::uint64_t idle_time_max(std::uint64_t led_until_last_block, std::uint64_t un
   return std::min(led_until_last_block, std::clamp(until_deadline / 8, kShortest, kLongest));
 }
 
+// The timer of a topic does not expire: the topic is tended instead.
+std::vector<SharedBytes> commands_for_due(const kv::StateMachine& store,
+                                          const std::vector<LeaseId>& due, ClusterTime now) {
+  constexpr std::size_t kTopicsMax = 16;
+  constexpr std::size_t kBytesGoal = std::size_t{64} << 10;
+  std::vector<SharedBytes> commands;
+  std::vector<LeaseId> expired;
+  std::size_t bytes = 0;
+  for (const LeaseId id : due) {
+    const auto tend = store.version() < kv::TendTopic::need().version
+                          ? std::nullopt
+                          : kv::TendTopic::command_for(store.tree(), store.leases(), id, now);
+    if (!tend) {
+      expired.push_back(id);
+      continue;
+    }
+    // A large command needs a batch of its own.
+    bytes += tend->size();
+    if (bytes <= kBytesGoal || id == due.front()) commands.push_back(*tend);
+    if (bytes > kBytesGoal || commands.size() == kTopicsMax) break;
+  }
+  if (!expired.empty())
+    commands.push_back(kv::leader_command(kv::ExpireLeases{kv::encode_lease_ids(expired)}));
+  return commands;
+}
+
 }  // namespace
 
 // Precondition: this node leads, and plans no change of the voters.
@@ -29,7 +55,7 @@ void Replica::Impl::propose_for_leases() {
   if (due.empty() && version() >= Version(3)) due = leases.orphans();
   if (!due.empty()) {
     leader_->expiry_proposed = leader_->next_slot();
-    return propose_batch({kv::leader_command(kv::ExpireLeases{kv::encode_lease_ids(due)})});
+    return propose_batch(commands_for_due(applied_.store(), due, now));
   }
   const std::uint64_t last = applied_.store().time().value();
   const std::uint64_t idle = now.value() - last;

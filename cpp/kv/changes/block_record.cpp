@@ -65,7 +65,8 @@ void BlockRecorder::add(const Command& command, const Effect& effect) {
     if constexpr (requires { each.note(result, {}); }) note_ = each.note(result, effect.changes);
   };
   note_.clear();
-  if (!result.value.empty() && result.code == ErrorCode::ok && !effect.repeated)
+  const bool has_computed = !effect.changes.empty() && effect.changes.back().is_computed;
+  if ((!result.value.empty() || has_computed) && result.code == ErrorCode::ok && !effect.repeated)
     std::visit(ask, command.operation);
   // The result of a repeat depends on when its client acknowledged the first one.
   outcomes_.add(effect.repeated ? ErrorCode::ok : result.code, store_.revision(), count,

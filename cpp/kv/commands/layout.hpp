@@ -45,6 +45,11 @@ enum class CommandKind : std::uint8_t {
   limit_results = 19,
   increment = 20,
   prune = 21,
+  publish = 22,
+  take = 23,
+  settle = 24,
+  edit_topic = 25,
+  tend_topic = 26,
 };
 
 // Does not own its bytes.

@@ -11,7 +11,7 @@
 //   need()            the cluster version that it needs
 //   flaw()            what is wrong with its values; or check(), on which all other members rely
 //   leases(), cost()  the leases that it names, and what it takes, apart from its accesses
-//   note(), writes()  what its outcome keeps of a result with a value, and the writes that ran
+//   note(), writes()  what its outcome keeps of its result and changes, and the writes that ran
 //
 // Operations do not own their bytes.
 #pragma once
@@ -54,6 +54,7 @@ struct Traits {
   Sender sender = Sender::writer;
   bool may_only_read = false;  // it has no effect beyond its accesses, which may all be reads
   bool expires = false;        // the keys that it deletes have expired
+  bool helps_to_free = false;  // so it may use the reserve above the data limit
   // Whether lists of what clients did leave it out.
   bool is_housekeeping = sender != Sender::writer && sender != Sender::administrator && !expires;
 };
@@ -70,7 +71,8 @@ struct KeyAccess {
   // Of a put.
   LeaseId lease;
   bool has_ttl = false;
-  bool is_computed = false;  // the key keeps its lease, and `value` is only the longest it may get
+  // From the state. Of an access: the key keeps its lease, and `value` is the longest it may get.
+  bool is_computed = false;
 
   [[nodiscard]] Keys keys() const { return {key, to}; }
 };

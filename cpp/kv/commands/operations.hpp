@@ -4,6 +4,7 @@
 #include "kv/commands/increment.hpp"
 #include "kv/commands/operation.hpp"
 #include "kv/commands/prune.hpp"
+#include "kv/topics/commands.hpp"
 
 namespace paxledger::kv {
 
@@ -310,7 +311,8 @@ struct LimitResults {
 using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
-                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune>;
+                 RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune,
+                 Publish, Take, Settle, EditTopic, TendTopic>;
 
 // 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
 [[nodiscard]] std::string session_text(SessionId session);

@@ -11,16 +11,22 @@ constexpr unsigned kHasStep = 32;
 constexpr unsigned kHasChanges = 64;
 constexpr unsigned kIsRepeated = 128;
 constexpr char kNoteOfValue = 2;  // choices are 0 or 1
+constexpr char kNoteOfPuts = 3;
 
 // Returns whether it is well-formed.
 bool read_note(std::string_view note, Outcome& outcome) {
-  if (!note.starts_with(kNoteOfValue)) {
+  if (!note.starts_with(kNoteOfValue) && !note.starts_with(kNoteOfPuts)) {
     outcome.choices = note;
     return true;
   }
   ByteReader in(note.substr(1));
-  outcome.kept_lease = LeaseId(in.varint());
-  outcome.value = in.rest();
+  if (note.starts_with(kNoteOfPuts)) {
+    outcome.choices = in.varint_sized();
+    outcome.puts = in.rest();
+  } else {
+    outcome.kept_lease = LeaseId(in.varint());
+    outcome.value = in.rest();
+  }
   return !in.failed();
 }
 
@@ -30,6 +36,13 @@ std::string Outcome::note_of(std::string_view value, LeaseId kept_lease) {
   std::string note{kNoteOfValue};
   append_varint(note, kept_lease.value());
   return note.append(value);
+}
+
+std::string Outcome::note_of_puts(std::string_view choices, std::string_view puts) {
+  if (puts.empty()) return std::string(choices);
+  std::string note{kNoteOfPuts};
+  append_varint_sized(note, choices);
+  return note.append(puts);
 }
 
 std::string Outcome::text() const {

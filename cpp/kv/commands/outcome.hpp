@@ -2,7 +2,7 @@
 //
 //   outcomes := revision:var user_count:var { name:varstr }* outcome*    one for each command
 //   outcome  := head:u8 [ lease:var ] [ user:var ] [ step:var ] [ changes:var note:varstr ]
-//   note     := choices | 2:u8 kept_lease:var value
+//   note     := choices | 2:u8 kept_lease:var value | 3:u8 choices:varstr puts
 //   head     := an ErrorCode, or 15 for ok with `lease`; plus 16 with `user`, 32 with `step`,
 //               64 with `changes`, and 128 if it is repeated
 //   var      := unsigned LEB128                   varstr := length:var bytes
@@ -34,8 +34,10 @@ struct Outcome {
   // Of the key whose value it computed, if there is one.
   std::string value;
   LeaseId kept_lease;
+  std::string puts;  // kv/topics/computed_puts.hpp
 
   [[nodiscard]] static std::string note_of(std::string_view value, LeaseId kept_lease);
+  [[nodiscard]] static std::string note_of_puts(std::string_view choices, std::string_view puts);
   bool operator==(const Outcome&) const = default;
 
   // Whether all conditions of a transaction held.

@@ -55,6 +55,22 @@ Error Refusal::error() const {
       return {ErrorCode::bad_request,
               "the sum for \"" + printable(key) + "\" is out of the range of a 64-bit integer",
               reason};
+    case Reason::no_group:
+      return {ErrorCode::not_found,
+              "the group \"" + printable(key) + "\" does not exist, or was deleted", reason};
+    case Reason::too_many_groups:
+      return {ErrorCode::too_large,
+              "a topic that keeps messages until they are acknowledged may have 100 groups",
+              reason};
+    case Reason::invalid_cursor:
+      return {ErrorCode::bad_request,
+              "invalid value of \"" + printable(key) + "\"; delete it to start the group again",
+              reason};
+    case Reason::invalid_retention:
+      return {ErrorCode::bad_request, "invalid retention of the topic; set it again", reason};
+    case Reason::lease_has_other_keys:
+      return {ErrorCode::bad_request, name + " has keys that are not messages of this group",
+              reason};
     default:
       return {ErrorCode::bad_request, "the command was refused", reason};
   }

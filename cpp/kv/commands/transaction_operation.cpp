@@ -4,6 +4,7 @@
 
 #include "kv/commands/operations.hpp"
 #include "kv/state_keys.hpp"
+#include "kv/topics/topic_writer.hpp"
 #include "kv/transactions/evaluation.hpp"
 #include "kv/transactions/transaction.hpp"
 #include "kv/transactions/transaction_results.hpp"
@@ -208,6 +209,7 @@ CommandResult Transaction::run(WriteTransaction& transaction) const {
     const std::string writes = writes_of(body, choices_of(result.value.view()));
     transaction.keep_receipt(std::string(kTransactionReceiptKey) + common_prefix(writes), writes);
   }
+  if (transaction.version() >= Version(3)) follow_acknowledgements(transaction);
   return result;
 }
 

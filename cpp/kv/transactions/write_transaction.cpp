@@ -32,15 +32,19 @@ void Change::undo(Tree& tree) const {
 }
 
 Revision WriteTransaction::take_revision() {
-  if (changes_->empty()) space_->revision = space_->revision.next();
+  if (changes_->empty()) space_->revision = space_->revision.plus(step_);
   return space_->revision;
 }
 
 Revision WriteTransaction::put(std::string_view key, std::string_view value, LeaseId lease) {
   const Revision revision = take_revision();
   auto [before, after] = space_->tree.write(key, value, revision, lease);
-  if (before.get() == nullptr) ++space_->keys;
-  changes_->push_back({std::move(before), std::move(after), revision, false, order_});
+  if (before.get() == nullptr) {
+    ++space_->keys;
+    space_->topics.add(key);
+  }
+  changes_->push_back(
+      {std::move(before), std::move(after), revision, false, order_, is_computing_});
   return revision;
 }
 
@@ -49,7 +53,7 @@ std::uint64_t WriteTransaction::record_removal(NodePointer removed) {
   const std::uint64_t count = removed->totals().keys;
   space_->keys -= count;
   const Revision revision = take_revision();
-  changes_->push_back({std::move(removed), {}, revision, false, order_});
+  changes_->push_back({std::move(removed), {}, revision, false, order_, is_computing_});
   return count;
 }
 

@@ -13,6 +13,7 @@
 #include "kv/commands/refusal.hpp"
 #include "kv/entry.hpp"
 #include "kv/leases/leases.hpp"
+#include "kv/topics/topic_list.hpp"
 #include "kv/tree/tree.hpp"
 
 namespace paxledger::kv {
@@ -46,8 +47,9 @@ struct Change {
   NodePointer before;  // a leaf, or the keys of the range; null: the key is new
   NodePointer after;   // a leaf; null: deleted
   Revision revision;
-  bool expired = false;     // deleted because the time of its lease was up
-  std::uint16_t order = 0;  // as in WatchedChange
+  bool expired = false;      // deleted because the time of its lease was up
+  std::uint16_t order = 0;   // as in WatchedChange
+  bool is_computed = false;  // its command does not name it
 
   [[nodiscard]] bool is_of_range() const { return before.get() != nullptr && !before->is_leaf(); }
   // Precondition: `tree` is as this change left it.
@@ -74,6 +76,7 @@ struct Keyspace {
   std::uint64_t keys = 0;      // that commands wrote
   std::uint64_t receipts = 0;  // ever written
   Leases leases;
+  TopicIndex topics;
   Version version = kFirstVersion;  // of the cluster
   // Of the current block.
   Height height;
@@ -115,11 +118,23 @@ class WriteTransaction {
   [[nodiscard]] Revision revision() const { return space_->revision; }
   [[nodiscard]] Version version() const { return space_->version; }
   [[nodiscard]] Height height() const { return space_->height; }  // of the block
+  [[nodiscard]] Timestamp timestamp() const { return space_->timestamp; }
+  [[nodiscard]] ClusterTime now() const { return space_->now; }
+  [[nodiscard]] Revision began_at() const { return began_at_; }
+  [[nodiscard]] const std::vector<Change>& changes() const { return *changes_; }
   [[nodiscard]] bool has_changes() const { return !changes_->empty(); }
   [[nodiscard]] ReadWork& block_work() { return space_->work; }
 
   // The changes that follow are those of the next put or delete of a transaction.
   void end_step() { ++order_; }
+  // The changes that follow are those of a topic. They all have the order 0.
+  void begin_computed() {
+    is_computing_ = true;
+    order_ = 0;
+  }
+  // Before the first change: its revision is so far above began_at(), so that each of `count`
+  // messages has a number of its own.
+  void use_numbers(std::size_t count) { step_ = std::max<std::size_t>(count, 1); }
   // Returns the revision.
   Revision put(std::string_view key, std::string_view value, LeaseId lease = kNoLease);
   // Returns how many there were.
@@ -155,6 +170,10 @@ class WriteTransaction {
   void renew(LeaseId id, Lease lease) {
     space_->leases.renew(space_->tree, id, std::move(lease), space_->now);
   }
+  // As before this transaction.
+  [[nodiscard]] std::vector<std::string_view> keys_of(LeaseId id) const {
+    return space_->leases.keys_of(tree(), id);
+  }
   // Both delete its keys.
   void end_lease(LeaseId id, const Lease& lease);
   void expire_if_due(LeaseId id);
@@ -171,7 +190,9 @@ class WriteTransaction {
   std::string_view owner_;
   Revision began_at_;
   std::uint64_t keys_;  // at that time
+  std::uint64_t step_ = 1;
   std::uint16_t order_ = 0;
+  bool is_computing_ = false;
 };
 
 }  // namespace paxledger::kv

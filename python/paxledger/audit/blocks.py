@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
+from .topics import TOPIC_KINDS, check_topic_command
 from .transactions import TTL_MS, check_transaction
 from .tree import STATE_PREFIX
 
@@ -39,6 +40,11 @@ FIELDS = {
     "limit_results": ("argument",),
     "increment": ("sequence", "argument", "key"),
     "prune": ("sequence", "argument"),
+    "publish": ("sequence", "argument", "value"),
+    "take": ("sequence", "key", "value"),
+    "settle": ("sequence", "argument", "key", "value"),
+    "edit_topic": ("sequence", "key", "value"),
+    "tend_topic": ("key", "value"),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
@@ -211,6 +217,8 @@ def parse_command(data: bytes) -> Command:
         raise ValueError("bad request")
     if name == "transaction":
         check_transaction(value)
+    if name in TOPIC_KINDS:
+        check_topic_command(name, key, value, argument)
     if name == "increment" and argument >= 2**63:
         argument -= 2**64
     return Command(name, session, sequence, acknowledged, argument, key, value, receipt)

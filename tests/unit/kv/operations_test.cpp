@@ -20,7 +20,8 @@ class Operations : public testing::Test {
   // The key, its new value and the revision of each.
   std::string changes_of(const Operation& operation) {
     std::string text;
-    for (const auto& [before, after, revision, expired, order] : run(operation).changes) {
+    for (const auto& [before, after, revision, expired, order, is_computed] :
+         run(operation).changes) {
       const bool is_put = after.get() != nullptr;
       text += is_put ? std::string(after->entry().key) + "=" + std::string(after->entry().value)
                      : std::string(before->entry().key);

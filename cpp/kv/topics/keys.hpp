@@ -1,0 +1,113 @@
+// The keys of topics and their groups. docs/reference/topics.md says what each one means.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "kv/transactions/transaction.hpp"
+#include "kv/tree/tree.hpp"
+
+namespace paxledger::kv {
+
+inline constexpr std::string_view kTopicInfix = "#topic/";
+inline constexpr std::size_t kNameBytesMax = 1024;
+
+// Of a lock, a topic or a group.
+[[nodiscard]] bool is_name(std::string_view name);
+// The keys that numbered puts with this prefix make.
+[[nodiscard]] KeyRange numbered_keys(const std::string& prefix, Revision from = {});
+// The revision in such a key; 0 if it ends with none.
+[[nodiscard]] Revision number_in(std::string_view key);
+// The number that a text begins with; 0 if there is none.
+[[nodiscard]] std::uint64_t decimal_in(std::string_view text);
+
+// The names in a key; empty if it belongs to no topic, or to no group.
+[[nodiscard]] std::string_view topic_of(std::string_view key);
+[[nodiscard]] std::string_view group_of(std::string_view key);
+
+struct TopicKeys {
+  explicit TopicKeys(std::string_view name) : prefix(std::string(name).append(kTopicInfix)) {}
+
+  [[nodiscard]] std::string message_prefix() const { return prefix + "message/"; }
+  [[nodiscard]] KeyRange messages() const { return numbered_keys(message_prefix()); }
+  [[nodiscard]] KeyRange messages_after(Revision message) const {
+    return numbered_keys(message_prefix(), message.next());
+  }
+  [[nodiscard]] std::string retention_key() const { return prefix + "retention"; }
+  [[nodiscard]] std::string until_acked_key() const { return prefix + "until_acked"; }
+  [[nodiscard]] std::string sweep_key() const { return prefix + "sweep"; }
+  [[nodiscard]] std::string timer_key() const { return prefix + "timer"; }
+  [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
+  [[nodiscard]] std::string retry_prefix() const { return prefix + "retry/"; }
+  [[nodiscard]] std::string id_prefix() const { return prefix + "id/"; }
+  [[nodiscard]] std::string time_prefix() const { return prefix + "time/"; }
+  [[nodiscard]] std::string groups_prefix() const { return prefix + "group/"; }
+
+  std::string prefix;
+};
+
+struct GroupKeys {
+  GroupKeys(TopicKeys its_topic, std::string_view name)
+      : topic(std::move(its_topic)), prefix(topic.groups_prefix().append(name) + "#") {}
+  // Of any key of a group.
+  static GroupKeys of(std::string_view key) { return {TopicKeys(topic_of(key)), group_of(key)}; }
+
+  [[nodiscard]] std::string cursor_key() const { return prefix + "cursor"; }
+  [[nodiscard]] std::string open_prefix() const { return prefix + "open/"; }
+  [[nodiscard]] std::string held_prefix() const { return prefix + "held/"; }
+  [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
+  [[nodiscard]] std::string dead_prefix() const { return prefix + "dead/"; }
+  [[nodiscard]] std::string deleted_key() const {
+    return (topic.prefix + "deleted/").append(group_of(prefix));
+  }
+  // The value of the cursor is a JSON string of 20 digits, so that bytes compare as numbers do.
+  [[nodiscard]] static std::string cursor_value(Revision message);
+  [[nodiscard]] static Revision parse_cursor(std::string_view value);
+
+  TopicKeys topic;
+  std::string prefix;
+};
+
+// 0 is no limit.
+struct Retention {
+  std::uint64_t keep = 0;         // the newest so many messages, and up to a sixteenth more
+  std::uint64_t keep_for_ms = 0;  // as the time to live of each
+  bool until_acked = false;       // it has a key of its own
+
+  // {"keep":1000,"keep_for_ms":0}
+  [[nodiscard]] std::string encode() const;
+  // Errors: bad_request.
+  [[nodiscard]] static Result<Retention> parse(std::string_view value);
+  // Of a topic; the same errors.
+  [[nodiscard]] static Result<Retention> of(const Tree& tree, const TopicKeys& topic);
+};
+
+// The value of `open/N`, `delayed/N` and `dead/N`: [attempts,detail]
+[[nodiscard]] std::string attempts_value(std::uint64_t attempts, std::string_view detail);
+[[nodiscard]] std::uint64_t attempts_in(const Entry& entry);
+[[nodiscard]] std::string_view detail_in(const Entry& entry);
+
+// The detail of `open/N`. Once `held/N` is gone, the last two tell of a crash.
+inline constexpr std::string_view kGivenBack = "0";
+inline constexpr std::string_view kGivenWithOthers = "1";
+inline constexpr std::string_view kGivenAlone = "2";
+
+// Walks the keys that are a prefix and a number. Valid until the tree changes.
+class NumberedWalk {
+ public:
+  NumberedWalk(const Tree& tree, std::string prefix, Revision from = Revision(1));
+
+  explicit operator bool() const { return number != Revision(0); }
+  void advance();
+
+  Revision number;  // 0 at the end
+  Entry entry;
+
+ private:
+  std::string prefix_;
+  Tree::Cursor cursor_;
+};
+
+}  // namespace paxledger::kv

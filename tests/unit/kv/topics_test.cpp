@@ -1,0 +1,283 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "kv/topics/commands.hpp"
+#include "unit/kv/versioned_machine.hpp"
+
+namespace paxledger::kv {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+// The topic `t` with the group `g`, and a leader's care for leases and timers.
+class Topics : public testing::Test {
+ protected:
+  using Action = EditTopic::Action;
+  using Verdict = Settlement::Verdict;
+  using Texts = std::vector<std::string>;
+
+  void SetUp() override { edit(Action::add_group); }
+
+  CommandResult run(const Operation& operation) {
+    machine.advance_time(now, {}, Timestamp(1000 + now.value()));
+    const Sequence last = std::exchange(machine.sequence, machine.sequence.next());
+    const std::string bytes = encode_command({operation, machine.session, machine.sequence, last});
+    const auto command = parse_command(bytes);
+    return command ? machine.apply(*command).result : CommandResult{command.error().code};
+  }
+  void pass(std::uint64_t milliseconds) {
+    machine.advance_time(now = now.plus(milliseconds * 1000));
+    for (int round = 0; !machine.leases().due(now).empty(); ++round) {
+      ASSERT_LT(round, 100);
+      const LeaseId due = machine.leases().due(now).front();
+      const SharedBytes bytes =
+          TendTopic::command_for(machine.tree(), machine.leases(), due, now)
+              .value_or(leader_command(ExpireLeases{encode_lease_ids({&due, 1})}));
+      machine.apply(*parse_command(bytes.view()));
+    }
+  }
+
+  CommandResult publish(const Texts& values, Publication message = {},
+                        const std::string& transaction = {}) {
+    std::string body = transaction;
+    message.topic = group.topic.prefix;
+    for (const std::string& value : values) {
+      message.value = value;
+      message.append_to(body);
+    }
+    return run(Publish{body, transaction.size()});
+  }
+  CommandResult edit(Action action, std::uint64_t first = 0, std::uint64_t second = 0) {
+    const std::string& prefix = action < Action::retain ? group.prefix : group.topic.prefix;
+    return run(EditTopic{{prefix, EditTopic::Edit{action, first, second}.encode()}});
+  }
+  // With a new lease of a second. Each as "value/attempt".
+  Texts take(Take::Wish wish = {.count = 1000}) {
+    wish.lease = lease = decode_lease_ids(run(GrantLease(1000)).value.view()).at(0);
+    const CommandResult result = run(Take{{group.prefix, wish.encode()}});
+    if (result.code != ErrorCode::ok) return {std::string(result.value.view())};
+    Texts texts;
+    for (const auto& [number, attempt, value] : Take::Taken::of(result.value.view()).messages) {
+      held[std::string(value)] = {.message = number, .token = result.revision, .lease = lease};
+      texts.push_back(std::string(value) + "/" + std::to_string(attempt));
+    }
+    return texts;
+  }
+  // Returns whether it was still held.
+  bool settle(const std::string& value, Verdict verdict = Verdict::done,
+              std::uint64_t delay_ms = 0) {
+    std::string list;
+    const Settlement& its = held.at(value);
+    Settlement{verdict, its.message, its.token, its.lease, delay_ms, "\"bad\""}.append_to(list);
+    return run(Settle{{group.prefix, list}}).value.empty();
+  }
+  [[nodiscard]] TopicStatus status() const { return machine.topics({}).topics.at(0); }
+
+  VersionedMachine machine;
+  ClusterTime now;
+  GroupKeys group{TopicKeys("t"), "g"};
+  LeaseId lease;
+  std::map<std::string, Settlement> held;
+};
+
+TEST_F(Topics, GiveWhatCameBackFirstAndCountOnlyAttemptsThatWereSeen) {
+  publish({"a", "b", "c", "d", "e"});
+  EXPECT_THAT(take({.count = 4}), ElementsAre("a/1", "b/1", "c/1", "d/1"));
+  EXPECT_TRUE(settle("a") && settle("b", Verdict::failed) && settle("c", Verdict::unseen));
+  EXPECT_FALSE(settle("a"));
+  run(Settle{{group.prefix, {}}, lease});
+  EXPECT_TRUE(machine.leases().empty());
+  const auto late = held;
+  EXPECT_THAT(take(), ElementsAre("b/2", "c/1", "d/1", "e/1"));
+  held = late;
+  EXPECT_FALSE(settle("b"));
+}
+
+TEST_F(Topics, SetOnlyTheMessageAsideThatCrashesAMemberAlone) {
+  const Take::Wish strict{.count = 10, .attempts_max = 1};
+  publish({"good", "bad", "fine"});
+  take(strict);
+  pass(1001);
+  publish({"new"});
+  EXPECT_THAT(take(strict), ElementsAre("good/2"));
+  EXPECT_THAT(take({.count = 10, .has_suspect = true}), ElementsAre("new/1"));
+  EXPECT_TRUE(settle("good") && settle("new"));
+  EXPECT_THAT(take(strict), ElementsAre("bad/2"));
+  pass(1001);
+  EXPECT_THAT(take(strict), ElementsAre("fine/2"));
+  EXPECT_EQ(status().groups[0].dead, 1U);
+  edit(Action::retry_dead, 0, UINT64_MAX);
+  EXPECT_THAT(take(strict), ElementsAre("bad/1"));
+}
+
+TEST_F(Topics, HoldANewcomerBackUntilTheHolderHasRenewedOrWasOvertaken) {
+  publish({"a", "b", "c"});
+  take({});
+  const LeaseId holder = lease;
+  const Take::Wish newcomer{.joined =
+                                EditTopic::Edited::of(edit(Action::add_group).value.view()).time};
+  pass(10);
+  EXPECT_THAT(take(newcomer), IsEmpty());
+  run(RenewLeases(encode_lease_ids({&holder, 1})));
+  EXPECT_THAT(take(newcomer), ElementsAre("b/1"));
+  settle("b");
+  EXPECT_THAT(take({.joined = now.next()}), ElementsAre("c/1"));
+}
+
+TEST_F(Topics, DelayMessagesAndRetriesAndLeaveNoTimer) {
+  publish({"late"}, {.delay_ms = 5000});
+  publish({"soon"}, {.delay_ms = 500});
+  publish({"now"});
+  take();
+  settle("now", Verdict::failed, 2000);
+  for (const auto& [wait, expected] :
+       {std::pair{499U, "soon/1"}, {1498U, "now/2"}, {2998U, "late/1"}}) {
+    pass(wait);
+    machine.reload();
+    EXPECT_THAT(take(), IsEmpty());
+    pass(2);
+    EXPECT_THAT(take(), ElementsAre(expected));
+    settle(std::string(expected, std::string_view(expected).size() - 2));
+  }
+  pass(1001);
+  EXPECT_TRUE(machine.leases().empty());
+}
+
+TEST_F(Topics, PublishMoreDelayedMessagesThanOneCommandTakes) {
+  for (int i = 0; i < 3; ++i) publish(Texts(1000, "m"), {.delay_ms = 200});
+  for (int i = 0; i < 2; ++i) publish({std::string(2'000'000, 'x')}, {.delay_ms = 200});
+  run(Remove{group.topic.timer_key()});
+  edit(Action::add_group);
+  pass(201);
+  EXPECT_EQ(status().messages, 3002U);
+  EXPECT_EQ(status().delayed, 0U);
+}
+
+TEST_F(Topics, DropADuplicateUntilItsIdIsForgotten) {
+  const Publication once{.id = "x", .id_ms = 1000};
+  const Revision first = publish({"a"}, once).revision;
+  run(Put{"other", ""});
+  const CommandResult again = publish({"b"}, once);
+  EXPECT_THAT(Publish::Published::of(again.value.view(), again.revision, 1).numbers,
+              ElementsAre(first));
+  pass(1001);
+  publish({"c", "d"}, once);
+  EXPECT_THAT(take(), ElementsAre("a/1", "c/1"));
+}
+
+TEST_F(Topics, PublishWithATransactionOnlyIfItsConditionsHold) {
+  const std::string create =
+      TransactionWriter().when({.keys = {"k"}}).then({Step::Kind::put, {"k"}, "v"}).encode();
+  const Revision revision = publish({"a", "b"}, {}, create).revision;
+  EXPECT_EQ(machine.find("k")->revision, revision);
+  EXPECT_EQ(publish({"c"}, {}, create).revision, revision);
+  EXPECT_THAT(take(), ElementsAre("a/1", "b/1"));
+  EXPECT_EQ(held["a"].message.next(), revision);
+  for (const Step& step :
+       {Step{Step::Kind::remove, {"", ""}}, Step{Step::Kind::put, {"t#topic/timer"}},
+        Step{.kind = Step::Kind::put, .keys = {"n/"}, .numbered = true}}) {
+    EXPECT_EQ(publish({"d"}, {}, TransactionWriter().then(step).encode()).code,
+              ErrorCode::bad_request);
+  }
+}
+
+TEST_F(Topics, KeepAMessageUntilEveryGroupHasAcknowledgedIt) {
+  edit(Action::retain_until_acked);
+  publish({"a", "b", "dead", "delayed"});
+  take();
+  const auto first = std::exchange(group, {group.topic, "second"});
+  edit(Action::add_group);
+  const auto second = std::exchange(group, first);
+  EXPECT_TRUE(settle("a") && settle("dead", Verdict::dead) &&
+              settle("delayed", Verdict::failed, 500));
+  EXPECT_EQ(status().messages, 4U);
+  group = second;
+  edit(Action::delete_group);
+  EXPECT_THAT(take(), ElementsAre(testing::HasSubstr("was deleted")));
+  EXPECT_EQ(status().messages, 3U);
+  group = first;
+  run(Transaction{
+      TransactionWriter()
+          .then({Step::Kind::remove, {with_number(group.open_prefix(), held["b"].message)}})
+          .encode()});
+  EXPECT_EQ(status().messages, 2U);
+  edit(Action::drop_dead, 0, UINT64_MAX);
+  edit(Action::delete_group);
+  EXPECT_EQ(status().messages, 1U);
+}
+
+TEST_F(Topics, ApplyANewRetentionToAnyNumberOfMessages) {
+  for (int i = 0; i < 12; ++i) {
+    publish(Texts(1000, "m"));
+    run(RaiseRevision{machine.revision().plus(777)});
+  }
+  edit(Action::retain, 9500);
+  EXPECT_EQ(status().messages, 9500U);
+  edit(Action::rewind, UINT64_MAX);
+  edit(Action::retain_until_acked, 10);
+  EXPECT_EQ(status().messages, 0U);
+  publish(Texts(1000, "m"));
+  pass(101);
+  EXPECT_EQ(status().messages, 10U);
+  edit(Action::retain);
+  for (int i = 0; i < 9; ++i) publish(Texts(1000, "m"));
+  edit(Action::rewind, UINT64_MAX);
+  edit(Action::retain_until_acked);
+  pass(101);
+  EXPECT_EQ(status().messages, 0U);
+  EXPECT_TRUE(machine.leases().empty());
+}
+
+TEST_F(Topics, NeedConstantMemoryWhileTheGroupKeepsUp) {
+  edit(Action::retain_until_acked);
+  publish({"dead"});
+  take();
+  settle("dead", Verdict::dead);
+  pass(1001);
+  std::set<std::size_t> counts;
+  for (int i = 0; i < 20; ++i) {
+    publish({"m"});
+    EXPECT_EQ(status().groups[0].oldest_ms, 1 + now.value() / 1000);
+    pass(1001);
+    publish({"n"});
+    take();
+    EXPECT_TRUE(settle("m") && settle("n"));
+    pass(1001);
+    counts.insert(machine.tree().size());
+  }
+  EXPECT_EQ(counts.size(), 1U);
+}
+
+TEST_F(Topics, AreListedInPagesAlsoAfterASnapshot) {
+  for (int i = 0; i < 600; ++i) {
+    group = {TopicKeys(i < 450 ? "many" : "one" + std::to_string(i)), std::to_string(i)};
+    edit(Action::add_group);
+  }
+  group = {TopicKeys("many"), "g"};
+  EXPECT_EQ(edit(Action::retain_until_acked).reason, Reason::too_many_groups);
+  machine.reload();
+  std::vector<std::string> names;
+  for (TopicPage page{.next = "a"}; !page.next.empty();) {
+    page = *decode_topic_page(encode_topic_page(machine.topics({"", page.next})));
+    for (const TopicStatus& topic : page.topics) {
+      for (const GroupStatus& each : topic.groups) names.push_back(each.name);
+    }
+  }
+  EXPECT_EQ(names.size(), 601U);
+  EXPECT_EQ(std::set(names.begin(), names.end()).size(), 601U);
+}
+
+TEST_F(Topics, ChangeNothingBelowClusterVersion3) {
+  machine = VersionedMachine(Version(2));
+  EXPECT_EQ(publish({"a"}).code, ErrorCode::bad_request);
+  const std::string open = with_number(group.open_prefix(), Revision(1));
+  for (const std::string& key : {with_number(group.topic.message_prefix(), Revision(1)), open,
+                                 group.cursor_key(), group.topic.until_acked_key()})
+    run(Put{key, GroupKeys::cursor_value(Revision(1))});
+  run(Transaction{TransactionWriter().then({Step::Kind::remove, {open}}).encode()});
+  EXPECT_EQ(status().messages, 1U);
+}
+
+}  // namespace
+}  // namespace paxledger::kv
