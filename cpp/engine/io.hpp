@@ -65,11 +65,12 @@ struct Poll {
   Instant waits_until;    // for a change
   std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal;
   bool has_waited = false;
+  bool is_turn = false;  // of a member (engine/watches/turns.hpp); a change is a message to take
 };
 struct ClientRead {
   RequestKey request;
   kv::Consistency consistency = kv::Consistency::linearizable;
-  std::variant<Lookup, Scan, Prove, View, Poll, kv::LeaseQuery> what;
+  std::variant<Lookup, Scan, Prove, View, Poll, kv::LeaseQuery, kv::TopicQuery> what;
   Instant deadline;
 };
 

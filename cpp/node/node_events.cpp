@@ -193,7 +193,9 @@ void Node::sign(engine::StateCopy copy) {
 
 void Node::take(ReportWanted& event) {
   --reports_wanted_;
-  event.answer.set_value(report());
+  Report answer = report();
+  if (replica_) answer.topics = replica_->applied().store().topics({}).topics;
+  event.answer.set_value(std::move(answer));
 }
 
 std::optional<Report> Node::ask_for_report() {

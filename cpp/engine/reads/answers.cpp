@@ -256,6 +256,7 @@ void Answers::answer(const ClientRead& read, const Poll& poll, const Step& step)
   if (first > present.revision) {
     return step.refuse(read, ErrorCode::bad_request, in_the_future(first.value() - 1, newest));
   }
+  if (poll.is_turn) return answer_turn(read, poll, step);
   if (auto own = kv::Origin::of(step.applied.store().tree()).check_watch(*poll.query.from); !own) {
     return step.refuse(read, own.error().code, own.error().message);
   }
@@ -270,6 +271,29 @@ void Answers::answer(const ClientRead& read, const Poll& poll, const Step& step)
   backlog_.charge(work + page.changes.size() / kChangeBytesPerWork, step.now);
   const bool waits = page.changes.empty() && page.next == present && step.now < poll.waits_until;
   waits ? watches_.add(read) : reply(page);
+}
+
+void Answers::answer_turn(const ClientRead& read, const Poll& poll, const Step& step) {
+  constexpr std::uint64_t kWorkPerTurn = 100;
+  const kv::StateMachine& store = step.applied.store();
+  const bool may_wait = step.now < poll.waits_until;
+  Turns& turns = watches_.turns;
+  if (may_wait && !poll.has_waited && turns.has_line(poll.query.range.from)) return turns.add(read);
+  backlog_.charge(kWorkPerTurn, step.now);
+  const auto group = kv::GroupKeys::of(poll.query.range.from);
+  const std::vector<Revision> ready = kv::ready_messages(store.tree(), group, 1);
+  if (may_wait && ready.empty()) return turns.add(read);
+  kv::ChangePageWriter page;
+  if (!ready.empty()) page.add({{.key = group.prefix, .revision = store.revision()}});
+  step.reply(read.request, page.finish(store.revision()));
+}
+
+void Answers::answer(const ClientRead& read, const kv::TopicQuery& query, const Step& step) {
+  constexpr std::uint64_t kWorkPerByte = 20;
+  const kv::StateMachine& store = step.applied.store();
+  const SharedBytes page(kv::encode_topic_page(store.topics(query)));
+  backlog_.charge(kWorkPerByte * page.size(), step.now);
+  step.reply(read.request, kv::CommandResult{ErrorCode::ok, store.revision(), page});
 }
 
 void Answers::answer(const ClientRead& read, const kv::LeaseQuery& query, const Step& step) {

@@ -55,6 +55,8 @@ class Answers {
   void answer(const ClientRead& read, const View& view, const Step& step);
   void answer(const ClientRead& read, const Poll& poll, const Step& step);
   void answer(const ClientRead& read, const kv::LeaseQuery& query, const Step& step);
+  void answer(const ClientRead& read, const kv::TopicQuery& query, const Step& step);
+  void answer_turn(const ClientRead& read, const Poll& poll, const Step& step);
   void answer_proof(const ClientRead& read, const StateCopy& state, const Step& step);
   // Returns whether the client may ask for another page.
   bool answer_view(const ClientRead& read, const kv::Tree& tree, Revision revision,

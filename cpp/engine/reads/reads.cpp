@@ -29,6 +29,9 @@ void hash_into(StateHasher& hasher, const Poll& poll) {
 void hash_into(StateHasher& hasher, const kv::LeaseQuery& query) {
   hasher.add(query.first, query.count_max);
 }
+void hash_into(StateHasher& hasher, const kv::TopicQuery& query) {
+  hasher.add(query.prefix, query.from);
+}
 void hash_into(StateHasher& hasher, const Prove& prove) {
   const auto& [range, known, at, bytes_max, prefix] = prove;
   hasher.add(range.from, range.to, known, at, bytes_max, prefix);
@@ -146,6 +149,8 @@ void Reads::describe(std::vector<QueuedItem>& items, std::size_t count_max) cons
       item.what = "watch " + printable(poll->query.range.from);
     } else if (std::holds_alternative<kv::LeaseQuery>(read->what)) {
       item.what = "leases";
+    } else if (std::holds_alternative<kv::TopicQuery>(read->what)) {
+      item.what = "topics";
     } else if (const auto* prove = std::get_if<Prove>(&read->what)) {
       item.what = "prove " + printable(prove->range.from);
     } else {

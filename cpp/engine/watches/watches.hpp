@@ -8,6 +8,7 @@
 
 #include "base/state_hasher.hpp"
 #include "engine/io.hpp"
+#include "engine/watches/turns.hpp"
 #include "kv/changes/range_index.hpp"
 #include "kv/changes/recent_changes.hpp"
 
@@ -17,7 +18,7 @@ namespace paxledger::engine {
 // waiting, its place moves up to the present, however much else was written.
 class Watches {
  public:
-  [[nodiscard]] std::size_t size() const { return by_end_.size(); }
+  [[nodiscard]] std::size_t size() const { return by_end_.size() + turns.size(); }
   // Limits the wait of a new poll. Returns whether it can be answered without a majority.
   [[nodiscard]] bool begin_poll(Poll& poll, Instant deadline, Revision newest, Instant now);
   // Precondition: it is a Poll, and has no changes yet.
@@ -29,7 +30,8 @@ class Watches {
   // Those whose time to wait ends by `now`.
   [[nodiscard]] std::vector<ClientRead> take_due(Instant now, Revision newest);
   [[nodiscard]] Instant next_deadline() const {
-    return by_end_.empty() ? Instant::never() : by_end_.begin()->first;
+    return std::min(turns.next_deadline(),
+                    by_end_.empty() ? Instant::never() : by_end_.begin()->first);
   }
 
   // As RecentChanges::page(). Watches that keep pace with each other share one encoded page.
@@ -41,6 +43,8 @@ class Watches {
 
   // No exploration watches.
   void hash_into(StateHasher& hasher) const { hasher.add(size()); }
+
+  Turns turns;  // wake(), take_due() and the counts include them
 
  private:
   ClientRead take(kv::RangeIndex::Handle handle, Revision unchanged_through);

@@ -65,6 +65,10 @@ class Access {
     return to_range(kv::Role::read, request.query.range);
   }
 
+  Result<void> operator()(const wire::TopicsRequest& request) const {
+    return to_keys(kv::Role::read, request.query.prefix);
+  }
+
   // The answer is filtered.
   Result<void> operator()(const wire::LeasesRequest& /*request*/) const { return {}; }
 

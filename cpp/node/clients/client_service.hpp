@@ -136,6 +136,7 @@ class ClientService {
   // client_watches.cpp
   void take(const Call& call, wire::WatchRequest& request);
   void take(const Call& call, wire::LeasesRequest& request);
+  void take(const Call& call, wire::TopicsRequest& request);
   void answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now);
   [[nodiscard]] SharedBytes lease_page_for(const LeaseRead& read, const SharedBytes& all,
                                            ClusterTime now) const;

@@ -1,4 +1,4 @@
-// The part of ClientService for watches and for the list of leases.
+// The part of ClientService for watches and for the lists of leases and topics.
 #include <algorithm>
 
 #include "node/clients/access.hpp"
@@ -30,8 +30,11 @@ void ClientService::take(const Call& call, wire::WatchRequest& request) {
   const std::chrono::milliseconds wait(std::min(request.wait_ms, prunes ? 2'000U : 60'000U));
   const RequestKey name = pending_.draw_key();
   poll_bytes_ += bytes_of(request.query);
-  new_polls_.push_back({name, kv::Consistency::linearizable,
-                        engine::Poll{request.query, call.now + wait}, call.deadline});
+  new_polls_.push_back(
+      {name, kv::Consistency::linearizable,
+       engine::Poll{
+           .query = request.query, .waits_until = call.now + wait, .is_turn = request.is_turn},
+       call.deadline});
   polls_.emplace(
       name, PendingPoll{call.connection, std::string(call.key), std::move(request), call.deadline});
 }
@@ -75,6 +78,13 @@ void ClientService::take(const Call& call, wire::LeasesRequest& request) {
   const auto name = add_read(call, kLeaseBytes * request.query.count_max,
                              kv::Consistency::linearizable, request.query);
   if (name) lease_reads_.emplace(*name, LeaseRead{std::string(call.key), request.query});
+}
+
+void ClientService::take(const Call& call, wire::TopicsRequest& request) {
+  constexpr std::size_t kRowBytes = 64;  // a guess
+  count_read(kv::Consistency::linearizable);
+  std::ignore =
+      add_read(call, kRowBytes * kv::kTopicRowsMax, kv::Consistency::linearizable, request.query);
 }
 
 // Users see their own leases. Of another one that they name, they learn only its times: members of

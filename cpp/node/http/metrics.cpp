@@ -141,6 +141,35 @@ void write_state(MetricsText& text, const Report& report) {
              report.pending_sends);
 }
 
+void write_topics(MetricsText& text, const std::vector<kv::TopicStatus>& topics) {
+  const auto label = [](std::string_view kind, const std::string& name) {
+    return fmt::format("{}=\"{}\"", kind, escaped(printable(name, kv::kNameBytesMax)));
+  };
+  text.family("topic_messages", "Messages that a topic keeps, or that are not due yet.", "gauge");
+  for (const auto& topic : topics) {
+    text.sample("topic_messages", label("topic", topic.name) + ",state=\"kept\"", topic.messages);
+    text.sample("topic_messages", label("topic", topic.name) + ",state=\"delayed\"", topic.delayed);
+  }
+  std::vector<std::pair<std::string, const kv::GroupStatus*>> groups;
+  for (const auto& topic : topics) {
+    for (const auto& group : topic.groups)
+      groups.emplace_back(label("topic", topic.name) + "," + label("group", group.name), &group);
+  }
+  text.family("group_messages", "Messages that a group has not acknowledged.", "gauge");
+  for (const auto& [labels, group] : groups) {
+    text.sample("group_messages", labels + ",state=\"waiting\"", group->waiting());
+    text.sample("group_messages", labels + ",state=\"held\"", group->held);
+    text.sample("group_messages", labels + ",state=\"delayed\"", group->delayed);
+    text.sample("group_messages", labels + ",state=\"dead\"", group->dead);
+  }
+  const auto now =
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  text.family("group_oldest_age_seconds", "Age of the oldest of them that is not dead.", "gauge");
+  for (const auto& [labels, group] : groups)
+    text.sample("group_oldest_age_seconds", labels,
+                group->oldest_age_s(static_cast<std::uint64_t>(now)).value_or(0));
+}
+
 void write_traffic(MetricsText& text, const Report& report) {
   const Counters& counters = report.counters;
   text.counter("commands_total", "Commands of this node's clients.", counters.commands);
@@ -232,6 +261,7 @@ std::string metrics_text(const Report& report) {
   write_consensus(text, report.status, !not_ready_because(report).has_value());
   write_peers(text, report.status);
   write_state(text, report);
+  write_topics(text, report.topics);
   write_traffic(text, report);
   write_storage(text, report);
   write_resources(text, report.resources);

@@ -10,6 +10,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "engine/status.hpp"
+#include "kv/topics/topic_list.hpp"
 #include "net/peers/peer_transport.hpp"
 #include "node/counters.hpp"
 #include "node/resources.hpp"
@@ -69,6 +70,7 @@ struct Report {
   std::uint64_t bytes_received = 0;
   std::map<std::string, std::uint64_t> http_requests;  // by path
   std::map<NodeId, net::MessageCounts> messages_sent;  // to each peer
+  std::vector<kv::TopicStatus> topics;                 // the first page
   Resources resources;
 };
 

@@ -18,6 +18,8 @@ enum class RequestKind : std::uint8_t {
   watch = 10,
   leases = 11,
   diff = 12,
+  turn = 13,
+  topics = 14,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,

@@ -16,6 +16,7 @@
 #include "kv/consistency.hpp"
 #include "kv/entry.hpp"
 #include "kv/leases/lease_list.hpp"
+#include "kv/topics/topic_list.hpp"
 
 namespace paxledger::wire {
 
@@ -86,6 +87,14 @@ struct WatchRequest {
   std::uint32_t budget_ms = 0;
   kv::ChangeQuery query;
   std::uint32_t wait_ms = 0;
+  bool is_turn = false;  // the range is that of a group, and it waits for a message to take
+};
+
+// Linearizable. The value of the reply is a kv::TopicPage.
+struct TopicsRequest {
+  std::uint64_t id = 0;
+  std::uint32_t budget_ms = 0;
+  kv::TopicQuery query;
 };
 
 // Linearizable. The value of the reply is a kv::LeasePage.
@@ -104,12 +113,12 @@ struct AdminRequest {
   std::string argument;
 };
 
-using ClientRequest =
-    std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest, AdminRequest, ProveRequest,
-                 ViewRequest, HistoryRequest, WatchRequest, LeasesRequest, DiffRequest>;
+using ClientRequest = std::variant<ExecuteRequest, GetRequest, ScanRequest, ChainRequest,
+                                   AdminRequest, ProveRequest, ViewRequest, HistoryRequest,
+                                   WatchRequest, LeasesRequest, DiffRequest, TopicsRequest>;
 
-// Answers Execute, Get, View, Prove, Leases, Diff and Admin (`value` is its JSON), and any request
-// that failed.
+// Answers Execute, Get, View, Prove, Leases, Topics, Diff and Admin (`value` is its JSON), and any
+// request that failed.
 struct ValueReply {
   std::uint64_t id = 0;
   ErrorCode code = ErrorCode::ok;

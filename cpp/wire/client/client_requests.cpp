@@ -46,12 +46,16 @@ void put(auto& out, const HistoryRequest& m) {
              m.query.is_lookup);
 }
 void put(auto& out, const WatchRequest& m) {
-  pack_array(out, RequestKind::watch, m.id, m.budget_ms, m.query.range.from, m.query.range.to,
-             packed(m.query.from), m.query.previous, m.wait_ms);
+  pack_array(out, m.is_turn ? RequestKind::turn : RequestKind::watch, m.id, m.budget_ms,
+             m.query.range.from, m.query.range.to, packed(m.query.from), m.query.previous,
+             m.wait_ms);
 }
 void put(auto& out, const LeasesRequest& m) {
   pack_array(out, RequestKind::leases, m.id, m.budget_ms, m.query.first, m.query.count_max,
              m.query.keys_max);
+}
+void put(auto& out, const TopicsRequest& m) {
+  pack_array(out, RequestKind::topics, m.id, m.budget_ms, m.query.prefix, m.query.from);
 }
 void put(auto& out, const DiffRequest& m) {
   pack_array(out, RequestKind::diff, m.id, m.budget_ms, kv::encode_diff_query(m.query));
@@ -144,10 +148,17 @@ std::optional<Error> check(const HistoryRequest& m) {
 std::optional<Error> check(const WatchRequest& m) {
   if (m.query.from && m.query.from->revision == Revision(0))
     return Error{ErrorCode::bad_request, "the first revision is 1"};
+  const std::string& group = m.query.range.from;
+  if (m.is_turn && (kv::group_of(group).empty() ||
+                    m.query.range != kv::KeyRange::of_prefix(kv::GroupKeys::of(group).prefix)))
+    return Error{ErrorCode::bad_request, "a turn needs the range of a group"};
   return check_bounds(m.query.range, m.query.from);
 }
 std::optional<Error> check(const LeasesRequest& m) {
   return check_count(m.query.count_max);
+}
+std::optional<Error> check(const TopicsRequest& m) {
+  return check_bounds({m.query.prefix, m.query.from}, {});
 }
 std::optional<Error> check(const DiffRequest& m) {
   if (m.query.user && m.query.user->size() > kv::kKeyBytesMax)
@@ -200,9 +211,15 @@ ClientRequest get_request(Unpacker& in) {
     case RequestKind::history:
       arity(7);
       return HistoryRequest{id, budget_ms, get_past_query(in)};
+    case RequestKind::topics:
+      arity(2);
+      return TopicsRequest{
+          id, budget_ms, {std::string(in.bytes_view()), std::string(in.bytes_view())}};
     case RequestKind::watch:
+    case RequestKind::turn:
       arity(5);
-      return WatchRequest{id, budget_ms, get_change_query(in), in.integer<std::uint32_t>()};
+      return WatchRequest{id, budget_ms, get_change_query(in), in.integer<std::uint32_t>(),
+                          kind == RequestKind::turn};
     case RequestKind::leases:
       arity(3);
       return LeasesRequest{
