@@ -72,6 +72,10 @@ using ClientClass = pybind11::class_<ClientBinding, std::shared_ptr<ClientBindin
 void define_keys(pybind11::module_& module, ClientClass& client);
 void define_history(pybind11::module_& module, ClientClass& client);
 void define_coordination(pybind11::module_& module, ClientClass& client);
+void define_topics(pybind11::module_& module, ClientClass& client,
+                   pybind11::class_<Handle<client::Hold>>& hold);
+// Throws TypeError.
+[[nodiscard]] std::shared_ptr<client::Message> message_of(const Handle<client::Hold>& hold);
 void define_client(pybind11::module_& module);
 
 }  // namespace paxledger::bindings

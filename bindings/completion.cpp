@@ -104,6 +104,27 @@ PythonOutcome convert(const kv::LeasePage& page) {
   return make_outcome({}, leases);
 }
 
+PythonOutcome convert(const kv::TopicPage& page) {
+  py::list topics;
+  for (const auto& [name, messages, delayed, retention, its_groups] : page.topics) {
+    py::list groups;
+    for (const kv::GroupStatus& each : its_groups) {
+      groups.append(py::make_tuple(py::bytes(each.name), each.backlog, each.waiting(), each.held,
+                                   each.delayed, each.dead, client::oldest_age_of(each)));
+    }
+    topics.append(py::make_tuple(py::bytes(name), messages, delayed, retention.keep,
+                                 retention.keep_for_ms, retention.until_acked, groups));
+  }
+  return make_outcome({}, topics);
+}
+
+PythonOutcome convert(const client::DeadPage& page) {
+  py::list messages;
+  for (const auto& [number, value, attempt, error] : page.messages)
+    messages.append(py::make_tuple(number, attempt, error, value));
+  return make_outcome({.revision = page.next}, messages);
+}
+
 template <class Value>
 PythonOutcome convert(const Result<Value>& result) {
   return result ? convert(*result) : convert(result.error());

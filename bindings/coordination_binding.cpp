@@ -1,4 +1,4 @@
-// The calls of the client for watches, leases, locks and topics.
+// The calls of the client for watches, leases and locks.
 #include "client/coordination/cache.hpp"
 #include "client/coordination/overview.hpp"
 #include "client/coordination/topics.hpp"
@@ -11,7 +11,6 @@ namespace {
 
 using Watch = Handle<client::Watch>;
 using Hold = Handle<client::Hold>;
-using Member = Handle<client::Member>;
 
 // --- watches ------------------------------------------------------------------------------------
 
@@ -104,7 +103,7 @@ py::tuple claim_of(Hold& self) {
                         py::bytes(value), attempt);
 }
 
-void define_hold(py::module_& module) {
+py::class_<Hold> define_hold(py::module_& module) {
   py::class_<Hold> hold(module, "Hold", "cpp/client/coordination/hold.hpp.");
   hold.def(py::init(
       [](ClientBinding& owner) { return Hold(std::make_shared<client::Hold>(owner.client())); }));
@@ -118,6 +117,7 @@ void define_hold(py::module_& module) {
       hold, "release", +[](Hold& self, const Call& call) { self->release(call.done); });
   define_call(
       hold, "when_ended", +[](Hold& self, const Call& call) { self->when_ended(call.done); });
+  return hold;
 }
 
 void grant(ClientBinding& self, const Call& call, std::uint64_t ttl_ms) {
@@ -140,56 +140,13 @@ void read_leader(ClientBinding& self, const Call& call, Key name) {
   client::read_leader(self.client(), name, call, call.done);
 }
 
-// --- topics -------------------------------------------------------------------------------------
-
-void publish(client::Topic& self, const Call& call, ClientBinding& owner, Value value) {
-  self.publish(owner.client(), value, call, call.done);
-}
-
-void retain(client::Topic& self, const Call& call, ClientBinding& owner, std::uint64_t keep,
-            std::uint64_t keep_for_ms) {
-  self.retain(owner.client(), {keep, keep_for_ms}, call.done);
-}
-
-Member make_member(ClientBinding& owner, Key topic, Key group, std::uint64_t ttl_ms,
-                   bool skips_old) {
-  return Member(std::make_shared<client::Member>(owner.client(), topic, group, ttl_ms, skips_old));
-}
-
-void take_message(Member& self, const Call& call, Hold& hold, bool only_joins,
-                  std::optional<Duration> patience) {
-  self->take(*hold, only_joins, patience, call.done);
-}
-
-void close_member(Member& self, const Call& call) {
-  self.is_forked() ? call.done() : self->close(call.done);
-}
-
-void acknowledge(ClientBinding& self, const Call& call, Hold& message) {
-  client::acknowledge(self.client(), *message, call.done);
-}
-
-void define_topic(py::module_& module) {
-  py::class_<client::Topic> topic(module, "Topic", "cpp/client/coordination/topics.hpp.");
-  topic.def(py::init<Key>())
-      .def("messages", &client::Topic::messages)
-      .def("message_keys", &client::Topic::message_keys)
-      .def("all_keys", &client::Topic::all_keys);
-  define_call(topic, "publish", publish, "client", "value");
-  define_call(topic, "retain", retain, "client", "keep", "keep_for_ms");
-  py::class_<Member> member(module, "Member");
-  member.def(py::init(&make_member));
-  define_call(member, "take", take_message, "hold", "only_joins", "patience");
-  define_call(member, "close", close_member);
-}
-
 }  // namespace
 
 void define_coordination(py::module_& module, ClientClass& client) {
   define_watch(module);
   define_cache(module);
-  define_hold(module);
-  define_topic(module);
+  auto hold = define_hold(module);
+  define_topics(module, client, hold);
   module.def("check_name", [](std::string_view what, Key name) {
     value_or_raise(recipes::check_name(what, name));
   });
@@ -199,7 +156,6 @@ void define_coordination(py::module_& module, ClientClass& client) {
   define_call(client, "revoke", revoke_lease, "lease");
   define_call(client, "leases", list_leases);
   define_call(client, "leader", read_leader, "name");
-  define_call(client, "ack", acknowledge, "message");
 }
 
 }  // namespace paxledger::bindings

@@ -143,7 +143,11 @@ void define_attempt(py::module_& module) {
     self.core->write({kv::Step::Kind::remove, kv::Keys::of(range)});
   });
   attempt.def("ack", [](Attempt& self, const Handle<client::Hold>& message) {
-    self.core->include(client::acknowledgement_of(*message));
+    self.core->include(message_of(message)->acknowledgement());
+  });
+  attempt.def("publish", [](Attempt& self, Key topic, Value value, std::uint64_t delay_ms, Key id,
+                            std::uint64_t id_ms) {
+    self.core->publish({kv::TopicKeys(topic).prefix, value, delay_ms, id, id_ms});
   });
   attempt.def("next", [](Attempt& self) {
     return Attempt{self.owner, Handle<client::Attempt>(self.core->next())};

@@ -95,6 +95,13 @@ py::str transaction_text(const py::bytes& transaction) {
       {kv::Transaction{transaction}}, [](Bytes part) { return printable(part, 48); }, kItemsShown));
 }
 
+py::str command_text(const py::bytes& command) {
+  constexpr std::size_t kItemsShown = 4;
+  return text_for_people(kv::text_of(
+      value_or_raise(kv::parse_command(command)), [](Bytes part) { return printable(part, 48); },
+      kItemsShown));
+}
+
 }  // namespace
 
 bool PutSource::add(const py::handle& item) {
@@ -130,6 +137,7 @@ void define_transactions(py::module_& module) {
   module.def("decode_results", &decode_results, py::arg("transaction"), py::arg("results"),
              "(succeeded, [results]); the result of another step is (count, more, [entries]).");
   module.def("transaction_text", &transaction_text, py::arg("transaction"));
+  module.def("command_text", &command_text, py::arg("command"));
   module.def("decode_outcomes", &decode_outcomes, py::arg("outcomes"),
              "[(result, revision, changes, repeated, user, succeeded, text)].");
   py::class_<PutSource>(module, "PutSource", "Batches of puts from an iterator.")

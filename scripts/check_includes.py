@@ -59,6 +59,8 @@ MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 # The module `compat`, and a subfolder of that name in another module, serve old releases.
 # Outside of them, only these files call them, each through one header.
 COMPAT_HOOKS = {
+    "client/coordination/member.cpp": "client/coordination/compat/old_topics.hpp",
+    "client/coordination/topics.cpp": "client/coordination/compat/old_topics.hpp",
     "client/keys/scan.cpp": "client/compat/old_scan.hpp",
     "client/transport/dispatcher_replies.cpp": "client/compat/old_reasons.hpp",
     "config/configuration_yaml.cpp": "config/compat/old_keys.hpp",
@@ -69,6 +71,8 @@ COMPAT_HOOKS = {
     "cli/cluster/upgrade_command.cpp": "compat/upgrade.hpp",
     "cli/history/verify_command.cpp": "compat/old_directory.hpp",
     "node/main.cpp": "compat/old_node.hpp",
+    "sim/run/queue.cpp": "recipes/compat/group.hpp",
+    "sim/run/workers.hpp": "recipes/compat/group.hpp",
 }
 
 # The modules that are a function of their inputs alone.

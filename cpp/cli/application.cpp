@@ -81,6 +81,7 @@ bool prints_items(const CLI::App& app) {
   const CLI::App& command = *app.get_subcommands().front();
   const std::string& name = command.get_name();
   if (name == "lease") return command.got_subcommand("list");
+  if (name == "topic") return command.count("--dead") > 0;
   if (name == "leader") return command.count("--follow") > 0;
   return std::set<std::string>{"scan", "history", "diff", "log", "watch", "subscribe"}.contains(
       name);
@@ -109,7 +110,9 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_watch_command(line);
   add_lease_commands(line);
   add_lock_commands(line);
-  add_topic_commands(line);
+  add_message_commands(line);
+  add_work_command(line);
+  add_topic_command(line);
   add_log_commands(line);
   add_lost_commands(line);
   add_verify_command(line);

@@ -88,11 +88,13 @@ void add_diff_command(CommandLine& line);
 void add_undo_command(CommandLine& line);
 void add_prune_command(CommandLine& line);
 void add_watch_command(CommandLine& line);
-void add_lease_commands(CommandLine& line);  // lease grant, renew, revoke and list
-void add_lock_commands(CommandLine& line);   // lock, elect and leader
-void add_topic_commands(CommandLine& line);  // publish, subscribe and topic
-void add_log_commands(CommandLine& line);    // log and export
-void add_lost_commands(CommandLine& line);   // lost show and dismiss
+void add_lease_commands(CommandLine& line);    // lease grant, renew, revoke and list
+void add_lock_commands(CommandLine& line);     // lock, elect and leader
+void add_message_commands(CommandLine& line);  // publish and subscribe
+void add_work_command(CommandLine& line);
+void add_topic_command(CommandLine& line);
+void add_log_commands(CommandLine& line);   // log and export
+void add_lost_commands(CommandLine& line);  // lost show and dismiss
 void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);

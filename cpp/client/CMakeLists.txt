@@ -1,3 +1,3 @@
 
-paxledger_module(client FOLDERS transport keys coordination proofs compat
+paxledger_module(client FOLDERS transport keys coordination proofs compat coordination/compat
                  DEPS base kv recipes ledger wire_client net LIBS Threads::Threads PRIVATE_LIBS paxledger::json)

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "client/coordination/overview.hpp"
+#include "client/coordination/topics.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::console {
@@ -11,7 +12,6 @@ namespace {
 
 constexpr std::size_t kRowsShown = 20;
 constexpr std::uint32_t kLeasesSearched = 2000;
-constexpr std::size_t kKeysSearched = 20'000;
 constexpr std::size_t kHolderBytesShown = 128;
 constexpr std::size_t kWaitersShown = 3;
 
@@ -39,20 +39,31 @@ Result<void> add_locks(client::Client& db, const std::set<std::string>& names, J
 }
 
 Result<void> add_topics(client::Client& db, const std::string& prefix, Json& answer) {
-  const auto topics = client::find_topics(db, prefix, kRowsShown, kKeysSearched);
-  if (!topics) return topics.error();
-  if (!topics->is_complete) answer["more"] = true;
-  for (const std::string& name : topics->names) {
-    const auto status = client::topic_status(db, name, kRowsShown);
-    if (!status && status.error().code == ErrorCode::bad_request)
-      continue;  // keys that only look so
-    if (!status) return status.error();
+  auto page = client::await<Result<kv::TopicPage>>(
+      [&](const auto& done) { client::list_topics(db, prefix, {}, done, 1); });
+  if (!page) return page.error();
+  const auto shown = [&answer](const auto& rows) {
+    if (rows.size() > kRowsShown) answer["more"] = true;
+    return std::span(rows).first(std::min(rows.size(), kRowsShown));
+  };
+  if (!page->next.empty()) answer["more"] = true;
+  for (const kv::TopicStatus& topic : shown(page->topics)) {
     Json groups = Json::array();
-    for (const auto& [group, backlog, open] : status->groups) {
-      groups.push_back({{"name", to_hex(group)}, {"backlog", backlog}, {"open", open}});
+    for (const kv::GroupStatus& group : shown(topic.groups)) {
+      const auto age = client::oldest_age_of(group);
+      groups.push_back({{"name", to_hex(group.name)},
+                        {"backlog", group.backlog},
+                        {"open", group.open()},
+                        {"waiting", group.waiting()},
+                        {"held", group.held},
+                        {"delayed", group.delayed},
+                        {"dead", group.dead},
+                        {"oldest_age_s", age ? Json(*age) : Json()}});
     }
-    answer["topics"].push_back(
-        {{"name", to_hex(name)}, {"messages", status->messages}, {"groups", groups}});
+    answer["topics"].push_back({{"name", to_hex(topic.name)},
+                                {"messages", topic.messages},
+                                {"delayed", topic.delayed},
+                                {"groups", groups}});
   }
   return {};
 }

@@ -20,7 +20,7 @@ set(package ${CMAKE_INSTALL_LIBDIR}/cmake/paxledger)
 write_basic_package_version_file(paxledger-config-version.cmake COMPATIBILITY SameMinorVersion)
 install(TARGETS client_library EXPORT paxledger-targets LIBRARY COMPONENT client
         INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(FILES client.hpp coordination.hpp errors.hpp history.hpp transaction.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/paxledger
+install(FILES client.hpp coordination.hpp errors.hpp history.hpp topics.hpp transaction.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/paxledger
         COMPONENT client)
 install(EXPORT paxledger-targets NAMESPACE paxledger:: DESTINATION ${package}
         COMPONENT client)

@@ -26,6 +26,7 @@
 #include "paxledger/coordination.hpp"
 #include "paxledger/errors.hpp"
 #include "paxledger/history.hpp"
+#include "paxledger/topics.hpp"
 #include "paxledger/transaction.hpp"
 
 #pragma GCC visibility push(default)
@@ -135,6 +136,8 @@ class Transaction {
   void remove_all();
   // Acknowledges a message of a group with the writes, so that they happen exactly once.
   void ack(const Message& message);
+  // Adds a message with the writes.
+  void publish(std::string_view topic, std::string_view value, const PublishOptions& options = {});
 
  private:
   friend class Client;
@@ -335,6 +338,8 @@ class Client {
   [[nodiscard]] std::optional<Lock> try_lock(std::string_view name, LockOptions options = {});
   Election election(std::string_view name);
   Topic topic(std::string_view name);
+  // Those whose names begin with the prefix.
+  std::map<std::string, TopicStatus> topics(std::string_view prefix = {});
 
   Futures futures() { return Futures(state()); }
 

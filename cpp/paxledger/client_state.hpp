@@ -3,7 +3,7 @@
 
 #include <mutex>
 
-#include "client/coordination/topics.hpp"
+#include "client/coordination/holdings.hpp"
 #include "client/transport/own_process.hpp"
 #include "paxledger/client.hpp"
 
@@ -49,9 +49,21 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   // What `start` gets into a hold; nothing if its time is up first.
   using StartHold = std::function<void(client::Hold&, const client::Client::Callback&)>;
   [[nodiscard]] std::optional<Lock> hold(const std::string& context, const StartHold& start);
+  // `releases`: when it is destroyed.
+  [[nodiscard]] Lock lock_of(const std::shared_ptr<client::Hold>& held, bool releases);
   [[nodiscard]] static Lease lease_of(Lock lock) { return Lease(std::move(lock.state_)); }
   [[nodiscard]] static client::Hold& hold_of(const Lease& lease);
   [[nodiscard]] static ClientState& owner_of(const Lease& lease);
+};
+
+struct Topic::State {
+  std::shared_ptr<ClientState> owner;
+  std::string name;
+  client::Topic core{name};
+
+  // Returns Outcome::count.
+  std::uint64_t edit(std::string_view call, std::string_view group,
+                     const kv::EditTopic::Edit& wanted) const;
 };
 
 // --- errors -------------------------------------------------------------------------------------
@@ -89,6 +101,10 @@ Value fetch(const std::string& context, const Start& start) {
 [[nodiscard]] client::CallOptions call_of(const CallOptions& options);
 [[nodiscard]] kv::Consistency mode_of(Consistency consistency, bool verify);
 [[nodiscard]] std::uint64_t milliseconds_of(Seconds ttl);
+[[nodiscard]] std::uint64_t delay_ms_of(Seconds delay);
+[[nodiscard]] kv::Publication publication_of(std::string_view topic, std::string_view value,
+                                             const PublishOptions& options);
+[[nodiscard]] std::shared_ptr<client::Message> core_of(const Message& message);
 void check_name(std::string_view what, std::string_view name);
 [[nodiscard]] kv::Moment moment_of(std::optional<std::uint64_t> revision,
                                    std::optional<std::chrono::system_clock::time_point> time);

@@ -1,4 +1,4 @@
-// Changes, watches, leases, locks and topics. They may outlive their client, and then throw
+// Changes, watches, leases and locks. They may outlive their client, and then throw
 // ClosedError.
 #pragma once
 
@@ -160,65 +160,6 @@ class Election {
       : client_(std::move(client)), name_(name) {}
   std::shared_ptr<ClientState> client_;
   std::string name_;
-};
-
-// In a group it is this member's until it is acknowledged, released or destroyed.
-struct Message {
-  std::string value;
-  std::uint64_t revision = 0;   // what publish() returned
-  std::uint64_t attempt = 1;    // how often its group has given it out
-  std::optional<Lock> claim{};  // in a group; it serves as a guard
-
-  // Without a group, both do nothing. Throws LockLost.
-  void ack();
-  void release();
-};
-
-// One thread reads it; any may close it. Closing or destroying it gives its messages back.
-class Subscription {
- public:
-  // The next message; nothing if none comes in time.
-  std::optional<Message> next(std::optional<std::chrono::duration<double>> timeout = {});
-  void close();
-
- private:
-  friend class Topic;
-  struct State;
-  explicit Subscription(std::shared_ptr<State> state) : state_(std::move(state)) {}
-  std::shared_ptr<State> state_;
-};
-
-struct SubscribeOptions {
-  // Share the messages with its other members, and leave out those that it has acknowledged.
-  std::optional<std::string> group{};
-  // Leave out the present messages; for a group, if it does not exist yet.
-  bool only_new = false;
-  // The messages of a member that has crashed go to another after this time.
-  std::chrono::duration<double> ttl = std::chrono::seconds(10);
-};
-
-// By default a topic keeps all messages.
-struct Retention {
-  std::optional<std::uint64_t> count{};  // the newest so many, and at times a sixteenth more
-  std::optional<std::chrono::duration<double>> age{};  // of each later one
-};
-
-class Topic {
- public:
-  // Adds a message, once, and returns its revision.
-  std::uint64_t publish(std::string_view value,
-                        std::optional<std::chrono::duration<double>> timeout = {}) const;
-  [[nodiscard]] Subscription subscribe(const SubscribeOptions& options = {}) const;
-  void retain(const Retention& retention) const;
-  [[nodiscard]] std::uint64_t count() const;
-  // Deletes its messages, its groups and its retention.
-  void remove() const;
-
- private:
-  friend class Client;
-  struct State;
-  explicit Topic(std::shared_ptr<State> state) : state_(std::move(state)) {}
-  std::shared_ptr<State> state_;
 };
 
 }  // namespace paxledger

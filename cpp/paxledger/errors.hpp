@@ -19,7 +19,7 @@ class Exception : public std::runtime_error {
   // Whether a write may have been applied nevertheless, or may yet be.
   [[nodiscard]] virtual bool outcome_unknown() const { return false; }
 
-  std::size_t written = 0;  // of the items of put_many
+  std::size_t written = 0;  // of the items of put_many or publish_many
   // If the history has changed: the remembered and the received signed checkpoint.
   std::vector<std::string> evidence{};
 };

@@ -5,24 +5,30 @@
 namespace paxledger {
 
 struct Lease::State {
-  explicit State(ClientState& its_owner)
-      : owner(its_owner.shared_from_this()), hold(std::make_shared<client::Hold>(owner->core())) {}
+  State(ClientState& its_owner, std::shared_ptr<client::Hold> its_hold)
+      : owner(its_owner.shared_from_this()), hold(std::move(its_hold)) {}
   ~State() {
-    if (id != 0 && !hold.is_forked())
+    if (releases && !hold.is_forked())
       client::await([this](const auto& done) { hold->release(done); });
   }
 
   std::shared_ptr<ClientState> owner;
   Own<client::Hold> hold;
   std::uint64_t id = 0;
+  bool releases = false;
 };
 
 std::optional<Lock> ClientState::hold(const std::string& context, const StartHold& start) {
-  auto state = std::make_shared<Lease::State>(*this);
-  const client::Outcome outcome =
-      client::await([&](const auto& done) { start(*state->hold, done); });
+  const auto held = std::make_shared<client::Hold>(core());
+  const client::Outcome outcome = client::await([&](const auto& done) { start(*held, done); });
   if (outcome.code == ErrorCode::not_found) return std::nullopt;
   check(outcome, context);
+  return lock_of(held, true);
+}
+
+Lock ClientState::lock_of(const std::shared_ptr<client::Hold>& held, bool releases) {
+  auto state = std::make_shared<Lease::State>(*this, held);
+  state->releases = releases;
   state->id = state->hold->claim().lease.value();
   return Lock(std::move(state));
 }

@@ -1,54 +1,48 @@
 // The calls for topics.
+#include <cmath>
+
 #include "paxledger/client_state.hpp"
 
 namespace paxledger {
 
-struct Topic::State {
-  std::shared_ptr<ClientState> owner;
-  std::string name;
-  client::Topic core{name};
-};
+std::uint64_t delay_ms_of(Seconds delay) {
+  const double milliseconds = std::ceil(delay.count() * 1000);
+  if (!(delay.count() >= 0) || milliseconds > kv::kLeaseMillisecondsMax)
+    throw BadRequest("a delay must be 0 seconds to 365 days");
+  return static_cast<std::uint64_t>(milliseconds);
+}
 
-// With a watch, or in a group.
-struct Subscription::State {
-  std::shared_ptr<ClientState> owner;
-  std::optional<Watch> watch;
-  std::optional<Own<client::Member>> member;
+kv::Publication publication_of(std::string_view topic, std::string_view value,
+                               const PublishOptions& options) {
+  return {topic, value, delay_ms_of(options.delay), options.id,
+          options.id.empty() ? 0 : milliseconds_of(options.id_ttl)};
+}
 
-  [[nodiscard]] std::optional<Lock> take(bool only_joins, std::optional<Seconds> timeout) const {
-    return owner->hold("subscribe: ", [&](client::Hold& hold, const auto& done) {
-      (*member)->take(hold, only_joins, duration_of(timeout), done);
-    });
+namespace {
+
+std::map<std::string, TopicStatus> topics_with(ClientState& owner, const std::string& prefix) {
+  const auto page = fetch<kv::TopicPage>(
+      "topics: ", [&](const auto& done) { client::list_topics(owner.core(), prefix, {}, done); });
+  std::map<std::string, TopicStatus> topics;
+  for (const auto& [name, messages, delayed, retention, groups] : page.topics) {
+    TopicStatus& topic =
+        topics[name] = {messages, delayed, {.until_acked = retention.until_acked}, {}};
+    if (retention.keep != 0) topic.retention.count = retention.keep;
+    if (retention.keep_for_ms != 0)
+      topic.retention.age = std::chrono::milliseconds(retention.keep_for_ms);
+    for (const kv::GroupStatus& each : groups) {
+      topic.groups[each.name] = {each.backlog, each.waiting(),
+                                 each.held,    each.delayed,
+                                 each.dead,    std::optional<Seconds>(client::oldest_age_of(each))};
+    }
   }
-};
-
-void Message::ack() {
-  if (!claim) return;
-  client::Hold& hold = ClientState::hold_of(*claim);
-  client::Client& client = ClientState::owner_of(*claim).core();
-  run("ack: ", [&](const auto& done) { client::acknowledge(client, hold, done); });
+  return topics;
 }
 
-void Message::release() {
-  if (claim) claim->release();
-}
+}  // namespace
 
-std::optional<Message> Subscription::next(std::optional<Seconds> timeout) {
-  if (state_->watch) {
-    auto change = state_->watch->next(timeout);
-    if (!change) return std::nullopt;
-    return Message{std::move(change->value), change->revision};
-  }
-  auto taken = state_->take(false, timeout);
-  if (!taken) return std::nullopt;
-  recipes::Claim claim = ClientState::hold_of(*taken).claim();
-  return Message{std::move(claim.value), claim.message.value(), claim.attempt, std::move(taken)};
-}
-
-void Subscription::close() {
-  if (state_->watch) return state_->watch->close();
-  const Own<client::Member>& member = *state_->member;
-  if (!member.is_forked()) client::await([&](const auto& done) { member->close(done); });
+std::map<std::string, TopicStatus> Client::topics(std::string_view prefix) {
+  return topics_with(*state(), std::string(prefix));
 }
 
 Topic Client::topic(std::string_view name) {
@@ -56,31 +50,99 @@ Topic Client::topic(std::string_view name) {
   return Topic(std::make_shared<Topic::State>(Topic::State{state(), std::string(name)}));
 }
 
-std::uint64_t Topic::publish(std::string_view value, std::optional<Seconds> timeout) const {
+std::uint64_t Topic::publish(std::string_view value, const PublishOptions& options) const {
   const auto start = [&](const auto& done) {
-    state_->core.publish(state_->owner->core(), value, {duration_of(timeout)}, done);
+    state_->core.publish(state_->owner->core(), publication_of({}, value, options),
+                         {duration_of(options.timeout)}, done);
   };
   return run(context_of("publish", state_->name), start).revision.value();
 }
 
-Subscription Topic::subscribe(const SubscribeOptions& options) const {
-  const auto state = std::make_shared<Subscription::State>(Subscription::State{state_->owner});
-  if (options.group) {
-    check_name("group", *options.group);
-    state->member.emplace(
-        std::make_shared<client::Member>(state->owner->core(), state_->name, *options.group,
-                                         milliseconds_of(options.ttl), options.only_new));
-    std::ignore = state->take(true, std::nullopt);
-  } else {
-    state->watch = state->owner->watch(state_->core.messages(options.only_new), {});
-  }
-  return Subscription(state);
+std::uint64_t Topic::publish(std::string_view value, Seconds timeout) const {
+  return publish(value, PublishOptions{.timeout = timeout});
 }
+
+void Topic::publish_many(const std::vector<std::string>& values,
+                         const PublishOptions& options) const {
+  if (!options.id.empty()) throw BadRequest("an id is for one message");
+  client::MessageBatch batch;
+  for (std::size_t written = 0, end = 0; written < values.size(); written = end) {
+    while (end < values.size() &&
+           batch.add(publication_of(state_->core.prefix(), values[end], options)))
+      ++end;
+    try {
+      run("publish_many, after " + std::to_string(written) + " messages were written: ",
+          [&](const auto& done) {
+            batch.send(state_->owner->core(), {duration_of(options.timeout)}, done);
+          });
+    } catch (Exception& error) {
+      error.written = written;
+      throw;
+    }
+  }
+}
+
+// --- groups -------------------------------------------------------------------------------------
+
+std::uint64_t Topic::State::edit(std::string_view call, std::string_view group,
+                                 const kv::EditTopic::Edit& wanted) const {
+  check_name("group", group);
+  return run(context_of(call, name),
+             [&](const auto& done) { core.edit_group(owner->core(), group, wanted, done); })
+      .count;
+}
+
+bool Topic::add_group(std::string_view group, bool only_new) const {
+  return state_->edit("add_group", group,
+                      {client::Topic::Action::add_group, only_new ? UINT64_MAX : 0}) > 0;
+}
+
+bool Topic::remove_group(std::string_view group) const {
+  return state_->edit("remove_group", group, {client::Topic::Action::delete_group}) > 0;
+}
+
+void Topic::rewind(std::string_view group, std::uint64_t to) const {
+  state_->edit("rewind", group, {client::Topic::Action::rewind, to});
+}
+
+std::map<std::string, GroupStatus> Topic::groups() const {
+  return topics_with(*state_->owner, state_->core.prefix())[state_->name].groups;
+}
+
+std::vector<DeadMessage> Topic::dead(std::string_view group) const {
+  check_name("group", group);
+  std::vector<DeadMessage> all;
+  for (client::DeadPage page{.next = Revision(1)}; page.next != Revision(0);) {
+    page = fetch<client::DeadPage>(context_of("dead", state_->name), [&](const auto& done) {
+      state_->core.dead(state_->owner->core(), group, page.next, done);
+    });
+    for (const auto& [number, value, attempt, error] : page.messages)
+      all.push_back({std::string(value.view()), number.value(), attempt, error});
+  }
+  return all;
+}
+
+std::uint64_t Topic::retry_dead(std::string_view group,
+                                std::optional<std::uint64_t> revision) const {
+  return state_->edit(
+      "retry_dead", group,
+      {client::Topic::Action::retry_dead, revision.value_or(0), revision.value_or(UINT64_MAX)});
+}
+
+std::uint64_t Topic::drop_dead(std::string_view group,
+                               std::optional<std::uint64_t> revision) const {
+  return state_->edit(
+      "drop_dead", group,
+      {client::Topic::Action::drop_dead, revision.value_or(0), revision.value_or(UINT64_MAX)});
+}
+
+// --- retention ----------------------------------------------------------------------------------
 
 void Topic::retain(const Retention& retention) const {
   if (retention.count == 0U) throw BadRequest("count must be at least 1");
-  const recipes::Retention kept{retention.count.value_or(0),
-                                retention.age ? milliseconds_of(*retention.age) : 0};
+  const kv::Retention kept{retention.count.value_or(0),
+                           retention.age ? milliseconds_of(*retention.age) : 0,
+                           retention.until_acked};
   run("retain: ",
       [&](const auto& done) { state_->core.retain(state_->owner->core(), kept, done); });
 }

@@ -63,8 +63,13 @@ void Transaction::remove_all() {
 }
 
 void Transaction::ack(const Message& message) {
-  if (!message.claim) throw BadRequest("ack takes a message of a group");
-  attempt_->core->include(client::acknowledgement_of(ClientState::hold_of(*message.claim)));
+  attempt_->core->include(core_of(message)->acknowledgement());
+}
+
+void Transaction::publish(std::string_view topic, std::string_view value,
+                          const PublishOptions& options) {
+  check_name("topic", topic);
+  attempt_->core->publish(publication_of(kv::TopicKeys(topic).prefix, value, options));
 }
 
 void Client::transact(const std::function<void(Transaction&)>& function,

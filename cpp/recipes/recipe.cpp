@@ -1,7 +1,5 @@
 #include "recipes/recipe.hpp"
 
-#include <charconv>
-
 namespace paxledger::recipes {
 
 std::string Recipe::begin() {
@@ -17,8 +15,7 @@ Result<Move> Recipe::take(std::string_view results, Revision revision) {
 }
 
 Result<void> check_name(std::string_view what, std::string_view name) {
-  if (!name.empty() && name.size() <= kNameBytesMax && name.find('#') == std::string::npos)
-    return {};
+  if (kv::is_name(name)) return {};
   return Error{ErrorCode::bad_request, "invalid name of a " + std::string(what) + ": \"" +
                                            printable(name) + "\"; use 1 to 1024 bytes without #"};
 }
@@ -29,15 +26,10 @@ bool is_bookkeeping(std::string_view key) {
          rest == "#topic/retention";
 }
 
-kv::KeyRange numbered_keys(const std::string& prefix) {
-  return kv::KeyRange::of_prefix(prefix + "0");  // no revision has 20 digits
-}
-
-Revision number_in(std::string_view key) {
-  if (key.size() < kv::kNumberDigits) return {};
-  const char* const end = key.data() + key.size();
-  std::uint64_t number = 0;
-  return Revision(std::from_chars(end - kv::kNumberDigits, end, number).ptr == end ? number : 0);
+void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim) {
+  writer.when(claim.guard())
+      .then({kv::Step::Kind::remove, {claim.key}})
+      .then({kv::Step::Kind::remove, {claim.open_key}});
 }
 
 }  // namespace paxledger::recipes

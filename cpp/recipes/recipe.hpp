@@ -1,4 +1,4 @@
-// Locks and topics are made of transactions, leases and watches (docs/reference/recipes.md). A
+// Locks are made of transactions, leases and watches (docs/reference/recipes.md). A
 // recipe says which request comes next, and sends none. So the client
 // (client/coordination/hold.hpp) and the simulator run the same code.
 #pragma once
@@ -11,6 +11,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "kv/topics/keys.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::recipes {
@@ -68,14 +69,14 @@ class Recipe {
   std::string transaction_;  // whose results come next
 };
 
-inline constexpr std::size_t kNameBytesMax = 1024;
 // Of a lock, a topic or a group. Errors: bad_request.
 [[nodiscard]] Result<void> check_name(std::string_view what, std::string_view name);
 
-// The keys that numbered puts with this prefix make.
-[[nodiscard]] kv::KeyRange numbered_keys(const std::string& prefix);
-// The revision in such a key; 0 if it ends with none.
-[[nodiscard]] Revision number_in(std::string_view key);
+using kv::number_in;
+using kv::numbered_keys;
+
+// Adds what acknowledges a message, on the condition that it is still held.
+void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim);
 
 // Whether it is a key of a lock, a group or a retention. Clients write these in order to delete
 // others.

@@ -16,12 +16,9 @@ from paxledger.compat import hooks as _hooks
 from paxledger.coordination.caches import AsyncCache, Cache
 from paxledger.coordination.leases import AsyncLease, Lease, LeaseStatus
 from paxledger.coordination.locks import AsyncElection, AsyncLock, Election, Lock
-from paxledger.coordination.subscriptions import (
-    AsyncMessage,
-    AsyncSubscription,
-    Message,
-    Subscription,
-)
+from paxledger.coordination.messages import AsyncMessage, DeadMessage, Message
+from paxledger.coordination.statuses import GroupStatus, TopicStatus
+from paxledger.coordination.subscriptions import AsyncSubscription, Subscription
 from paxledger.coordination.topics import AsyncTopic, Topic
 from paxledger.coordination.watches import AsyncWatch, Watch
 from paxledger.errors import (
@@ -87,12 +84,14 @@ __all__ = [
     "ConfigurationError",
     "Conflict",
     "CorruptionError",
+    "DeadMessage",
     "Difference",
     "Election",
     "Entry",
     "Error",
     "Fault",
     "ForkedError",
+    "GroupStatus",
     "Key",
     "Lease",
     "LeaseStatus",
@@ -119,6 +118,7 @@ __all__ = [
     "Timeout",
     "TooLarge",
     "Topic",
+    "TopicStatus",
     "Transaction",
     "Unauthorized",
     "Undecodable",

@@ -9,6 +9,8 @@ from datetime import datetime, timedelta, timezone
 from typing import overload
 
 from paxledger import _core, audit, display
+from paxledger.audit import blocks
+from paxledger.audit.topics import TOPIC_KINDS
 from paxledger.errors import BadRequest, CorruptionError
 
 # datetime.UTC does not exist in Python 3.10.
@@ -53,8 +55,8 @@ class Operation:
         kind: "put", "remove", "read", "compare_and_put", "open_session", "close_session",
             "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
             "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases",
-            "compact", "raise_ids", "limit_results", "increment" or "prune"; "refused" for an
-            invalid command, which changed nothing.
+            "compact", "raise_ids", "limit_results", "increment", "prune", "publish", "take",
+            "settle", "edit_topic" or "tend_topic"; "refused" for an invalid command.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.
@@ -101,6 +103,11 @@ class Operation:
     def _text(self) -> str:
         if self.kind == "transaction":
             return f"transaction({_core.transaction_text(self.value).partition(': ')[2]})"
+        if self.kind in TOPIC_KINDS:
+            sizes = blocks.KINDS.index(self.kind) + 1, len(self.key), len(self.value)
+            head = blocks.COMMAND.pack(2, *sizes, self.session, self.sequence, 0, self.argument)
+            text = _core.command_text(head + self.key + self.value)
+            return f"{self.kind}({text.partition(' ')[2]})"
         if self.kind == "increment":
             return f"increment({_short(self.key)}, {self.argument})"
         if self.kind.endswith("session"):

@@ -390,6 +390,40 @@ TEST(InstalledClient, SharesTheMessagesOfATopic) {
   EXPECT_THROW(jobs.publish("c"), paxledger::ClosedError);
 }
 
+TEST(InstalledClient, WorksOnJobsAndSetsBadOnesAside) {
+  Client db("cluster.yaml");
+  const auto mail = db.topic("mail");
+  EXPECT_TRUE(mail.add_group("senders"));
+  mail.retain({.until_acked = true});
+  mail.publish_many({"a", "b"});
+  auto member = mail.subscribe({.group = "senders"});
+  member.give_back(member.fetch(10, 20s));
+  const auto batch = member.fetch(10, 20s);
+  EXPECT_EQ(batch.at(1).attempt, 1U);
+  member.ack(batch);
+  EXPECT_EQ(mail.publish("c", {.id = "1"}), mail.publish("c", {.id = "1"}));
+  db.transact([](auto& txn) { txn.publish("mail", "bad", {.delay = 100ms}); });
+  EXPECT_THROW(mail.publish("d", {.delay = -1s}), BadRequest);
+
+  const auto send = [](paxledger::Message& message) {
+    if (message.value == "bad") throw std::runtime_error("no such user");
+  };
+  const auto has_dead = [&] { return mail.groups().at("senders").dead == 1; };
+  mail.work(send, {.group = "senders",
+                   .concurrency = 2,
+                   .max_attempts = 2,
+                   .backoff = {100ms},
+                   .stop = has_dead});
+  EXPECT_EQ(db.topics("mail").at("mail").messages, 1U);
+  EXPECT_THAT(mail.dead("senders"),
+              testing::ElementsAre(testing::FieldsAre("bad", testing::_, 2, "no such user")));
+  EXPECT_EQ(mail.retry_dead("senders"), 1U);
+  member.next(20s).value().reject("still not");
+  EXPECT_EQ(mail.drop_dead("senders"), 1U);
+  EXPECT_TRUE(mail.remove_group("senders"));
+  EXPECT_THROW(mail.rewind("senders"), paxledger::NotFound);
+}
+
 TEST(InstalledClient, SeesItsOwnWritesInATransactionOrGivesUp) {
   Client db("cluster.yaml");
   db.put_many({{"o/a", "1"}, {"o/c", "3"}});

@@ -128,7 +128,7 @@ Json block_json(const ledger::Block& block, const client::Outcomes& outcomes) {
     Json operation = operation_json(command);
     if (outcomes)
       operation["outcome"] =
-          outcome_json((*outcomes)[operations.size()], operation["kind"] == "transaction");
+          outcome_json((*outcomes)[operations.size()], operation.contains("when"));
     operations.push_back(std::move(operation));
   }
   return json;

@@ -4,7 +4,7 @@
 
 #include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
-#include "recipes/group.hpp"
+#include "kv/topics/keys.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::cli {
@@ -21,13 +21,16 @@ RecipeKey recipe_key(std::string_view key, std::string_view value) {
   if (name.empty() || name == key) return {};
   const Revision number = recipes::number_in(key);
   if (recipes::lock_queue(name).contains(key)) return {.is_claim = number != Revision(0)};
-  const recipes::Topic topic(name);
+  const kv::TopicKeys topic(name);
   if (!key.starts_with(topic.prefix)) return {};
-  if (!key.starts_with(topic.groups_prefix())) return {false, true, number};
+  if (!key.starts_with(topic.groups_prefix()))
+    return {false, true,
+            key.starts_with(topic.time_prefix()) || key.starts_with(topic.id_prefix()) ? Revision(0)
+                                                                                       : number};
   const std::string_view rest = key.substr(topic.groups_prefix().size());
-  const recipes::Group group{topic, std::string(rest.substr(0, rest.find('#')))};
+  const kv::GroupKeys group{topic, std::string(rest.substr(0, rest.find('#')))};
   return {key.starts_with(group.held_prefix()), true,
-          key == group.cursor_key() ? recipes::Group::parse_cursor(value) : number};
+          key == group.cursor_key() ? kv::GroupKeys::parse_cursor(value) : number};
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
       return self->end(client_was_closed().message, Outcome::of(client_was_closed()));
     self->keep(sent, ttl_ms);
     self->stage_ = Stage::held;
-    self->settle({});
+    self->answer({});
   };
   background_->client()->execute(kv::GrantLease(ttl_ms), call_, background_->locked(granted));
 }
@@ -52,6 +52,18 @@ void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> 
   done_ = std::move(done);
   start_over();
   if (until_) watch_the_time();
+}
+
+void Hold::adopt(recipes::Claim claim) {
+  claim_ = std::move(claim);
+  stage_ = Stage::held;
+  shares_lease_ = true;
+}
+
+void Hold::watch_adopted() {
+  if (!shares_lease_ || stage_ != Stage::held || std::exchange(is_watched_, true)) return;
+  call_ = call_.tied();
+  watch_own_key(claim_.token);
 }
 
 void Hold::start_over() {
@@ -129,7 +141,7 @@ void Hold::proceed(recipes::Move move, Revision revision) {
   if (left() == Duration::zero()) return start_over();
   stage_ = Stage::held;
   later(kUnwatchedTime, [this, revision] { watch_own_key(revision); });
-  settle({.revision = claim_.open_key.empty() ? claim_.token : claim_.message});
+  answer({.revision = claim_.open_key.empty() ? claim_.token : claim_.message});
 }
 
 // --- waiting ------------------------------------------------------------------------------------
@@ -239,16 +251,19 @@ void Hold::watch_own_key(Revision after) {
 
 // --- its end ------------------------------------------------------------------------------------
 
-void Hold::settle(Outcome outcome) {
+void Hold::answer(Outcome outcome) {
   if (const auto done = std::exchange(done_, nullptr)) done(std::move(outcome));
 }
 
 // `outcome` is for a caller that still waits.
 void Hold::end(const std::string& reason, Outcome outcome) {
-  if (std::exchange(stage_, Stage::ended) != Stage::ended) ending_ = reason;
-  if (background_->renewals().keeps(claim_.lease))
+  if (std::exchange(stage_, Stage::ended) != Stage::ended) {
+    ending_ = reason;
+    ended();
+  }
+  if (!shares_lease_ && background_->renewals().keeps(claim_.lease))
     background_->renewals().revoke(claim_.lease, call_);
-  settle(std::move(outcome));
+  answer(std::move(outcome));
   waiters_.wake();
 }
 
@@ -278,7 +293,7 @@ void Hold::release(Client::Callback done) {
 
 void Hold::forget() {
   const auto held = background_->lock();
-  background_->renewals().forget(claim_.lease);
+  if (!shares_lease_) background_->renewals().forget(claim_.lease);
   is_revoked_ = true;
   end("it was acknowledged", {});
 }
@@ -290,7 +305,7 @@ recipes::Claim Hold::claim() const {
 
 Duration Hold::left() const {
   const auto held = background_->lock();
-  return background_->renewals().left(claim_.lease);
+  return stage_ == Stage::ended ? Duration() : background_->renewals().left(claim_.lease);
 }
 
 std::optional<std::string> Hold::ending() const {
@@ -301,9 +316,10 @@ std::optional<std::string> Hold::ending() const {
   return std::nullopt;
 }
 
-void Hold::when_ended(std::function<void()> ended) {
+void Hold::when_ended(std::function<void()> waiter) {
   const auto held = background_->lock();
-  ending() ? ended() : waiters_.add(std::move(ended));
+  watch_adopted();
+  ending() ? waiter() : waiters_.add(std::move(waiter));
 }
 
 }  // namespace paxledger::client

@@ -20,6 +20,9 @@ namespace paxledger::client {
 class Hold : public std::enable_shared_from_this<Hold> {
  public:
   explicit Hold(Client& client) : background_(client.background()) {}
+  Hold(const Hold&) = delete;
+  Hold& operator=(const Hold&) = delete;
+  virtual ~Hold() = default;
 
   void grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback done);
   // `call` is for each request. The code is not_found if it would have to wait for others beyond
@@ -29,7 +32,7 @@ class Hold : public std::enable_shared_from_this<Hold> {
            const CallOptions& call, Client::Callback done);
 
   // Also ends a wait. If it fails, the client tries on, and so does another call.
-  void release(Client::Callback done);
+  virtual void release(Client::Callback done);
   // Its key was deleted, and with that its lease.
   void forget();
 
@@ -39,10 +42,24 @@ class Hold : public std::enable_shared_from_this<Hold> {
   // Why it has ended; nothing while it lasts, or is waited for.
   [[nodiscard]] std::optional<std::string> ending() const;
   // Calls `ended` when it may have.
-  void when_ended(std::function<void()> ended);
+  void when_ended(std::function<void()> waiter);
+
+ protected:
+  enum class Stage : std::uint8_t { unused, waiting, held, ended };
+
+  // Instead of run(): it has this key, under a lease that somebody else renews and ends.
+  void adopt(recipes::Claim claim);
+  // From now on it hears if that key is deleted.
+  void watch_adopted();
+  void end(const std::string& reason, Outcome outcome);
+  virtual void ended() {}
+
+  const std::shared_ptr<Background> background_;
+  Stage stage_ = Stage::unused;
+  recipes::Claim claim_;
+  bool shares_lease_ = false;
 
  private:
-  enum class Stage : std::uint8_t { unused, waiting, held, ended };
   using Step = std::function<void()>;
 
   void start_over();
@@ -60,22 +77,19 @@ class Hold : public std::enable_shared_from_this<Hold> {
   // If the time is up, ends this and returns true.
   [[nodiscard]] bool runs_out();
   void watch_the_time();
-  void settle(Outcome outcome);
-  void end(const std::string& reason, Outcome outcome);
+  void answer(Outcome outcome);
 
-  const std::shared_ptr<Background> background_;
   std::unique_ptr<recipes::Recipe> recipe_;
   std::optional<Clock::time_point> until_;
   CallOptions call_;
   Client::Callback done_;
   Client::Callback leaving_;       // that of a caller whose time is up
   Clock::time_point answered_at_;  // the last transaction
-  Stage stage_ = Stage::unused;
-  std::uint64_t round_ = 0;    // steps of earlier rounds are dropped
-  bool is_sending_ = false;    // a request that may grant a lease
-  bool is_revoked_ = false;    // for certain, or it is lost
-  Client::Callback released_;  // waits for that request
-  recipes::Claim claim_;
+  std::uint64_t round_ = 0;        // steps of earlier rounds are dropped
+  bool is_sending_ = false;        // a request that may grant a lease
+  bool is_revoked_ = false;        // for certain, or it is lost
+  Client::Callback released_;      // waits for that request
+  bool is_watched_ = false;
   std::string ending_;
   Waiters waiters_;
 };

@@ -3,61 +3,67 @@
 
 #include "client/coordination/locks.hpp"
 #include "client/keys/attempt.hpp"
-#include "recipes/group.hpp"
 
 namespace paxledger::client {
 
-// Use it with one client.
+// Messages that share a command. Send one batch after the other, and they keep their order.
+class MessageBatch {
+ public:
+  // False if it must wait for the next batch. An empty one takes any message.
+  [[nodiscard]] bool add(const kv::Publication& message);
+  [[nodiscard]] std::size_t size() const { return count_; }
+  // The revision of the outcome is the number of the last message. Afterwards it is empty.
+  // Precondition: it is not.
+  void send(Client& client, const CallOptions& call, Client::Callback done);
+
+ private:
+  std::string list_;
+  std::size_t count_ = 0;
+};
+
+struct DeadMessage {
+  Revision number;
+  SharedBytes value;
+  std::uint64_t attempt = 0;
+  std::string error;
+};
+struct DeadPage {
+  std::vector<DeadMessage> messages;
+  Revision next;  // 0 at the end
+};
+
 class Topic {
  public:
+  using Action = kv::EditTopic::Action;
+
   explicit Topic(std::string_view name) : keys_(name) {}
 
-  // The revision of the outcome is that of the message.
-  void publish(Client& client, std::string_view value, const CallOptions& call,
+  // The revision of the outcome is the number of the message. It sets Publication::topic.
+  void publish(Client& client, kv::Publication message, const CallOptions& call,
                Client::Callback done) const;
-  void retain(Client& client, const recipes::Retention& retention, Client::Callback done) const;
+  void retain(Client& client, const kv::Retention& retention, Client::Callback done) const;
+  // Outcome::count is the number of groups or dead messages that it has changed.
+  void edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,
+                  const Client::Callback& done, std::uint64_t count = 0) const;
+  void dead(Client& client, std::string_view group, Revision from,
+            const Done<DeadPage>& done) const;
   // A watch whose changes are the messages, with their revisions.
   [[nodiscard]] WatchQuery messages(bool skips_old) const;
 
+  [[nodiscard]] const std::string& prefix() const { return keys_.prefix; }
   // To count the messages, and to delete the topic.
   [[nodiscard]] kv::KeyRange message_keys() const { return keys_.messages(); }
   [[nodiscard]] kv::KeyRange all_keys() const { return kv::KeyRange::of_prefix(keys_.prefix); }
 
  private:
-  recipes::Topic keys_;
-  std::shared_ptr<recipes::KnownRetention> known_ = std::make_shared<recipes::KnownRetention>();
+  kv::TopicKeys keys_;
 };
 
-// A member of a group. Thread-safe.
-//
-// Invariant: once it is closed or destroyed, it neither holds nor awaits a message.
-class Member {
- public:
-  Member(Client& client, std::string_view topic, std::string_view group, std::uint64_t ttl_ms,
-         bool skips_old);
-  Member(const Member&) = delete;
-  Member& operator=(const Member&) = delete;
-  ~Member() {
-    close([](const Outcome&) {});
-  }
-
-  // Gets the next message into the hold, as Hold::run(). With `only_joins` it ends once the group
-  // exists. Errors: Reason::closed.
-  void take(Hold& hold, bool only_joins, std::optional<Duration> patience,
-            const Client::Callback& done);
-  // Calls `done` when the cluster has its messages back, or does not answer.
-  void close(const Client::Callback& done);
-
- private:
-  const std::shared_ptr<Background> background_;
-  const std::shared_ptr<recipes::Member> recipe_;
-  std::vector<std::shared_ptr<Hold>> holds_;
-  bool is_closed_ = false;
-};
-
-// What acknowledges a message. Precondition: the hold has got one.
-[[nodiscard]] Attempt::Part acknowledgement_of(Hold& message);
-// Commits that alone. Errors: Reason::lock_lost, those of the call.
-void acknowledge(Client& client, Hold& message, const Client::Callback& done);
+// The topics whose keys begin with `prefix`, after those in `found`. The deadline is for each page.
+void list_topics(Client& client, const std::string& prefix, const CallOptions& call,
+                 const Done<kv::TopicPage>& done, std::size_t pages_max = SIZE_MAX,
+                 kv::TopicPage found = {});
+// Seconds, by the clock of this machine.
+[[nodiscard]] std::optional<double> oldest_age_of(const kv::GroupStatus& group);
 
 }  // namespace paxledger::client

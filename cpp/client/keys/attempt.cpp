@@ -112,6 +112,11 @@ void Attempt::write(const kv::Step& step) {
   }
 }
 
+void Attempt::publish(const kv::Publication& message) {
+  const std::lock_guard lock(mutex_);
+  message.append_to(publications_);
+}
+
 void Attempt::include(const Part& part) {
   const std::lock_guard lock(mutex_);
   parts_.emplace(part.guard.key + std::to_string(part.guard.token.value()), part);
@@ -147,9 +152,10 @@ std::string Attempt::encode() const {
 void Attempt::commit(Client& client, const Client::Callback& done) {
   if (is_outdated_) return pause(client, done);
   std::unique_lock lock(mutex_);
-  WriteTerms terms{guards_};
+  WriteTerms terms{.guards = guards_, .publications = publications_};
   for (const auto& [name, part] : parts_) terms.guards.push_back(part.guard);
-  const bool only_reads = terms.guards.empty() && written_.empty() && removed_.empty();
+  const bool only_reads =
+      terms.guards.empty() && written_.empty() && removed_.empty() && publications_.empty();
   const auto finish = [&client, done, parts = parts_,
                        self = shared_from_this()](const ReceiptOutcome& end) {
     if (!end.put.ok()) return done(end.put);

@@ -31,6 +31,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 
   // A put, or a delete of a key or a range.
   void write(const kv::Step& step);
+  void publish(const kv::Publication& message);
   // The steps of a transaction whose conditions the guard implies. Once for each guard.
   struct Part {
     Guard guard;
@@ -78,6 +79,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   std::map<std::string, std::optional<Put>> written_;  // after removed_
   std::vector<kv::KeyRange> removed_;
   std::map<std::string, Part> parts_;
+  std::string publications_;
 };
 
 }  // namespace paxledger::client

@@ -71,6 +71,15 @@ void commit(Client& client, std::string transaction, const WriteTerms& terms,
     end.put = without_guards(std::move(end.put), guards);
     done(std::move(end));
   };
+  if (!terms.publications.empty()) {
+    return client.execute(kv::Publish{transaction + terms.publications, transaction.size()}, call,
+                          [finish](Outcome outcome) {
+                            if (outcome.ok())
+                              outcome.value = SharedBytes::copy_of(
+                                  kv::Publish::Published::of(outcome.value.view(), {}, 0).results);
+                            finish({std::move(outcome)});
+                          });
+  }
   if (terms.verifier) {
     return put_with_receipt(terms.verifier, kv::Transaction{transaction}, terms.receipt_file, call,
                             finish);

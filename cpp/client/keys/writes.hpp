@@ -18,6 +18,7 @@ struct WriteTerms {
   std::vector<Guard> guards;
   std::shared_ptr<Verifier> verifier;  // if set, it fetches a receipt
   std::optional<std::filesystem::path> receipt_file;
+  std::string publications;  // of commit(), as a list of kv::Publication; not with a receipt
 };
 
 using Written = std::function<void(ReceiptOutcome)>;

@@ -35,6 +35,14 @@ class Background : public std::enable_shared_from_this<Background> {
     };
   }
 
+  // Of the cluster, for calls that depend on it. Under the lock.
+  struct KnownVersion {
+    Version version;
+    Clock::time_point asked_at;
+    std::map<std::uint64_t, std::function<void(const Result<void>&)>> waiting;  // by ticket
+    std::uint64_t tickets = 0;
+  } known_version;
+
   // Returns the leases that the client should revoke on its way out. Idempotent.
   std::vector<LeaseId> begin_close();
   void stop();

@@ -235,9 +235,20 @@ void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& ca
   if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
     return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
   }
+  poll({.query = std::move(query)}, wait, call, std::move(done));
+}
+
+void Client::turn(const std::string& group, Revision seen, Duration wait, const CallOptions& call,
+                  Done<wire::ChangesReply> done) {
+  poll({.query = {kv::KeyRange::of_prefix(group), kv::PastPlace{seen.next(), {}}}, .is_turn = true},
+       wait, call, std::move(done));
+}
+
+void Client::poll(wire::WatchRequest request, Duration wait, const CallOptions& call,
+                  Done<wire::ChangesReply> done) {
   const auto wait_ms = std::chrono::ceil<milliseconds>(std::max(wait, Duration::zero()));
-  loop_->submit(wire::WatchRequest{.query = std::move(query),
-                                   .wait_ms = static_cast<std::uint32_t>(wait_ms.count())},
+  request.wait_ms = static_cast<std::uint32_t>(wait_ms.count());
+  loop_->submit(std::move(request),
                 {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie},
                 to_page(std::move(done)));
 }
@@ -259,6 +270,15 @@ void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
                   if (page) page->revision = outcome.revision;
                   done(std::move(page));
                 }));
+}
+
+void Client::topics(const kv::TopicQuery& query, const CallOptions& call,
+                    Done<kv::TopicPage> done) {
+  loop_->submit(
+      wire::TopicsRequest{.query = query}, call,
+      to_outcome([done = std::move(done)](const Outcome& outcome) {
+        done(outcome.ok() ? kv::decode_topic_page(outcome.value.view()) : outcome.error());
+      }));
 }
 
 void Client::prefer(std::size_t endpoint) {

@@ -185,6 +185,12 @@ class Client {
                Done<wire::ChangesReply> done);
   // Of one lease; the code is not_found if it does not exist.
   void renew(LeaseId lease, const CallOptions& call, Callback done);
+  // As changes(), for an idle member of the group with this prefix. The page has a change if a
+  // message waits for it, in a state not before `seen`.
+  void turn(const std::string& group, Revision seen, Duration wait, const CallOptions& call,
+            Done<wire::ChangesReply> done);
+  // One page of topics.
+  void topics(const kv::TopicQuery& query, const CallOptions& call, Done<kv::TopicPage> done);
   // One page of leases.
   void leases(const kv::LeaseQuery& query, const CallOptions& call, Done<kv::LeasePage> done);
   // One page of keys; client/keys/scan.hpp reads all pages. The client sets id and budget.
@@ -237,6 +243,9 @@ class Client {
 
  private:
   Client(Options options, std::unique_ptr<IoLoop> loop);
+  void poll(wire::WatchRequest request, Duration wait, const CallOptions& call,
+            Done<wire::ChangesReply> done);
+
   Options options_;
   std::unique_ptr<IoLoop> loop_;
   std::unique_ptr<FileThread> files_;

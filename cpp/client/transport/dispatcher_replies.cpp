@@ -129,6 +129,8 @@ bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::Val
       request.needs_new_node() && (reply.code == ErrorCode::pruned ||
                                    (request.inability && reply.code == ErrorCode::no_quorum));
   if (!is_old && !lacks_it) return false;
+  // Its caller has another way, which needs no node that may be down.
+  if (std::holds_alternative<wire::TopicsRequest>(request.body)) return false;
   if (request.unanswered > 0) --request.unanswered;
   const Version needed = version_for(request);
   if (is_old && needed == Version(2)) links_[endpoint].is_old = true;

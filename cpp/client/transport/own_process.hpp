@@ -32,10 +32,11 @@ class OwnProcess {
   }
 
   [[nodiscard]] bool is_forked() const { return generation_ != fork_generation(); }
-  Object& operator*() const {
+  [[nodiscard]] const std::shared_ptr<Object>& shared() const {
     if (is_forked()) refuse();
-    return **object_;
+    return *object_;
   }
+  Object& operator*() const { return *shared(); }
   Object* operator->() const { return &**this; }
 
  private:

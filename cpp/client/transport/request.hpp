@@ -70,7 +70,7 @@ struct Write {
 using Body =
     std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
                  wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest, wire::WatchRequest,
-                 wire::LeasesRequest, wire::DiffRequest>;
+                 wire::LeasesRequest, wire::DiffRequest, wire::TopicsRequest>;
 
 // Where a request stands.
 enum class Phase : std::uint8_t {

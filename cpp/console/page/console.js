@@ -1000,7 +1000,8 @@ class CoordinationPanel {
   #refusal = h("p", {class: "error", role: "alert"});      // of a revocation
   #more = h("p", {class: "more", hidden: true}, "There may be more. Type a prefix to find them.");
   #locks = new Listing("Locks", ["lock", "holder", "token", "waiting"], "Nobody holds a lock.");
-  #topics = new Listing("Topics", ["topic", "messages", "group", "backlog", "in progress"], "There are no topics.");
+  #topics = new Listing("Topics", ["topic", "messages", "group", "waiting", "held", "delayed", "dead", "oldest"],
+                        "There are no topics.");
   #leases = new Listing("Leases", ["lease", "keys", "owner", "time left", ""], "There are no leases.");
   #leaseRows = new Map();    // id → LeaseRow
   #isReading = false;
@@ -1064,10 +1065,11 @@ function lockCells({name, holder, token, waiting, waiters}) {
 }
 
 // One row for each group.
-function topicCells({name, messages, groups}) {
-  const rows = groups.map(({name, backlog, open}) => [keyText(name), format(backlog), format(open)]);
-  return (rows.length ? rows : [["", "", ""]])
-    .map((cells, i) => [...i ? ["", ""] : [keyText(name), format(messages)], ...cells]);
+function topicCells({name, messages, delayed, groups}) {
+  const rows = groups.map(group => [keyText(group.name), ...[group.waiting, group.held, group.delayed, group.dead].map(n => format(n)),
+                                    group.oldest_age_s === null ? "" : formatSpan(1000 * group.oldest_age_s)]);
+  const kept = format(messages) + (delayed ? ` + ${format(delayed)} delayed` : "");
+  return (rows.length ? rows : [Array(6).fill("")]).map((cells, i) => [...i ? ["", ""] : [keyText(name), kept], ...cells]);
 }
 
 // A table with a title, or a sentence if it has no rows. Rows that stay keep their focus and selected text.
@@ -1150,7 +1152,8 @@ const HEADER = {
 
 const COMMANDS = ["", "open session", "close session", "put", "delete", "read", "put", "change voters",
                   "begin checkpoint", "checkpoint", "raise revision", "raise version", "transaction",
-                  "grant", "renew", "revoke", "expire", "compact", "raise ids", "limit results", "increment"];
+                  "grant", "renew", "revoke", "expire", "compact", "raise ids", "limit results", "increment", "prune",
+                  "publish", "take", "settle", "edit topic", "tend topic"];
 const RECEIPT_BIT = 0x80;
 
 // The parts of an encoded command to show; key and value are hexadecimal.
@@ -1165,7 +1168,7 @@ function readCommand(command) {
 
 // The text of a command whose value is not the user's; otherwise null.
 function sentenceOf(name, argument, value) {
-  if (name === "transaction") return name;
+  if (name === "transaction" || COMMANDS.indexOf(name) >= COMMANDS.indexOf("prune")) return name;
   if (name === "checkpoint" && value.length >= 32) return `checkpoint of block ${format(integer(value, 8, 8))}`;
   if (name === "grant") return `grant a lease for ${argument} ms`;
   if (name === "revoke") return `revoke lease ${argument}`;

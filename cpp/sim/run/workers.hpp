@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/prng.hpp"
-#include "recipes/group.hpp"
+#include "recipes/compat/group.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/world/world.hpp"
 

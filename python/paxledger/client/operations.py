@@ -18,6 +18,7 @@ from paxledger import op
 from paxledger.codecs import Codec, find_codec
 from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, lease_id, ttl_ms
 from paxledger.coordination.leases import LeaseStatus, statuses_of
+from paxledger.coordination.statuses import TopicStatus, topics_of
 from paxledger.errors import BadRequest
 from paxledger.keys import commits
 from paxledger.keys.commits import Commit
@@ -456,6 +457,20 @@ class Operations(Caller):
             True
         """
         return self._call("leases", None, self._core.leases, statuses_of, timeout)
+
+    @operation
+    def topics(
+        self, prefix: Key = "", *, timeout: float | None = None
+    ) -> Call[dict[Any, TopicStatus]]:
+        """Return the topics whose names begin with `prefix`, by their names.
+
+        Example:
+            >>> _ = db.topic("visits").publish("home")
+            >>> db.topics()["visits"].messages
+            1
+        """
+        send = partial(self._core.topics, key_bytes(prefix))
+        return self._call("topics", None, send, partial(topics_of, prefix), timeout)
 
     # ---- nodes and their signatures
 

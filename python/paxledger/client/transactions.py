@@ -11,8 +11,8 @@ from typing import Any
 
 from paxledger import _core, op
 from paxledger.codecs import Codec, find_codec
-from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl
-from paxledger.coordination.subscriptions import BaseMessage
+from paxledger.coordination.holds import Held, Ttl, guards_of, lease_and_ttl, name_bytes
+from paxledger.coordination.messages import BaseMessage, publish_terms
 from paxledger.errors import BadRequest, CompareFailed, Conflict, Pruned
 from paxledger.keys.entries import Entry
 from paxledger.keys.pages import entries_of, values_of
@@ -86,6 +86,20 @@ class Workspace:
         if message._hold is None:
             raise BadRequest("ack takes a message of a group; subscribe with group=")
         self._open.ack(message._hold)
+
+    def publish(
+        self,
+        topic: Key,
+        value: Any,
+        *,
+        delay: Ttl | None = None,
+        id: Key | None = None,
+        id_ttl: Ttl = 120,
+        codec: str | Codec | None = None,
+    ) -> None:
+        """Add a message to the topic of this name with the writes; see `Topic.publish`."""
+        name, terms = name_bytes("topic", topic), publish_terms(delay, id, id_ttl)
+        self._open.publish(name, encode_value(self._choose(codec), topic, value), *terms)
 
     def delete(self, key: Key) -> None:
         """Delete a key when the transaction commits."""

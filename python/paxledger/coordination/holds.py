@@ -34,14 +34,19 @@ class Claim(NamedTuple):
     attempt: int = 0
 
 
-def ttl_ms(ttl: Ttl, what: str = "ttl") -> int:
+def ttl_ms(ttl: Ttl, what: str = "ttl", least: float = _TTL_MIN_S) -> int:
     """Return a time to live in milliseconds. Raises TypeError, BadRequest."""
     number = ttl.total_seconds() if isinstance(ttl, timedelta) else ttl
     if isinstance(number, bool) or not isinstance(number, Real):
         raise TypeError(f"{what} must be a number of seconds, not {type(ttl).__qualname__}")
-    if not _TTL_MIN_S <= number <= _TTL_MAX_S:
-        raise BadRequest(f"{what} must be 0.1 seconds to 365 days, not {number!s:.30} seconds")
+    if not least <= number <= _TTL_MAX_S:
+        raise BadRequest(f"{what} must be {least} seconds to 365 days, not {number!s:.30} seconds")
     return math.ceil(round(number * 1000, 3))
+
+
+def delay_ms(delay: Ttl, what: str = "delay") -> int:
+    """The same for a time that may be 0."""
+    return ttl_ms(delay, what, 0)
 
 
 def name_bytes(what: str, name: Key) -> bytes:

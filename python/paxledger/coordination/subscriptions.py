@@ -2,91 +2,49 @@
 
 from __future__ import annotations
 
-import functools
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from functools import partial
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.coordination.holds import Claim, Held, Ttl, name_bytes, ttl_ms
+from paxledger.coordination.holds import Claim, Ttl, delay_ms, name_bytes, ttl_ms
+from paxledger.coordination.messages import AsyncMessage, BaseMessage, Message, Verdict
 from paxledger.coordination.watches import BaseWatch, WatchArguments, until_closed
-from paxledger.errors import ClosedError
-from paxledger.transport.arguments import Key, decode_value, named
-from paxledger.transport.calls import NOT_FOUND, Caller, error_from, succeeded
+from paxledger.errors import BadRequest, ClosedError
+from paxledger.transport.arguments import U64_MAX, Key
+from paxledger.transport.calls import Caller, error_from, succeeded
+from paxledger.transport.connection import whole
 from paxledger.transport.styles import Async, Blocking, waits
-from paxledger.transport.waits import Deadline, Steps, Wait
+from paxledger.transport.waits import Deadline, Steps, Wait, outcome_of
 
-
-class BaseMessage(Held):
-    """What `Message` and `AsyncMessage` share."""
-
-    def __init__(self, client: Any, topic: Key, codec: Codec) -> None:
-        super().__init__(client)
-        self._topic, self._codec = topic, codec
-
-    @functools.cached_property
-    def value(self) -> Any:
-        """What was published. Raises CodecError, after which it can still be acknowledged."""
-        return decode_value(self._codec, self._topic, self._claim.value)
-
-    @property
-    def revision(self) -> int:
-        """What `publish` returned. It identifies the message, and rises along the topic."""
-        return self._claim.message
-
-    @property
-    def attempt(self) -> int:
-        """How often its group has given it out, from 1."""
-        return self._claim.attempt or 1
-
-    @waits
-    def ack(self) -> Steps[None]:
-        """Tell the group that it is done. Without a group this does nothing.
-
-        Raises:
-            LockLost: It was given back or acknowledged, or its time to live ran out.
-        """
-        if self._hold is not None:
-            send = partial(self._client._core.ack, self._hold)
-            yield self._client._call("ack", self._topic, send, succeeded)
-
-    @waits
-    def release(self) -> Steps[None]:
-        """Give it back, so that a member gets it again."""
-        return self._release("release")
-
-    def __repr__(self) -> str:
-        return f"<paxledger.{type(self).__name__} {self.revision} of {named(self._topic)}>"
-
-
-class Message(BaseMessage):
-    """A message of a topic. In a group it is this member's until `ack` or `release`.
-
-    Example:
-        >>> _ = db.topic("orders").publish("17")
-        >>> with db.topic("orders").subscribe(group="billing") as subscription:
-        ...     message = subscription.next(timeout=5)
-        ...     message.ack()
-        >>> message.value, message.attempt
-        (b'17', 1)
-    """
-
-    _style = Blocking()
-
-
-class AsyncMessage(BaseMessage):
-    """A `Message` of an `AsyncSubscription`.
-
-    Example:
-        >>> issubclass(paxledger.AsyncMessage, paxledger.Message)
-        False
-    """
-
-    _style = Async()
-
-
+Backoff = Ttl | tuple[Ttl, Ttl]
 M = TypeVar("M", bound=BaseMessage)
+
+
+class Retries(NamedTuple):
+    """How a member treats failures: the last fields of client::MemberSettings. 0 is none."""
+
+    max_attempts: int = 0
+    backoff_ms: int = 0
+    longest_backoff_ms: int = 0
+    ack_within_ms: int = 0
+    concurrency: int = 0
+
+
+def retries_of(
+    max_attempts: int | None, backoff: Backoff | None, ack_within: Ttl | None
+) -> Retries:
+    """Check the arguments of these names."""
+    pair = backoff if isinstance(backoff, (tuple, list)) else (backoff, backoff)
+    delays = [0 if each is None else delay_ms(each, "backoff") for each in pair]
+    if len(delays) != 2 or delays[0] > delays[1] or delays[0] == 0 < delays[1]:
+        raise BadRequest(
+            f"backoff must be seconds, or (first, longest) above 0, not {backoff!r:.60}"
+        )
+    attempts = 0 if max_attempts is None else whole(max_attempts, "max_attempts", 1, 2**32 - 1)
+    limit = 0 if ack_within is None else ttl_ms(ack_within, "ack_within")
+    return Retries(attempts, delays[0], delays[1], limit)
 
 
 class BaseSubscription(Generic[M]):
@@ -95,35 +53,57 @@ class BaseSubscription(Generic[M]):
     _message_type: type[M]
 
     def __init__(
-        self, client: Caller, topic: Key, codec: Codec, group: Key | None, new: bool, ttl: Ttl
+        self,
+        client: Caller,
+        topic: Key,
+        codec: Codec,
+        group: Key | None,
+        new: bool,
+        ttl: Ttl,
+        retries: Retries | None = None,
     ) -> None:
         self._client, self._topic, self._codec = client, topic, codec
         stored, milliseconds = name_bytes("topic", topic), ttl_ms(ttl)
         self._is_closed = False
         self._source: BaseWatch | _core.Member
+        retries = retries or Retries()
         if group is None:
+            if any(retries):
+                raise BadRequest("max_attempts, backoff, ack_within and work need a group")
             messages = _core.Topic(stored).messages(bool(new))
             self._source = BaseWatch(client, WatchArguments(topic, codec="bytes"), messages)
         else:
             name = name_bytes("group", group)
-            self._source = _core.Member(client._core, stored, name, milliseconds, bool(new))
+            settings = _core.MemberSettings(milliseconds, bool(new), *retries)
+            self._source = _core.Member(client._core, stored, name, settings)
 
     @waits
     def next(self, timeout: float | None = None) -> Steps[M | None]:
         """Return the next message, or None after `timeout` seconds without one."""
-        message = self._message_type(self._client, self._topic, self._codec)
-        if isinstance(self._source, BaseWatch):
-            if change := (yield from BaseWatch.next(self._source, timeout)):
-                message._claim = Claim(message=change.revision, value=change.value)
-            return message if change else None
-        deadline = Deadline(timeout)
-        outcome = yield from message._take(self._source.take, False, deadline.left)
-        if self._is_closed:
-            raise ClosedError("the subscription is closed")
-        is_late = outcome.code == _core.ErrorCode.timeout and deadline.left == 0
-        if outcome.code not in (0, NOT_FOUND) and not is_late:
-            raise error_from(outcome, "subscribe", self._topic)
-        return None if outcome.code else message
+        messages = yield from self._fetch(1, timeout)
+        return messages[0] if messages else None
+
+    @waits
+    def fetch(self, count: int, timeout: float | None = None) -> Steps[list[M]]:
+        """Return up to `count` messages as soon as there are any, or [] after `timeout` seconds.
+
+        A group gives at most 1,000 at a time, and about 1 MiB.
+        """
+        return self._fetch(whole(count, "count", 1, U64_MAX), timeout)
+
+    @waits
+    def ack(self, messages: Iterable[M]) -> Steps[None]:
+        """Acknowledge messages with one request.
+
+        Raises:
+            LockLost: Some were no longer held. The others are acknowledged.
+        """
+        return self._settle("ack", messages, Verdict.DONE)
+
+    @waits
+    def give_back(self, messages: Iterable[M]) -> Steps[None]:
+        """Give back those that are still held, without counting the attempt."""
+        return self._settle("give_back", messages, Verdict.UNSEEN)
 
     @waits
     def close(self) -> Steps[None]:
@@ -138,8 +118,43 @@ class BaseSubscription(Generic[M]):
     def _begin(self) -> Steps[None]:
         if isinstance(self._source, BaseWatch):
             yield from BaseWatch._begin(self._source)
-        elif (outcome := (yield from Held(self._client)._take(self._source.take, True, None))).code:
+        else:
+            yield from self._fetch(0, None)
+
+    def _fetch(self, count: int, timeout: float | None) -> Steps[list[M]]:
+        new = partial(self._message_type, self._client, self._topic, self._codec)
+        messages: list[M] = []
+        if isinstance(self._source, BaseWatch):
+            change = yield from BaseWatch.next(self._source, timeout)
+            while change:  # without a further wait, so that a cancellation loses none
+                messages.append(new())
+                messages[-1]._claim = Claim(message=change.revision, value=change.value)
+                has_next = len(messages) < count and self._source._take(False)
+                change = self._source._give(1)[0] if has_next else None
+            return messages
+        fetch = _core.Fetch(count)
+        wait = Wait(partial(self._source.fetch, fetch, Deadline(timeout).left))
+        outcome = yield from outcome_of(wait, partial(self._source.cancel, fetch))
+        if self._is_closed:
+            raise ClosedError("the subscription is closed")
+        if outcome.code:
+            self._client._core.check()
             raise error_from(outcome, "subscribe", self._topic)
+        for hold in fetch.messages():
+            messages.append(new())
+            messages[-1]._adopt(hold)
+        return messages
+
+    def _settle(self, what: str, messages: Iterable[M], verdict: Verdict) -> Steps[None]:
+        given: list[Any] = [messages] if isinstance(messages, BaseMessage) else list(messages)
+        if not all(isinstance(each, BaseMessage) for each in given):
+            raise TypeError(f"{what} takes messages, not {given!r:.60}")
+        holds = [each._hold for each in dict.fromkeys(given) if each._hold is not None]
+        if holds and isinstance(self._source, BaseWatch):
+            raise BadRequest(f"{what}: a message is of another subscription")
+        if not isinstance(self._source, BaseWatch):
+            send = partial(self._source.settle, holds, verdict)
+            yield self._client._call(what, self._topic, send, succeeded)
 
 
 class Subscription(BaseSubscription[Message]):

@@ -2,18 +2,35 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 from paxledger import _core
-from paxledger.codecs import Codec
-from paxledger.coordination.holds import Ttl, name_bytes, ttl_ms
-from paxledger.coordination.subscriptions import AsyncSubscription, Subscription
+from paxledger.codecs import Codec, Lenient
+from paxledger.coordination.holds import Ttl, delay_ms, name_bytes, ttl_ms
+from paxledger.coordination.messages import AsyncMessage, DeadMessage, Message, publish_terms
+from paxledger.coordination.statuses import GroupStatus, topics_of
+from paxledger.coordination.subscriptions import (
+    AsyncSubscription,
+    Backoff,
+    BaseSubscription,
+    Retries,
+    Subscription,
+    retries_of,
+)
+from paxledger.coordination.working import Flag, Worker
+from paxledger.errors import Error
 from paxledger.transport.arguments import U64_MAX, Key, encode_value
 from paxledger.transport.calls import Caller, its_count, its_revision, succeeded
 from paxledger.transport.connection import whole
-from paxledger.transport.styles import Async, Blocking, waits
-from paxledger.transport.waits import Steps
+from paxledger.transport.styles import Async, Blocking, streams, waits
+from paxledger.transport.waits import Items, Steps, Stream
+
+S = TypeVar("S", bound=BaseSubscription[Any])
+# In the order of kv::EditTopic::Action, from 1.
+_ACTIONS = ("add_group", "delete_group", "rewind", "retry_dead", "drop_dead")
+_CONCURRENCY_MAX = 1000
 
 
 class BaseTopic:
@@ -29,23 +46,114 @@ class BaseTopic:
         self._core = _core.Topic(name_bytes("topic", name))
 
     @waits
-    def publish(self, value: Any, *, timeout: float | None = None) -> Steps[int]:
-        """Add a message, once, and return its revision. Raises as `Client.put`."""
-        data = encode_value(self._codec, self.name, value)
-        send = partial(self._core.publish, self._client._core, data)
+    def publish(
+        self,
+        value: Any,
+        *,
+        delay: Ttl | None = None,
+        id: Key | None = None,
+        id_ttl: Ttl = 120,
+        timeout: float | None = None,
+    ) -> Steps[int]:
+        """Add a message, once, and return its revision. Raises as `Client.put`.
+
+        Args:
+            value: What the codec can encode.
+            delay: Seconds until it is delivered. It gets another number then.
+            id: Drops it if this id was published lately; the result is then that of the first one.
+            id_ttl: Seconds for which the id is remembered.
+            timeout: Seconds.
+        """
+        data, terms = encode_value(self._codec, self.name, value), publish_terms(delay, id, id_ttl)
+        send = partial(self._core.publish, self._client._core, data, *terms)
         return int((yield self._client._call("publish", self.name, send, its_revision, timeout)))
 
     @waits
-    def retain(self, *, count: int | None = None, age: Ttl | None = None) -> Steps[None]:
-        """Set which messages the topic keeps, acknowledged or not; without arguments, all.
+    def publish_many(
+        self, values: Iterable[Any], *, delay: Ttl | None = None, timeout: float | None = None
+    ) -> Steps[int]:
+        """Add any number of messages in their order, up to 1,000 at a time, and return that number.
+
+        Raises:
+            Error: As `publish`. The first `.written` were published; after a Timeout, maybe more.
+        """
+        if isinstance(values, (str, bytes, Mapping)):
+            raise TypeError("values must be a list of messages; publish() adds one")
+        pause, batch, written = delay_ms(delay or 0), _core.MessageBatch(), 0
+        encoded = (encode_value(self._codec, self.name, value) for value in values)
+        send = partial(batch.send, self._client._core)
+        try:
+            data = next(encoded, None)
+            while data is not None:
+                while data is not None and batch.add(self._core, data, pause):
+                    data = next(encoded, None)
+                count = batch.size()
+                yield self._client._call("publish", self.name, send, succeeded, timeout)
+                written += count
+        except Error as error:
+            error.written = written
+            error.message += f" (the first {written} messages were published before)"
+            raise
+        return written
+
+    @waits
+    def add_group(self, group: Key, *, new: bool = False) -> Steps[bool]:
+        """Make a group unless it exists, and return whether it is new. See `subscribe`."""
+        return bool((yield from self._edit("add_group", group, U64_MAX if new else 0)))
+
+    @waits
+    def delete_group(self, group: Key) -> Steps[bool]:
+        """Delete a group, and return whether it existed. Its members get NotFound."""
+        return bool((yield from self._edit("delete_group", group)))
+
+    @waits
+    def rewind(self, group: Key, to: int = 0) -> Steps[None]:
+        """Give a group the kept messages from the revision `to` on, as if they were new."""
+        yield from self._edit("rewind", group, whole(to, "to", 0, U64_MAX))
+
+    @waits
+    def groups(self) -> Steps[dict[Any, GroupStatus]]:
+        """Return its groups by their names."""
+        send = partial(self._client._core.topics, self._core.all_keys()[0])
+        found = yield self._client._call("groups", self.name, send, partial(topics_of, self.name))
+        return next((topic.groups for topic in found.values()), {})
+
+    @streams
+    def dead(self, group: Key) -> Stream[DeadMessage]:
+        """Yield the messages that a group has set aside, oldest first. Raises NotFound."""
+        first, name, decode = 1, name_bytes("group", group), Lenient(self._codec).decode
+        while first:
+            send = partial(self._core.dead, self._client._core, name, first)
+            page = yield self._client._call("dead", self.name, send, lambda end: end)
+            yield Items(
+                [DeadMessage(n, tries, why, decode(data)) for n, tries, why, data in page.value]
+            )
+            first = page.revision
+
+    @waits
+    def retry_dead(self, group: Key, revision: int | None = None) -> Steps[int]:
+        """Send one dead message again, or all, with all their attempts. Return how many."""
+        return self._edit("retry_dead", group, *_one_or_all(revision))
+
+    @waits
+    def drop_dead(self, group: Key, revision: int | None = None) -> Steps[int]:
+        """Treat one dead message as acknowledged, or all. Return how many."""
+        return self._edit("drop_dead", group, *_one_or_all(revision))
+
+    @waits
+    def retain(
+        self, *, count: int | None = None, age: Ttl | None = None, until_acked: bool = False
+    ) -> Steps[None]:
+        """Set which messages the topic keeps; without arguments, all. Each rule deletes by itself.
 
         Args:
             count: The newest so many, and at times a sixteenth more.
             age: Each later one for so many seconds.
+            until_acked: Each until every group has acknowledged it.
         """
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)
         age_ms = 0 if age is None else ttl_ms(age, "age")
-        send = partial(self._core.retain, self._client._core, newest, age_ms)
+        send = partial(self._core.retain, self._client._core, newest, age_ms, bool(until_acked))
         yield self._client._call("retain", self.name, send, succeeded)
 
     @waits
@@ -59,6 +167,22 @@ class BaseTopic:
         """Delete its messages, its groups and its retention."""
         send = partial(self._client._core.remove_range, self._core.all_keys())
         yield self._client._call("delete", self.name, send, succeeded)
+
+    def _edit(self, action: str, group: Key, first: int = 0, second: int = 0) -> Steps[int]:
+        edit = name_bytes("group", group), _ACTIONS.index(action) + 1, first, second
+        send = partial(self._core.edit_group, self._client._core, *edit)
+        return int((yield self._client._call(action, self.name, send, its_count)))
+
+    def _open(self, kind: type[S], group: Key | None, new: bool, ttl: Ttl, retries: Retries) -> S:
+        return kind(self._client, self.name, self._codec, group, new, ttl, retries)
+
+
+def _one_or_all(revision: int | None) -> list[int]:
+    return [0, U64_MAX] if revision is None else [whole(revision, "revision", 1, U64_MAX)] * 2
+
+
+def _of_worker(retries: Retries, concurrency: int) -> Retries:
+    return retries._replace(concurrency=whole(concurrency, "concurrency", 1, _CONCURRENCY_MAX))
 
 
 class Topic(BaseTopic):
@@ -74,7 +198,14 @@ class Topic(BaseTopic):
     _style = Blocking()
 
     def subscribe(
-        self, group: Key | None = None, *, new: bool = False, ttl: Ttl = 10
+        self,
+        group: Key | None = None,
+        *,
+        new: bool = False,
+        ttl: Ttl = 10,
+        max_attempts: int | None = None,
+        backoff: Backoff | None = None,
+        ack_within: Ttl | None = None,
     ) -> Subscription:
         """Return the messages that are kept, in their order, and then each new one.
 
@@ -82,10 +213,48 @@ class Topic(BaseTopic):
             group: Share them with its other members, and leave out those that it has acknowledged.
             new: Leave out the present messages; for a group, if it does not exist yet.
             ttl: Seconds after which the messages of a member that has crashed go to another.
+            max_attempts: After so many failures a message is dead.
+            backoff: Seconds until a released message comes again. Or (first, longest): it doubles.
+            ack_within: Seconds after which a message counts as failed; see `Message.extend`.
         """
-        subscription = Subscription(self._client, self.name, self._codec, group, new, ttl)
+        retries = retries_of(max_attempts, backoff, ack_within)
+        subscription = self._open(Subscription, group, new, ttl, retries)
         subscription._begin()
         return subscription
+
+    def work(
+        self,
+        handler: Callable[[Message], object],
+        group: Key,
+        *,
+        concurrency: int = 1,
+        max_attempts: int | None = 5,
+        backoff: Backoff | None = (1, 60),
+        ack_within: Ttl | None = 300,
+        new: bool = False,
+        ttl: Ttl = 10,
+        stop: Flag | None = None,
+        idle: Ttl | None = None,
+    ) -> None:
+        """Call `handler(message)` in threads. A return acknowledges, and an exception retries.
+
+        It keeps no order. On SIGTERM or Ctrl-C it finishes what it has begun, and ends.
+
+        Args:
+            handler: It may also acknowledge, release or reject the message itself.
+            group: As for `subscribe`.
+            concurrency: Messages at a time.
+            max_attempts: As for `subscribe`; None is no limit.
+            backoff: As for `subscribe`.
+            ack_within: As for `subscribe`. A thread that takes longer runs on, beside a new one.
+            new: As for `subscribe`.
+            ttl: As for `subscribe`.
+            stop: An event that ends it as SIGTERM does.
+            idle: End after so many seconds without a message.
+        """
+        retries = _of_worker(retries_of(max_attempts, backoff, ack_within), concurrency)
+        subscription = self._open(Subscription, group, new, ttl, retries)
+        Worker(subscription, handler, concurrency, stop, idle).run()
 
 
 class AsyncTopic(BaseTopic):
@@ -102,7 +271,34 @@ class AsyncTopic(BaseTopic):
     _style = Async()
 
     def subscribe(
-        self, group: Key | None = None, *, new: bool = False, ttl: Ttl = 10
+        self,
+        group: Key | None = None,
+        *,
+        new: bool = False,
+        ttl: Ttl = 10,
+        max_attempts: int | None = None,
+        backoff: Backoff | None = None,
+        ack_within: Ttl | None = None,
     ) -> AsyncSubscription:
         """Return the messages; see `Topic.subscribe`."""
-        return AsyncSubscription(self._client, self.name, self._codec, group, new, ttl)
+        retries = retries_of(max_attempts, backoff, ack_within)
+        return self._open(AsyncSubscription, group, new, ttl, retries)
+
+    async def work(
+        self,
+        handler: Callable[[AsyncMessage], object],
+        group: Key,
+        *,
+        concurrency: int = 1,
+        max_attempts: int | None = 5,
+        backoff: Backoff | None = (1, 60),
+        ack_within: Ttl | None = 300,
+        new: bool = False,
+        ttl: Ttl = 10,
+        stop: Flag | None = None,
+        idle: Ttl | None = None,
+    ) -> None:
+        """Await `handler(message)` in tasks; see `Topic.work`. It cancels overdue ones."""
+        retries = _of_worker(retries_of(max_attempts, backoff, ack_within), concurrency)
+        subscription = self._open(AsyncSubscription, group, new, ttl, retries)
+        await Worker(subscription, handler, concurrency, stop, idle).run_async()

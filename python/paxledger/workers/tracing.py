@@ -24,7 +24,7 @@ from paxledger.aio import AsyncClient
 from paxledger.client import transactions
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
-from paxledger.coordination import leases, locks, subscriptions, topics, watches
+from paxledger.coordination import leases, locks, messages, subscriptions, topics, watches
 from paxledger.coordination.holds import Held
 from paxledger.errors import Error, NotFound, Timeout
 from paxledger.keys.entries import Change, Entry
@@ -42,12 +42,12 @@ _CLASSES: dict[str, tuple[type, ...]] = {
     "election.": (locks.Election, locks.AsyncElection),
     "topic.": (topics.Topic, topics.AsyncTopic),
     "subscription.": (subscriptions.Subscription, subscriptions.AsyncSubscription),
-    "message.": (subscriptions.Message, subscriptions.AsyncMessage),
+    "message.": (messages.Message, messages.AsyncMessage),
     "watch.": (watches.Watch, watches.AsyncWatch),
 }
-_NO_REQUEST = {"lock", "topic", "election", "election.lead", "watch.close"}
+_NO_REQUEST = {"lock", "topic", "election", "election.lead", "watch.close", "message.extend"}
 _PRIVATE = {"_enter": "acquire", "_leave": "release", "__next__": "next"}
-_WAITS = {"next", "next_batch", "wait_lost", "observe", "batches"}
+_WAITS = {"next", "next_batch", "fetch", "work", "wait_lost", "observe", "batches"}
 # `Call.what` of the requests that write; that of `put_many` is empty.
 _WRITES = {"", *"put delete increment commit delete_prefix delete_all undo publish ack".split()}
 _LOST = Outcome(_core.ErrorCode.timeout.value, None, 0, 0, "the check lost the reply", 0, True)
@@ -61,7 +61,7 @@ class _Short(reprlib.Repr):
         if isinstance(value, (Entry, Change)):
             shown = "deleted" if getattr(value, "deleted", 0) else self.repr1(value.value, level)
             return f"<{self.repr1(value.key, level)}: {shown}, revision {value.revision}>"
-        if isinstance(value, subscriptions.BaseMessage):
+        if isinstance(value, messages.BaseMessage):
             return f"<message {value.revision}: {self.repr1(value._claim.value, level)}>"
         if isinstance(value, locks.BaseLock):
             return f"<lock {self.repr1(value.name, level)}>"
@@ -106,7 +106,8 @@ class Tracer:
                     shown = prefix + _PRIVATE.get(name, name)
                     if (name in _PRIVATE or name[0] != "_") and shown not in _NO_REQUEST:
                         setattr(owner, name, self._traced(method, shown, _awaits(owner, method)))
-        for owner, name in (Call, "start"), (Call, "result"), (Held, "_take"), (Pages, "entries"):
+        holds = (Held, "_take"), (messages.BaseMessage, "_adopt")
+        for owner, name in (Call, "start"), (Call, "result"), (Pages, "entries"), *holds:
             around = getattr(self, f"_around_{name.lstrip('_')}")
             setattr(owner, name, _wrapped(getattr(owner, name), around))
 
@@ -232,6 +233,8 @@ class Tracer:
     def _around_take(self, take: Callable[..., Any], held: Held, *args: Any, **kwargs: Any) -> Any:
         self._strikes.note(held)
         return take(held, *args, **kwargs)
+
+    _around_adopt = _around_take
 
     def _around_entries(self, entries: Callable[..., Any], *args: Any) -> Iterator[Entry]:
         for number, entry in enumerate(entries(*args)):

@@ -1,4 +1,4 @@
-"""watch, lease, lock, elect, leader, publish, subscribe and topic."""
+"""watch, lease, lock, elect, leader, publish, subscribe, work and topic."""
 
 import json
 import signal
@@ -212,7 +212,8 @@ def test_publish_subscribe_and_topic(one, start):
     assert lines(one, "paxledger subscribe t --limit 3") == ["a", "b\\nb", "c"]
     assert lines(one, "paxledger subscribe t --group g --limit 2") == ["a", "b\\nb"]
     status = one.json("topic", "t")
-    assert (status["messages"], status["groups"]) == (3, [{"name": "g", "backlog": 1, "open": 0}])
+    (group,) = status["groups"]
+    assert (status["messages"], group["name"], group["backlog"], group["open"]) == (3, "g", 1, 0)
 
     # A message that cannot be written is not acknowledged.
     shell(one.root, "! paxledger subscribe t --group g >/dev/full")
@@ -231,3 +232,54 @@ def test_publish_subscribe_and_topic(one, start):
     assert lines(one, "paxledger subscribe t --limit 1") == ["d"]
     assert one.json("topic", "t", "--keep-for", "1h")["keep_for_ms"] == 3_600_000
     assert lines(one, "paxledger topic t --keep-all")[0] == "1 message; keeps all"
+
+
+JOB = """read -r job
+case $job in
+  bad) printf 'first\\nno \\033such user\\n' >&2; exit 3;;
+  hangs) sleep 600;;
+  slow) for i in 1 2 3 4 5 6 7 8; do sleep "$0"; echo >&3; done;;
+esac
+echo "$job $PAXLEDGER_ATTEMPT"
+"""
+
+
+def test_work_retries_and_sets_aside(one, start):
+    shell(one.root, r"printf '\357\273\277a\r\n\r\nbad\nhangs\nslow' | paxledger publish t --lines")
+    one.json("topic", "t", "--add-group", "g", "--until-acked")
+    for _ in range(2):
+        one.json("publish", "t", "later", "--delay", "200ms", "--id", "x")
+    assert one.command("work", "t", "--group", "g", "--", "./missing").returncode == USAGE
+    limits = "--max-attempts", 2, "--backoff", "100ms", "--ack-within", f"{scaled(1500):.0f}ms"
+    command = "sh", "-c", JOB, scaled(0.25)
+    worker = start(one, "work", "t", "--group", "g", "--concurrency", 2, *limits, "--", *command)
+    assert sorted(worker.stdout.readline() for _ in range(3)) == ["a 1\n", "later 1\n", "slow 1\n"]
+    wait_until("two are dead", lambda: one.json("topic", "t")["groups"][0]["dead"] == 2, 30)
+    assert end(worker, signal.SIGTERM)[0] == 0
+
+    dead = [json.loads(line) for line in lines(one, "paxledger topic t --dead g -o jsonl")]
+    assert [each["error"] for each in dead] == [
+        "exit code 3: no \033such user",
+        "it was not acknowledged in time",
+    ]
+    assert "\033" not in one.command("topic", "t", "--dead", "g").stdout
+    one.json("topic", "t", "--retry-dead", "g", "--message", dead[0]["revision"])
+    assert lines(one, "paxledger topic")[1].split()[:7] == ["t", "2", "g", "1", "0", "0", "1"]
+    assert one.json("topic", "t", "--delete-group", "g")["groups"] == []
+    assert one.command("topic", "t", "--rewind", "g").returncode == NOT_FOUND
+    assert "edit t, group g: delete_group" in one.command("log").stdout
+
+
+def test_work_finishes_its_command_after_sigterm(one, start):
+    shell(one.root, "seq 3 | paxledger publish t --lines")
+    script = "echo begun; until [ -e go ]; do sleep 0.05; done"
+    worker = start(one, "work", "t", "--group", "g", "--", "sh", "-c", script)
+    assert worker.stdout.readline() == "begun\n"
+    worker.terminate()
+    status = Path(f"/proc/{worker.pid}/status")
+    wait_until("it has taken the signal", lambda: "ShdPnd:\t" + "0" * 16 in status.read_text())
+    assert one.json("topic", "t")["groups"][0]["held"] == 1
+    (one.root / "go").touch()
+    assert end(worker) == (0, "")
+    (group,) = one.json("topic", "t")["groups"]
+    assert (group["backlog"], group["open"]) == (2, 0)

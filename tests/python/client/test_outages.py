@@ -23,7 +23,7 @@ CALLS: list[tuple[str, tuple[Any, ...], dict[str, Any]]] = [
     *((name, ("k",), {}) for name in ("history", "watch", "lock", "cache", "increment")),
     *((name, ("k",), {"verify": True}) for name in ("get", "scan")),
     *((name, (60,), {}) for name in ("lease", "grant", "renew", "revoke")),
-    *((name, (), {}) for name in ("leases", "member_keys", "chain", "delete_all")),
+    *((name, (), {}) for name in ("leases", "topics", "member_keys", "chain", "delete_all")),
     *((name, (1,), {}) for name in ("as_of", "undo", "plan_undo")),
     *(("diff", (), {"since": 1, "verify": verify}) for verify in (False, True)),
     ("get", ("k",), {"revision": 1}),

@@ -388,9 +388,11 @@ def test_keys_fold_by_prefix(db: paxledger.Client, console: Console, open_page: 
     page = open_page(console.url, viewport=LAPTOP)
     rows = page.locator(".data td button")
     expect(rows).to_have_text(["▸ app/a/", "▸ app/b/", "app/c/alone", "▸ app/jobs#topic/"])
-    expect(page.locator(".data .count")).to_have_text("42 keys")
+    expect(page.locator(".data .count")).to_have_text("43 keys")
     rows.last.click()
-    expect(rows).to_have_text([re.compile(r"app/jobs#topic/message/\d+")])
+    expect(rows).to_have_text(
+        [re.compile(rf"app/jobs#topic/{kind}/\d+") for kind in ("message", "time")]
+    )
 
 
 def test_the_slider_goes_back_and_the_undo_takes_only_what_it_showed(
@@ -491,11 +493,12 @@ def test_topics_show_their_groups(db: paxledger.Client, page: Page) -> None:
         topic.publish("v")
     with orders.subscribe("billing", ttl=600) as billing, orders.subscribe("<i>mail"):
         message, cells = next(billing), sheet.locator(".topics td")
-        groups = ["orders", "3", "<i>mail", "3", "0", "", "", "billing", "2"]
-        expect(cells).to_have_text(["<b>news", "1", "", "", "", *groups, "1"])
-        message.ack()
+        age = re.compile(r"\d")
+        groups = ["orders", "3", "<i>mail", "3", "0", "0", "0", age, "", "", "billing", "2"]
+        expect(cells).to_have_text(["<b>news", "1", *[""] * 6, *groups, "1", "0", "0", age])
+        message.reject("no")
         sheet.get_by_label("Prefix").fill("ord")
-        expect(cells).to_have_text([*groups, "0"])
+        expect(cells).to_have_text([*groups, "0", "0", "1", age])
 
 
 def test_a_key_with_a_lease_is_shown_and_verified(db: paxledger.Client, page: Page) -> None:

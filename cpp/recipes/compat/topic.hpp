@@ -1,4 +1,4 @@
-// A topic is its messages, NAME#topic/message/REVISION, and how long they are kept.
+// Publishing below cluster version 3, and as clients of 0.2.0 do it.
 #pragma once
 
 #include <memory>
@@ -7,33 +7,8 @@
 
 namespace paxledger::recipes {
 
-inline constexpr std::string_view kTopicInfix = "#topic/";
-
-// The keys of a topic.
-struct Topic {
-  explicit Topic(std::string_view name) : prefix(std::string(name).append(kTopicInfix)) {}
-
-  [[nodiscard]] std::string message_prefix() const { return prefix + "message/"; }
-  [[nodiscard]] kv::KeyRange messages() const { return numbered_keys(message_prefix()); }
-  [[nodiscard]] kv::KeyRange messages_after(Revision message) const {
-    return {kv::with_number(message_prefix(), message.next()), messages().to};
-  }
-  [[nodiscard]] std::string retention_key() const { return prefix + "retention"; }
-  [[nodiscard]] std::string groups_prefix() const { return prefix + "group/"; }
-
-  std::string prefix;
-};
-
-// 0 is no limit.
-struct Retention {
-  std::uint64_t keep = 0;         // the newest so many messages, and up to a sixteenth more
-  std::uint64_t keep_for_ms = 0;  // as the time to live of each
-
-  // {"keep":1000,"keep_for_ms":0}
-  [[nodiscard]] std::string encode() const;
-  // Errors: bad_request.
-  [[nodiscard]] static Result<Retention> parse(std::string_view value);
-};
+using Topic = kv::TopicKeys;
+using kv::Retention;
 
 // What a client has last seen of the retention. It saves a request, and is checked by each one.
 struct KnownRetention {

@@ -1,4 +1,4 @@
-#include "recipes/group.hpp"
+#include "recipes/compat/group.hpp"
 
 #include <algorithm>
 
@@ -25,20 +25,6 @@ std::vector<Revision> numbers_of(const kv::StepResult& scan) {
 }
 
 }  // namespace
-
-std::string Group::cursor_value(Revision message) {
-  return kv::with_number("\"", message) + "\"";
-}
-
-Revision Group::parse_cursor(std::string_view value) {
-  return number_in(value.substr(0, value.size() - 1));
-}
-
-void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim) {
-  writer.when(claim.guard())
-      .then({kv::Step::Kind::remove, {claim.key}})
-      .then({kv::Step::Kind::remove, {claim.open_key}});
-}
 
 // Looks at the group, and at the messages after the cursor that it expects.
 std::string Consumer::first() {

@@ -1,9 +1,6 @@
-#include "recipes/topic.hpp"
+#include "recipes/compat/topic.hpp"
 
 #include <algorithm>
-#include <charconv>
-
-#include "kv/leases/leases.hpp"
 
 namespace paxledger::recipes {
 namespace {
@@ -13,25 +10,6 @@ kv::Step count_of(const kv::KeyRange& range) {
 }
 
 }  // namespace
-
-std::string Retention::encode() const {
-  return "{\"keep\":" + std::to_string(keep) + ",\"keep_for_ms\":" + std::to_string(keep_for_ms) +
-         "}";
-}
-
-Result<Retention> Retention::parse(std::string_view value) {
-  const auto number_after = [value](std::size_t colon) {
-    std::uint64_t number = 0;
-    if (colon < value.size())
-      std::from_chars(value.data() + colon + 1, value.data() + value.size(), number);
-    return number;
-  };
-  const Retention read{number_after(value.find(':')), number_after(value.rfind(':'))};
-  if (read.encode() == value && (read.keep_for_ms == 0 || kv::check_ttl(read.keep_for_ms)))
-    return read;
-  return Error{ErrorCode::bad_request,
-               "invalid retention of the topic: " + printable(value) + "; set it again"};
-}
 
 std::string Publisher::first() {
   kv::TransactionWriter writer;

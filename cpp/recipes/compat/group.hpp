@@ -1,34 +1,13 @@
-// The members of a group share the messages of a topic. Its keys, after NAME#topic/group/GROUP:
-//
-//   #cursor          the last message that was given out
-//   #open/REVISION   a message that was given out and is not acknowledged; a put for each attempt
-//   #held/REVISION   the member that has it, with a time to live
-//
-// Invariants:
-//  1. A message up to the cursor is acknowledged, open, or no longer kept.
-//  2. A message that is open and not held is given out before any new one.
+// A member of a group below cluster version 3, and as clients of 0.2.0 have it.
 #pragma once
 
 #include <memory>
 
-#include "recipes/topic.hpp"
+#include "recipes/compat/topic.hpp"
 
 namespace paxledger::recipes {
 
-struct Group {
-  Group(Topic its_topic, std::string_view name)
-      : topic(std::move(its_topic)), prefix(topic.groups_prefix().append(name) + "#") {}
-
-  [[nodiscard]] std::string cursor_key() const { return prefix + "cursor"; }
-  [[nodiscard]] std::string open_prefix() const { return prefix + "open/"; }
-  [[nodiscard]] std::string held_prefix() const { return prefix + "held/"; }
-  // The value of the cursor is a JSON string of 20 digits, so that bytes compare as numbers do.
-  [[nodiscard]] static std::string cursor_value(Revision message);
-  [[nodiscard]] static Revision parse_cursor(std::string_view value);
-
-  Topic topic;
-  std::string prefix;
-};
+using Group = kv::GroupKeys;
 
 struct Member {
   Group group;
@@ -70,8 +49,5 @@ class Consumer final : public Recipe {
   bool is_probing_ = false;
   Revision looked_after_;  // the cursor that the last look assumed
 };
-
-// Adds what acknowledges a message, on the condition that it is still held.
-void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim);
 
 }  // namespace paxledger::recipes

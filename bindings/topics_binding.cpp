@@ -1,0 +1,142 @@
+// The calls of the client for topics and their groups.
+#include "client/coordination/member.hpp"
+#include "client_binding.hpp"
+#include "errors.hpp"
+
+namespace paxledger::bindings {
+namespace py = pybind11;
+namespace {
+
+using Member = Handle<client::Member>;
+using Fetch = Handle<client::Fetch>;
+using HeldMessage = Handle<client::Hold>;
+
+// --- topics -------------------------------------------------------------------------------------
+
+void publish(client::Topic& self, const Call& call, ClientBinding& owner, const py::bytes& value,
+             std::uint64_t delay_ms, Key id, std::uint64_t id_ms) {
+  self.publish(owner.client(), {{}, value, delay_ms, id, id_ms}, call,
+               [done = call.done](client::Outcome outcome) {
+                 outcome.ok() ? done(outcome.revision) : done(std::move(outcome));
+               });
+}
+
+void send_messages(client::MessageBatch& self, const Call& call, ClientBinding& owner) {
+  self.send(owner.client(), call, call.done);
+}
+
+void retain(client::Topic& self, const Call& call, ClientBinding& owner, std::uint64_t keep,
+            std::uint64_t keep_for_ms, bool until_acked) {
+  self.retain(owner.client(), {keep, keep_for_ms, until_acked}, call.done);
+}
+
+void edit_group(client::Topic& self, const Call& call, ClientBinding& owner, Key group,
+                std::uint8_t action, std::uint64_t first, std::uint64_t second) {
+  self.edit_group(owner.client(), group, {client::Topic::Action{action}, first, second}, call.done);
+}
+
+void list_dead(client::Topic& self, const Call& call, ClientBinding& owner, Key group,
+               Revision first) {
+  self.dead(owner.client(), group, first, call.done);
+}
+
+void list_topics(ClientBinding& self, const Call& call, Key prefix) {
+  client::list_topics(self.client(), prefix, call, call.done);
+}
+
+void define_topic(py::module_& module) {
+  py::class_<client::Topic> topic(module, "Topic", "cpp/client/coordination/topics.hpp.");
+  topic.def(py::init<Key>())
+      .def("messages", &client::Topic::messages)
+      .def("message_keys", &client::Topic::message_keys)
+      .def("all_keys", &client::Topic::all_keys);
+  define_call(topic, "publish", publish, "client", "value", "delay_ms", "id", "id_ms");
+  define_call(topic, "retain", retain, "client", "keep", "keep_for_ms", "until_acked");
+  define_call(topic, "edit_group", edit_group, "client", "group", "action", "first", "second");
+  define_call(topic, "dead", list_dead, "client", "group", "first");
+
+  py::class_<client::MessageBatch> batch(module, "MessageBatch");
+  batch.def(py::init<>()).def("size", &client::MessageBatch::size);
+  batch.def("add", [](client::MessageBatch& self, const client::Topic& to, const py::bytes& value,
+                      std::uint64_t delay_ms) {
+    return self.add({to.prefix(), value, delay_ms});
+  });
+  define_call(batch, "send", send_messages, "client");
+}
+
+// --- members ------------------------------------------------------------------------------------
+
+Member make_member(ClientBinding& owner, Key topic, Key group,
+                   const client::MemberSettings& settings) {
+  return Member(client::Member::open(owner.client(), topic, group, settings));
+}
+
+void fetch_messages(Member& self, const Call& call, Fetch& fetch,
+                    std::optional<Duration> patience) {
+  self->fetch(fetch.shared(), patience, call.done);
+}
+
+void cancel_fetch(Member& self, const Call& call, Fetch& fetch) {
+  self->cancel(fetch.shared(), call.done);
+}
+
+void close_member(Member& self, const Call& call) {
+  self.is_forked() ? call.done() : self->close(call.done);
+}
+
+void settle_all(Member& self, const Call& call, const std::vector<HeldMessage*>& held,
+                std::uint8_t verdict) {
+  client::Messages messages(held.size());
+  std::ranges::transform(held, messages.begin(),
+                         [](const HeldMessage* each) { return message_of(*each); });
+  self->settle(messages, {client::Verdict::Kind{verdict}}, call.done);
+}
+
+void settle_message(HeldMessage& self, const Call& call, std::uint8_t verdict,
+                    std::optional<std::uint64_t> delay_ms, const py::bytes& error, bool is_final) {
+  message_of(self)->settle({client::Verdict::Kind{verdict}, delay_ms, error, is_final}, call.done);
+}
+
+void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
+  using Number = std::uint64_t;
+  py::class_<client::MemberSettings>(module, "MemberSettings")
+      .def(py::init<Number, bool, std::uint32_t, Number, Number, Number, std::uint32_t>());
+  py::class_<Fetch>(module, "Fetch")
+      .def(py::init([](std::size_t count) {
+        return Fetch(std::make_shared<client::Fetch>(client::Fetch{count}));
+      }))
+      .def("messages", [](Fetch& self) {
+        return std::vector<HeldMessage>(self->messages.begin(), self->messages.end());
+      });
+
+  py::class_<Member> member(module, "Member", "cpp/client/coordination/member.hpp.");
+  member.def(py::init(&make_member)).def("stop", [](Member& self) { self->stop(); });
+  define_call(member, "fetch", fetch_messages, "fetch", "patience");
+  define_call(member, "cancel", cancel_fetch, "fetch");
+  define_call(member, "settle", settle_all, "messages", "verdict");
+  define_call(member, "close", close_member);
+
+  hold.def("see", [](HeldMessage& self) { self.is_forked() ? void() : message_of(self)->see(); })
+      .def("is_overdue", [](HeldMessage& self) { return message_of(self)->is_overdue(); })
+      .def("extend", [](HeldMessage& self, Number milliseconds) {
+        value_or_raise(message_of(self)->extend(milliseconds));
+      });
+  define_call(hold, "settle", settle_message, "verdict", "delay_ms", "error", "is_final");
+}
+
+}  // namespace
+
+std::shared_ptr<client::Message> message_of(const Handle<client::Hold>& hold) {
+  auto message = std::dynamic_pointer_cast<client::Message>(hold.shared());
+  if (!message) throw py::type_error("expected a message of a group");
+  return message;
+}
+
+void define_topics(py::module_& module, ClientClass& client,
+                   py::class_<Handle<client::Hold>>& hold) {
+  define_topic(module);
+  define_member(module, hold);
+  define_call(client, "topics", list_topics, "prefix");
+}
+
+}  // namespace paxledger::bindings

@@ -1,0 +1,163 @@
+// publish and subscribe.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cstring>
+#include <iostream>
+
+#include "cli/coordination/topic_arguments.hpp"
+#include "cli/coordination/waiting.hpp"
+#include "cli/keys/key_options.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct MessageArguments : TopicArguments {
+  std::optional<std::string> value;
+  bool has_lines = false;
+  Duration delay{0};
+  std::string id;
+  std::uint64_t id_ms = 120'000;
+  std::optional<std::size_t> limit;
+};
+
+// Publishes what has arrived before it reads on, so that it can follow a pipe.
+client::Outcome publish_lines(client::Client& client, kv::Publication message,
+                              std::uint64_t& count) {
+  TextDecoder decoder;
+  std::string piece(std::size_t{256} << 10, '\0');
+  std::string text;
+  for (ssize_t size = 1; size > 0;) {
+    size = ::read(STDIN_FILENO, piece.data(), piece.size());
+    if (size < 0)
+      return client::Outcome::of(
+          {ErrorCode::io, fmt::format("cannot read standard input: {}", std::strerror(errno))});
+    text += decoder.add({piece.data(), static_cast<std::size_t>(size)}, size == 0);
+    if (size == 0) text += '\n';
+    std::string_view rest = text;
+    while (rest.find('\n') != std::string::npos) {
+      client::MessageBatch batch;
+      for (std::size_t end = rest.find('\n'); end != std::string::npos; end = rest.find('\n')) {
+        message.value = rest.substr(0, end);
+        if (end > 0 && !batch.add(message)) break;
+        rest.remove_prefix(end + 1);
+      }
+      const std::size_t lines = batch.size();
+      if (lines == 0) break;
+      auto outcome = client::await([&](const auto& done) { batch.send(client, {}, done); });
+      if (!outcome.ok()) return outcome;
+      count += lines;
+    }
+    if (rest.size() > kv::kValueBytesMax)
+      return client::Outcome::of({ErrorCode::too_large, "a line has more than 2 MiB"});
+    text.erase(0, text.size() - rest.size());
+  }
+  return {};
+}
+
+Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& arguments) {
+  if (!arguments.value && !arguments.has_lines)
+    return Error{ErrorCode::configuration, "value is required, or --lines"};
+  const auto connection = connect_to_topic(options, arguments);
+  if (!connection) return connection.error();
+  const auto value = value_or_input(arguments.value.value_or(""));
+  if (!value) return value.error();
+  const client::Topic topic(arguments.name);
+  const auto delay_ms = std::chrono::ceil<std::chrono::milliseconds>(arguments.delay).count();
+  const kv::Publication message{topic.prefix(), *value, static_cast<std::uint64_t>(delay_ms),
+                                arguments.id, arguments.id.empty() ? 0 : arguments.id_ms};
+  if (arguments.has_lines) {
+    std::uint64_t count = 0;
+    const client::Outcome outcome = publish_lines(*connection->client, message, count);
+    const std::string text = fmt::format("published {} message{} to {}", count,
+                                         count == 1 ? "" : "s", shorten(arguments.name));
+    if (outcome.ok()) return print(options, {{"published", count}}, text);
+    return report(options, {outcome.code, text + ", then: " + outcome.error().message},
+                  outcome.outcome_unknown);
+  }
+  const client::Outcome outcome = client::await(
+      [&](const auto& done) { topic.publish(*connection->client, message, {}, done); });
+  if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
+  return print(options, {{"revision", outcome.revision.value()}},
+               fmt::format("published to {}, revision {}", shorten(arguments.name),
+                           outcome.revision.value()));
+}
+
+// `attempt` is 0 without a group.
+void print_message(const CommonOptions& options, Revision revision, std::string_view value,
+                   std::uint64_t attempt) {
+  Json json{{"revision", revision.value()}};
+  set_bytes(json, "value", value);
+  if (attempt != 0) json["attempt"] = attempt;
+  std::cout << (options.json() ? dump(json) : escape(value)) << '\n';
+}
+
+// A message is acknowledged once it is written out.
+Result<void> read_in_group(const CommonOptions& options, std::size_t count, client::Member& member,
+                           EndSignals& signals) {
+  for (; count > 0; --count) {
+    const auto fetch = std::make_shared<client::Fetch>(client::Fetch{1});
+    auto fetched = client::as_future<client::Outcome>(
+        [&](const auto& done) { member.fetch(fetch, {}, done); });
+    if (!await_unless_signalled(fetched, signals))
+      return member.cancel(fetch, [](const auto&) {}), Result<void>();
+    if (const client::Outcome outcome = fetched.get(); !outcome.ok()) return outcome.error();
+    client::Message& message = *fetch->messages.front();
+    const recipes::Claim claim = message.claim();
+    auto written = flush_output();
+    if (written) print_message(options, claim.message, claim.value, claim.attempt);
+    if (written) written = flush_output();
+    if (!written) return written;
+    const auto acked = client::await([&](const auto& done) { message.settle({}, done); });
+    if (!acked.ok()) release_hold(message);  // the message comes again
+  }
+  return {};
+}
+
+Result<ExitCode> subscribe(const CommonOptions& options, const MessageArguments& arguments) {
+  // A member of a group may have a message to give back.
+  auto signals =
+      arguments.group ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
+  const auto connection = connect_to_topic(options, arguments);
+  if (!connection) return connection.error();
+  if (!arguments.group) {
+    const auto print_change = [&](const client::Change& message) {
+      print_message(options, message.entry.revision, message.entry.value, 0);
+    };
+    const auto messages = client::Topic(arguments.name).messages(arguments.member.skips_old);
+    return follow_watch(*connection->client, {messages, print_change, arguments.limit}, signals);
+  }
+  const auto member =
+      client::Member::open(*connection->client, arguments.name, *arguments.group, arguments.member);
+  const auto read = read_in_group(options, arguments.limit.value_or(SIZE_MAX), *member, signals);
+  client::as_future<client::Outcome>([&](const auto& done) {
+    member->close(done);
+  }).wait_for(std::chrono::seconds(1));
+  if (!read) return read.error();
+  return exit_code_after(signals);
+}
+
+}  // namespace
+
+void add_message_commands(CommandLine& line) {
+  const auto topic = std::make_shared<MessageArguments>();
+  CLI::App* app = line.add(line.app, "publish", "Add a message to a topic", publish, topic);
+  app->add_option("topic", topic->name)->required();
+  auto* value = app->add_option("value", topic->value, "The message; - reads standard input");
+  line.inputs.push_back(value);
+  add_duration(*app, "--delay", topic->delay, "Deliver it only after this time");
+  auto* id =
+      app->add_option("--id", topic->id, "Drop it if a message with this id was published lately");
+  add_ttl(*app, "--id-ttl", topic->id_ms, "For how long the id is remembered")->needs(id);
+  app->add_flag("--lines", topic->has_lines,
+                "A message for each line of standard input that is not empty")
+      ->excludes(value, id);
+
+  app = line.add(line.app, "subscribe", "Print the messages of a topic, one per line", subscribe,
+                 topic);
+  app->add_option("topic", topic->name)->required();
+  add_member_options(*app, *topic);
+  app->add_option("--limit", topic->limit, "End after so many")->check(at_least_one());
+}
+
+}  // namespace paxledger::cli

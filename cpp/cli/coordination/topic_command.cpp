@@ -1,0 +1,203 @@
+// topic: shows topics and their groups, and changes them.
+#include <fmt/format.h>
+
+#include <iostream>
+
+#include "cli/coordination/topic_arguments.hpp"
+#include "config/quantities.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct TopicEdits : TopicArguments {
+  std::string prefix;
+  kv::Retention retention;
+  bool keeps_all = false;
+  std::optional<client::Topic::Action> action;
+  std::optional<std::uint64_t> message;
+  bool lists_dead = false;
+};
+
+Json topic_json(const kv::TopicStatus& topic) {
+  Json json;
+  set_bytes(json, "name", topic.name);
+  json.update({{"messages", topic.messages},
+               {"delayed", topic.delayed},
+               {"keep", topic.retention.keep},
+               {"keep_for_ms", topic.retention.keep_for_ms},
+               {"until_acked", topic.retention.until_acked},
+               {"groups", Json::array()}});
+  for (const kv::GroupStatus& each : topic.groups) {
+    const auto age = client::oldest_age_of(each);
+    Json& group = json["groups"].emplace_back();
+    set_bytes(group, "name", each.name);
+    group.update({{"backlog", each.backlog},
+                  {"open", each.open()},
+                  {"waiting", each.waiting()},
+                  {"held", each.held},
+                  {"delayed", each.delayed},
+                  {"dead", each.dead},
+                  {"oldest_age_s", age ? Json(*age) : Json()}});
+  }
+  return json;
+}
+
+std::string age_cell(const kv::GroupStatus& group) {
+  const auto age = client::oldest_age_of(group);
+  if (!age) return "-";
+  const auto seconds = static_cast<std::uint64_t>(*age);
+  if (seconds < 120) return fmt::format("{}s", seconds);
+  return seconds < 7200 ? fmt::format("{}m", seconds / 60) : fmt::format("{}h", seconds / 3600);
+}
+
+// Adds the columns that both tables end with.
+std::vector<std::string> with_counts(std::vector<std::string> row, const kv::GroupStatus& group) {
+  for (const std::uint64_t count : {group.waiting(), group.held, group.delayed, group.dead})
+    row.push_back(std::to_string(count));
+  row.push_back(age_cell(group));
+  return row;
+}
+
+ExitCode print_topic(const CommonOptions& options, const kv::TopicStatus& topic) {
+  const auto [keep, keep_for_ms, until_acked] = topic.retention;
+  std::string text =
+      fmt::format("{} message{}{}; keeps {}", topic.messages, topic.messages == 1 ? "" : "s",
+                  topic.delayed == 0 ? "" : fmt::format(" and {} delayed", topic.delayed),
+                  keep == 0 ? "all" : fmt::format("the newest {}", keep));
+  if (keep_for_ms != 0)
+    text += " for " + config::format_duration(std::chrono::milliseconds(keep_for_ms));
+  if (until_acked) text += " until they are acknowledged";
+  Rows rows{{"GROUP", "BACKLOG", "OPEN", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
+  for (const kv::GroupStatus& group : topic.groups)
+    rows.push_back(with_counts(
+        {shorten(group.name), std::to_string(group.backlog), std::to_string(group.open())}, group));
+  return print(options, topic_json(topic),
+               rows.size() == 1 ? text : text + "\n" + format_table(rows));
+}
+
+ExitCode print_topics(const CommonOptions& options, const std::vector<kv::TopicStatus>& topics) {
+  Json json{{"topics", Json::array()}};
+  Rows rows{{"TOPIC", "MESSAGES", "GROUP", "WAITING", "HELD", "DELAYED", "DEAD", "OLDEST"}};
+  for (const kv::TopicStatus& topic : topics) {
+    json["topics"].push_back(topic_json(topic));
+    const std::string count =
+        std::to_string(topic.messages) +
+        (topic.delayed == 0 ? "" : fmt::format(" + {} delayed", topic.delayed));
+    if (topic.groups.empty())
+      rows.push_back({shorten(topic.name), count, "-", "-", "-", "-", "-", "-"});
+    for (const kv::GroupStatus& group : topic.groups)
+      rows.push_back(with_counts({shorten(topic.name), count, shorten(group.name)}, group));
+  }
+  return print(options, json, topics.empty() ? "no topics" : format_table(rows));
+}
+
+Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client,
+                            const TopicEdits& arguments) {
+  Rows rows{{"MESSAGE", "ATTEMPTS", "VALUE", "ERROR"}};
+  std::vector<std::size_t> widths;
+  for (Revision from(1); from != Revision(0);) {
+    const auto page = client::await<Result<client::DeadPage>>([&](const auto& done) {
+      client::Topic(arguments.name).dead(client, *arguments.group, from, done);
+    });
+    if (!page) return page.error();
+    for (const auto& [number, value, attempt, error] : page->messages) {
+      Json json{{"revision", number.value()}, {"attempt", attempt}, {"error", error}};
+      set_bytes(json, "value", value.view());
+      if (options.json()) std::cout << dump(json) << '\n';
+      rows.push_back({std::to_string(number.value()), std::to_string(attempt),
+                      shorten(value.view()), escape(error)});
+    }
+    if (!options.json() && !rows.empty()) std::cout << trimmed(format_table(rows, widths)) << '\n';
+    rows.clear();
+    from = page->next;
+  }
+  return ExitCode::ok;
+}
+
+client::Outcome edit_topic(client::Client& client, const TopicEdits& arguments) {
+  const client::Topic topic(arguments.name);
+  client::Outcome outcome;
+  if (arguments.action) {
+    const std::uint64_t first =
+        arguments.message.value_or(arguments.member.skips_old ? UINT64_MAX : 0);
+    outcome = client::await([&](const auto& done) {
+      topic.edit_group(client, *arguments.group,
+                       {*arguments.action, first, arguments.message.value_or(UINT64_MAX)}, done);
+    });
+    if (outcome.ok() && outcome.count == 0 &&
+        arguments.action == client::Topic::Action::delete_group)
+      return client::Outcome::of(kv::Refusal{Reason::no_group, {}, *arguments.group}.error());
+  }
+  const auto [keep, keep_for_ms, until_acked] = arguments.retention;
+  if (!outcome.ok() || (keep == 0 && keep_for_ms == 0 && !until_acked && !arguments.keeps_all))
+    return outcome;
+  return client::await([&](const auto& done) { topic.retain(client, arguments.retention, done); });
+}
+
+Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& arguments) {
+  const bool lists = arguments.name.empty();
+  const auto connection = lists ? connect(options) : connect_to_topic(options, arguments);
+  if (!connection) return connection.error();
+  client::Client& client = *connection->client;
+  if (const auto edited = edit_topic(client, arguments); !edited.ok())
+    return report(options, edited.error(), edited.outcome_unknown);
+  if (arguments.lists_dead) return print_dead(options, client, arguments);
+  const auto page = client::await<Result<kv::TopicPage>>([&](const auto& done) {
+    client::list_topics(client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix, {},
+                        done);
+  });
+  if (!page) return page.error();
+  if (lists) return print_topics(options, page->topics);
+  return print_topic(options,
+                     page->topics.empty() ? kv::TopicStatus{arguments.name} : page->topics.front());
+}
+
+}  // namespace
+
+void add_topic_command(CommandLine& line) {
+  using enum client::Topic::Action;
+  const auto topic = std::make_shared<TopicEdits>();
+  CLI::App* app = line.add(line.app, "topic", "Show topics and their groups, or change them",
+                           show_topic, topic);
+  auto* name = app->add_option("topic", topic->name, "Without one, show all");
+  app->add_option("--prefix", topic->prefix, "Only topics whose names begin so")->excludes(name);
+  auto* keep = app->add_option("--keep", topic->retention.keep, "Only the newest so many")
+                   ->check(at_least_one())
+                   ->needs(name);
+  auto* keep_for =
+      add_ttl(*app, "--keep-for", topic->retention.keep_for_ms, "Each later one for so long")
+          ->needs(name);
+  auto* until = app->add_flag("--until-acked", topic->retention.until_acked,
+                              "Each until all groups have acknowledged it")
+                    ->needs(name);
+  app->add_flag("--keep-all", topic->keeps_all, "No limit")
+      ->excludes(keep, keep_for, until)
+      ->needs(name);
+
+  std::vector<CLI::Option*> actions;
+  const auto add = [&](const char* flag, std::optional<client::Topic::Action> action,
+                       const char* description) {
+    const auto choose = [topic, action](const std::string& group) {
+      topic->group = group;
+      topic->action = action;
+      topic->lists_dead = !action;
+    };
+    auto* option = app->add_option_function<std::string>(flag, choose, description)
+                       ->type_name("GROUP")
+                       ->needs(name);
+    for (auto* other : actions) option->excludes(other);
+    return actions.emplace_back(option);
+  };
+  auto* adds = add("--add-group", add_group, "Make a group, so that messages are kept for it");
+  auto* deletes = add("--delete-group", delete_group, "Delete a group");
+  add("--rewind", rewind, "Give a group all kept messages again, or those from --message on");
+  auto* lists = add("--dead", std::nullopt, "List its dead messages");
+  add("--retry-dead", retry_dead, "Send them again");
+  add("--drop-dead", drop_dead, "Forget them");
+  app->add_option("--message", topic->message,
+                  "The number of the one dead message, or of the first to rewind to")
+      ->excludes(adds, deletes, lists);
+  app->add_flag("--new", topic->member.skips_old, "Leave out the present messages")->needs(adds);
+}
+
+}  // namespace paxledger::cli

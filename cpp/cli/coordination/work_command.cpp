@@ -1,0 +1,78 @@
+// work: runs a command for each message of a group.
+#include <fmt/format.h>
+
+#include "cli/coordination/job.hpp"
+#include "cli/coordination/topic_arguments.hpp"
+#include "cli/coordination/waiting.hpp"
+#include "client/coordination/worker.hpp"
+
+namespace paxledger::cli {
+namespace {
+
+struct WorkArguments : TopicArguments {
+  std::vector<std::string> command;
+  Duration idle{0};
+};
+
+Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments& arguments) {
+  // Else a typing error would set every message aside.
+  if (const auto found = find_command(arguments.command.front()); !found) return found.error();
+  std::ignore = std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit codes are lost
+  EndSignals signals{SIGINT, SIGTERM, SIGHUP};
+  const auto connection = connect_to_topic(options, arguments);
+  if (!connection) return connection.error();
+  client::MemberSettings settings = arguments.member;
+  settings.backoff_ms_max = std::max(settings.backoff_ms, settings.backoff_ms_max);
+  const auto member =
+      client::Member::open(*connection->client, arguments.name, *arguments.group, settings);
+  client::Work work{settings.concurrency};
+  work.handle = [&](const std::shared_ptr<client::Message>& message) {
+    auto error = run_job(arguments.command, *message);
+    if (!error) return error;
+    const recipes::Claim claim = message->claim();
+    const std::string line = fmt::format("paxledger: message {} failed in attempt {}: {}\n",
+                                         claim.message.value(), claim.attempt, escape(*error));
+    std::ignore = net::write_fully(STDERR_FILENO, line);
+    return error;
+  };
+  int received = 0;
+  work.must_stop = [&] {
+    if (signals.take() != 0 && ++received == 2)
+      member->close([](const auto&) {});  // which kills the commands
+    return received > 0;
+  };
+  if (arguments.idle > Duration::zero()) work.idle = arguments.idle;
+  if (const auto worked = client::work(*member, work); !worked) return worked.error();
+  return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_work_command(CommandLine& line) {
+  const auto work = std::make_shared<WorkArguments>();
+  client::MemberSettings& member = work->member;
+  member = {.attempts_max = 5,
+            .backoff_ms = 1000,
+            .backoff_ms_max = 60'000,
+            .ack_within_ms = 300'000,
+            .concurrency = 1};
+  CLI::App* app =
+      line.add(line.app, "work", "Run a command for each message of a topic", work_on_topic, work);
+  app->add_option("topic", work->name)->required();
+  app->add_option("command", work->command,
+                  "After --. It reads the message; exit code 0 acknowledges it")
+      ->required();
+  add_member_options(*app, *work)->required();
+  app->add_option("--concurrency", member.concurrency, "Commands at a time")
+      ->check(CLI::Range(1U, client::kConcurrencyMax).description(""))
+      ->capture_default_str();
+  app->add_option("--max-attempts", member.attempts_max, "Then a message is dead; 0 is no limit")
+      ->capture_default_str();
+  add_ttl(*app, "--backoff", member.backoff_ms, "The delay after the first failure; it doubles");
+  add_ttl(*app, "--backoff-max", member.backoff_ms_max, "The longest delay");
+  add_ttl(*app, "--ack-within", member.ack_within_ms,
+          "Kill a command after so long; `echo >&3` starts the time again");
+  add_duration(*app, "--idle", work->idle, "End after so long without a message");
+}
+
+}  // namespace paxledger::cli

@@ -1,0 +1,155 @@
+// Reading topics: messages, subscriptions and workers.
+#include "client/coordination/worker.hpp"
+#include "paxledger/client_state.hpp"
+
+namespace paxledger {
+namespace {
+
+client::MemberSettings settings_of(const SubscribeOptions& options, std::uint32_t concurrency = 0) {
+  if (options.max_attempts == 0U) throw BadRequest("max_attempts must be at least 1");
+  if (options.backoff.longest < options.backoff.first)
+    throw BadRequest("the longest backoff is below the first");
+  check_name("group", options.group.value_or(""));
+  return {milliseconds_of(options.ttl),
+          options.only_new,
+          options.max_attempts.value_or(0),
+          delay_ms_of(options.backoff.first),
+          delay_ms_of(options.backoff.longest),
+          options.ack_within ? milliseconds_of(*options.ack_within) : 0,
+          concurrency};
+}
+
+Message public_message(ClientState& owner, const std::shared_ptr<client::Message>& held,
+                       bool releases) {
+  held->see();
+  recipes::Claim claim = held->claim();
+  return {std::move(claim.value), claim.message.value(), claim.attempt,
+          owner.lock_of(held, releases)};
+}
+
+void settle_message(const Message& message, const client::Verdict& verdict, const char* context) {
+  if (message.claim)
+    run(context, [&](const auto& done) { core_of(message)->settle(verdict, done); });
+}
+
+}  // namespace
+
+std::shared_ptr<client::Message> core_of(const Message& message) {
+  auto core = message.claim ? std::dynamic_pointer_cast<client::Message>(
+                                  ClientState::hold_of(*message.claim).shared_from_this())
+                            : nullptr;
+  if (!core) throw BadRequest("ack takes a message of a group");
+  return core;
+}
+
+void Message::ack() {
+  if (claim) std::ignore = ClientState::owner_of(*claim).usable();
+  settle_message(*this, {}, "ack: ");
+}
+
+void Message::reject(std::string_view error) {
+  settle_message(*this, {client::Verdict::Kind::dead, {}, std::string(error)}, "reject: ");
+}
+
+void Message::release(std::optional<Seconds> delay, std::string_view error) {
+  client::Verdict verdict{client::Verdict::Kind::failed, {}, std::string(error)};
+  if (delay) verdict.delay_ms = delay_ms_of(*delay);
+  settle_message(*this, verdict, "release: ");
+}
+
+void Message::extend(std::optional<Seconds> time) {
+  if (!claim) return;
+  const auto extended = core_of(*this)->extend(time ? milliseconds_of(*time) : 0);
+  if (!extended) check(client::Outcome::of(extended.error()), "extend: ");
+}
+
+// With a watch, or in a group.
+struct Subscription::State {
+  std::shared_ptr<ClientState> owner;
+  std::optional<Watch> watch;
+  std::optional<Own<client::Member>> member;
+
+  void settle(const std::vector<Message>& messages, client::Verdict::Kind verdict,
+              const char* context) const {
+    if (!member) return;
+    client::Messages held(messages.size());
+    std::ranges::transform(messages, held.begin(), core_of);
+    run(context, [&](const auto& done) { (*member)->settle(held, {verdict}, done); });
+  }
+};
+
+std::vector<Message> Subscription::fetch(std::size_t count, std::optional<Seconds> timeout) {
+  if (count == 0) throw BadRequest("count must be at least 1");
+  std::vector<Message> messages;
+  while (state_->watch && messages.size() < count) {
+    auto change = state_->watch->next(messages.empty() ? timeout : Seconds(0));
+    if (!change) break;
+    messages.push_back({std::move(change->value), change->revision});
+  }
+  if (state_->watch) return messages;
+  for (const auto& held :
+       value_or_throw((*state_->member)->fetch(count, duration_of(timeout)), "subscribe: "))
+    messages.push_back(public_message(*state_->owner, held, true));
+  return messages;
+}
+
+std::optional<Message> Subscription::next(std::optional<Seconds> timeout) {
+  std::vector<Message> messages = fetch(1, timeout);
+  if (messages.empty()) return std::nullopt;
+  return std::move(messages.front());
+}
+
+void Subscription::ack(const std::vector<Message>& messages) {
+  state_->settle(messages, client::Verdict::Kind::done, "ack: ");
+}
+
+void Subscription::give_back(const std::vector<Message>& messages) {
+  state_->settle(messages, client::Verdict::Kind::unseen, "give_back: ");
+}
+
+void Subscription::close() {
+  if (state_->watch) return state_->watch->close();
+  const Own<client::Member>& member = *state_->member;
+  if (!member.is_forked()) client::await([&](const auto& done) { member->close(done); });
+}
+
+Subscription Topic::subscribe(const SubscribeOptions& options) const {
+  const auto state = std::make_shared<Subscription::State>(Subscription::State{state_->owner});
+  if (options.group) {
+    state->member.emplace(client::Member::open(state->owner->core(), state_->name, *options.group,
+                                               settings_of(options)));
+    value_or_throw((*state->member)->fetch(0, std::nullopt), "subscribe: ");
+  } else if (options.max_attempts || options.ack_within || options.backoff.longest != Seconds(0)) {
+    throw BadRequest("max_attempts, backoff and ack_within need a group");
+  } else {
+    state->watch = state->owner->watch(state_->core.messages(options.only_new), {});
+  }
+  return Subscription(state);
+}
+
+void Topic::work(const std::function<void(Message&)>& handler, const WorkOptions& options) const {
+  if (options.concurrency < 1 || options.concurrency > client::kConcurrencyMax)
+    throw BadRequest("concurrency must be 1 to 1000");
+  const SubscribeOptions subscribed{options.group,        options.only_new, options.ttl,
+                                    options.max_attempts, options.backoff,  options.ack_within};
+  const auto member = client::Member::open(state_->owner->core(), state_->name, options.group,
+                                           settings_of(subscribed, options.concurrency));
+  const auto handle =
+      [&](const std::shared_ptr<client::Message>& held) -> std::optional<std::string> {
+    try {
+      Message message = public_message(*state_->owner, held, false);
+      handler(message);
+      return std::nullopt;
+    } catch (const std::exception& error) {
+      return error.what();
+    } catch (...) {
+      return "an exception that is no std::exception";
+    }
+  };
+  const auto worked = client::work(
+      *member, {options.concurrency, handle, [&] { return options.stop && options.stop(); },
+                duration_of(options.idle)});
+  if (!worked) check(client::Outcome::of(worked.error()), context_of("work", state_->name));
+}
+
+}  // namespace paxledger

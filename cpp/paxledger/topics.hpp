@@ -1,0 +1,161 @@
+// Topics, their groups and workers. They may outlive their client, and then throw ClosedError.
+#pragma once
+
+#include <functional>
+
+#include "paxledger/coordination.hpp"
+
+#pragma GCC visibility push(default)
+namespace paxledger {
+
+// In a group it is this member's until it is acknowledged, released, rejected or destroyed. Without
+// a group, its functions do nothing.
+struct Message {
+  std::string value;
+  std::uint64_t revision = 0;   // its number, which rises along the topic
+  std::uint64_t attempt = 1;    // how often its group has given it out
+  std::optional<Lock> claim{};  // in a group; it serves as a guard
+
+  // These three throw LockLost.
+  void ack();
+  // Sets it aside as dead.
+  void reject(std::string_view error);
+  // Starts the time limit again; by default with SubscribeOptions::ack_within.
+  void extend(std::optional<std::chrono::duration<double>> time = {});
+  // It comes again after the delay, by default the backoff. After its last attempt it is dead.
+  void release(std::optional<std::chrono::duration<double>> delay = {},
+               std::string_view error = {});
+};
+
+// One thread reads it; any may close it. Closing or destroying it gives its messages back.
+class Subscription {
+ public:
+  // The next message; nothing if none comes in time.
+  std::optional<Message> next(std::optional<std::chrono::duration<double>> timeout = {});
+  // Returns as soon as there are any.
+  std::vector<Message> fetch(std::size_t count,
+                             std::optional<std::chrono::duration<double>> timeout = {});
+  // Throws LockLost if some were no longer held; the others are acknowledged then.
+  void ack(const std::vector<Message>& messages);
+  // Gives back those that are still held, without counting the attempt.
+  void give_back(const std::vector<Message>& messages);
+  void close();
+
+ private:
+  friend class Topic;
+  struct State;
+  explicit Subscription(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
+};
+
+// The delay after a failure doubles from the first to the longest.
+struct Backoff {
+  std::chrono::duration<double> first{};
+  std::chrono::duration<double> longest = first;
+};
+
+struct SubscribeOptions {
+  // Share the messages with its other members, and leave out those that it has acknowledged.
+  std::optional<std::string> group{};
+  // Leave out the present messages; for a group, if it does not exist yet.
+  bool only_new = false;
+  // The messages of a member that has crashed go to another after this time.
+  std::chrono::duration<double> ttl = std::chrono::seconds(10);
+  // The rest needs a group.
+  std::optional<std::uint32_t> max_attempts{};  // then a message is dead
+  Backoff backoff{};
+  std::optional<std::chrono::duration<double>> ack_within{};  // else the attempt has failed
+};
+
+// As SubscribeOptions, with safe defaults.
+struct WorkOptions {
+  std::string group;
+  std::uint32_t concurrency = 1;  // threads
+  bool only_new = false;
+  std::chrono::duration<double> ttl = std::chrono::seconds(10);
+  std::optional<std::uint32_t> max_attempts = 5;
+  Backoff backoff{std::chrono::seconds(1), std::chrono::seconds(60)};
+  std::optional<std::chrono::duration<double>> ack_within = std::chrono::seconds(300);
+  // Asked often. Let it read a flag that your handler of SIGTERM sets.
+  std::function<bool()> stop{};
+  std::optional<std::chrono::duration<double>> idle{};  // stop after so long without a message
+};
+
+struct PublishOptions {
+  std::chrono::duration<double> delay{};
+  // Drops the message if one with this id was published within that one's `id_ttl`.
+  std::string id{};
+  std::chrono::duration<double> id_ttl = std::chrono::seconds(120);
+  std::optional<std::chrono::duration<double>> timeout{};
+};
+
+// By default a topic keeps all messages.
+struct Retention {
+  std::optional<std::uint64_t> count{};  // the newest so many, and at times a sixteenth more
+  std::optional<std::chrono::duration<double>> age{};  // of each later one
+  bool until_acked = false;                            // by every group
+};
+
+struct DeadMessage {
+  std::string value;
+  std::uint64_t revision = 0;
+  std::uint64_t attempt = 0;
+  std::string error;
+};
+
+struct GroupStatus {
+  std::uint64_t backlog = 0;  // not given out yet
+  std::uint64_t waiting = 0;  // those, and the ones that came back
+  std::uint64_t held = 0;
+  std::uint64_t delayed = 0;  // wait for their next attempt
+  std::uint64_t dead = 0;
+  std::optional<std::chrono::duration<double>> oldest_age{};  // of those that are not dead
+};
+
+struct TopicStatus {
+  std::uint64_t messages = 0;
+  std::uint64_t delayed = 0;  // not due yet
+  Retention retention;
+  std::map<std::string, GroupStatus> groups;
+};
+
+class Topic {
+ public:
+  // Adds a message, once, and returns its revision.
+  std::uint64_t publish(std::string_view value, const PublishOptions& options = {}) const;
+  std::uint64_t publish(std::string_view value, std::chrono::duration<double> timeout) const;
+  // In their order, and without an id. Not atomic: an exception says how many were written.
+  void publish_many(const std::vector<std::string>& values,
+                    const PublishOptions& options = {}) const;
+  [[nodiscard]] Subscription subscribe(const SubscribeOptions& options = {}) const;
+  // A return acknowledges the message, and an exception retries it. Once it must stop, it waits for
+  // the handlers that run.
+  void work(const std::function<void(Message&)>& handler, const WorkOptions& options) const;
+
+  // Both return whether they have changed anything.
+  bool add_group(std::string_view group, bool only_new = false) const;
+  bool remove_group(std::string_view group) const;
+  // The group gets the messages from this one on, again if it has had them.
+  void rewind(std::string_view group, std::uint64_t to = 0) const;
+  [[nodiscard]] std::map<std::string, GroupStatus> groups() const;
+
+  [[nodiscard]] std::vector<DeadMessage> dead(std::string_view group) const;
+  // Of one dead message, or of all. Both return their number.
+  std::uint64_t retry_dead(std::string_view group,
+                           std::optional<std::uint64_t> revision = {}) const;
+  std::uint64_t drop_dead(std::string_view group, std::optional<std::uint64_t> revision = {}) const;
+
+  void retain(const Retention& retention) const;
+  [[nodiscard]] std::uint64_t count() const;
+  // Deletes its messages, its groups and its retention.
+  void remove() const;
+
+ private:
+  friend class Client;
+  struct State;
+  explicit Topic(std::shared_ptr<State> state) : state_(std::move(state)) {}
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace paxledger
+#pragma GCC visibility pop

@@ -1,0 +1,164 @@
+"""The messages of topics."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+from enum import IntEnum
+from functools import partial
+from typing import Any
+
+from paxledger import _core
+from paxledger.codecs import Codec
+from paxledger.coordination.holds import Claim, Held, Ttl, delay_ms, ttl_ms
+from paxledger.errors import BadRequest
+from paxledger.transport.arguments import Key, decode_value, key_bytes, named
+from paxledger.transport.calls import error_from, succeeded
+from paxledger.transport.styles import Async, Blocking, waits
+from paxledger.transport.waits import Steps, Wait
+
+
+class Verdict(IntEnum):
+    """As kv::Settlement::Verdict."""
+
+    DONE = 1
+    FAILED = 2
+    DEAD = 3
+    UNSEEN = 4
+
+
+def publish_terms(delay: Ttl | None, message_id: Key | None, id_ttl: Ttl) -> tuple[int, bytes, int]:
+    """Return the options of a publish for the C++ client."""
+    milliseconds = 0 if delay is None else delay_ms(delay)
+    if message_id is None:
+        return milliseconds, b"", 0
+    if not isinstance(message_id, (str, bytes)):
+        raise TypeError(f"id must be str or bytes, not {type(message_id).__qualname__}")
+    if not message_id:
+        raise BadRequest("id must not be empty")
+    return milliseconds, key_bytes(message_id), ttl_ms(id_ttl, "id_ttl")
+
+
+class BaseMessage(Held):
+    """What `Message` and `AsyncMessage` share."""
+
+    def __init__(self, client: Any, topic: Key, codec: Codec) -> None:
+        super().__init__(client)
+        self._topic, self._codec = topic, codec
+
+    @functools.cached_property
+    def value(self) -> Any:
+        """What was published. Raises CodecError, after which it can still be acknowledged."""
+        if self._hold is not None:
+            self._hold.see()
+        return decode_value(self._codec, self._topic, self._claim.value)
+
+    @property
+    def revision(self) -> int:
+        """Its number, which rises along the topic. Without a delay, `publish` has returned it."""
+        return self._claim.message
+
+    @property
+    def attempt(self) -> int:
+        """How often its group has given it out, from 1."""
+        return self._claim.attempt or 1
+
+    @waits
+    def ack(self) -> Steps[None]:
+        """Tell the group that it is done. Without a group this does nothing.
+
+        Raises:
+            LockLost: It was given back or acknowledged, or its time ran out.
+        """
+        if self._hold is not None:
+            self._client._core.check()
+            send = partial(self._hold.settle, Verdict.DONE, None, b"", False)
+            yield self._client._call("ack", self._topic, send, succeeded)
+
+    @waits
+    def release(self, delay: Ttl | None = None, *, error: object = None) -> Steps[None]:
+        """Give it back, so that a member gets it again. After its last attempt it is dead.
+
+        Args:
+            delay: Seconds until then; by default the `backoff` of the subscription.
+            error: A text or an exception, which is kept if it is dead now.
+        """
+        pause = None if delay is None else delay_ms(delay)
+        if (outcome := (yield self._verdict(Verdict.FAILED, error, pause))) and outcome.code:
+            raise error_from(outcome, "release")
+
+    @waits
+    def reject(self, error: object = None) -> Steps[None]:
+        """Set it aside as dead, with a text or an exception. Raises LockLost."""
+        if (outcome := (yield self._verdict(Verdict.DEAD, error))) and outcome.code:
+            raise error_from(outcome, "reject")
+
+    def extend(self, seconds: Ttl | None = None) -> None:
+        """Let its time limit end so long from now; by default `ack_within`. Raises LockLost."""
+        milliseconds = 0 if seconds is None else ttl_ms(seconds, "seconds")
+        if self._hold is not None:
+            self._hold.extend(milliseconds)
+
+    def _verdict(self, verdict: Verdict, error: object, pause: int | None = None) -> Wait | None:
+        if self._hold is None:
+            return None
+        text = "" if error is None else str(error)
+        if isinstance(error, BaseException):
+            text = f"{type(error).__name__}: {text}".removesuffix(": ")
+        return Wait(partial(self._hold.settle, verdict, pause, text.encode(errors="replace"), True))
+
+    def _adopt(self, hold: _core.Hold) -> None:
+        self._hold, self._claim = hold, Claim(*hold.claim())
+
+    def __repr__(self) -> str:
+        return f"<paxledger.{type(self).__name__} {self.revision} of {named(self._topic)}>"
+
+
+class Message(BaseMessage):
+    """A message of a topic. In a group it is this member's until `ack`, `release` or `reject`.
+
+    Example:
+        >>> _ = db.topic("orders").publish("17")
+        >>> with db.topic("orders").subscribe(group="billing") as subscription:
+        ...     message = subscription.next(timeout=5)
+        ...     message.ack()
+        >>> message.value, message.attempt
+        (b'17', 1)
+    """
+
+    _style = Blocking()
+
+
+class AsyncMessage(BaseMessage):
+    """A `Message` of an `AsyncSubscription`.
+
+    Example:
+        >>> issubclass(paxledger.AsyncMessage, paxledger.Message)
+        False
+    """
+
+    _style = Async()
+
+
+@dataclass(frozen=True)
+class DeadMessage:
+    """A message that its group has set aside.
+
+    Attributes:
+        revision: Its number.
+        attempt: How often it was given out.
+        error: Why the last attempt failed; at most 300 bytes.
+        value: What was published; an `Undecodable` if the codec cannot read it.
+
+    Example:
+        >>> _ = db.topic("letters").publish("to nobody")
+        >>> with db.topic("letters").subscribe("post") as subscription:
+        ...     subscription.next(timeout=5).reject("no such user")
+        >>> [(each.value, each.error) for each in db.topic("letters").dead("post")]
+        [(b'to nobody', 'no such user')]
+    """
+
+    revision: int
+    attempt: int
+    error: str
+    value: Any
