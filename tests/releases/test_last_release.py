@@ -73,6 +73,7 @@ def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluste
             published = db.topic("t").publish("m")
             message = subscription.next(scaled(20))
             assert message.revision == published
+            assert db.topics()["t"].groups["group"].held == 1
             message.ack()
             with pytest.raises(paxledger.Error, match="writes the key"):  # in the signed state
                 db.commit(then=[op.put("twice", "v")] * 2)
@@ -116,3 +117,25 @@ def test_the_released_command_line_works_with_a_new_cluster(make_cluster, old):
         done = old_command(old, cluster, *command.split())
         assert done.returncode == 0, done
     assert old_command(old, cluster, "backup", cluster.root / "backup").returncode == 0
+
+
+def test_a_released_member_shares_a_group_with_new_ones(make_cluster, old):
+    cluster = make_cluster().start()
+    wait_newest_version(cluster)
+    with paxledger.Client(cluster.config, timeout=scaled(20), codec="str") as db:
+        jobs = db.topic("t")
+        with jobs.subscribe("g") as member:
+            jobs.retain(until_acked=True)
+            jobs.publish_many(["held", "dead", "delayed", "returned", "new"])
+            held, dead, delayed, returned = member.fetch(4, scaled(20))
+            dead.reject("no")
+            delayed.release(delay=3600)
+            returned.release()
+            assert old_command(old, cluster, "publish", "t", "old").returncode == 0
+            jobs.publish("late", delay=0.5)
+            done = old_command(old, cluster, "subscribe", "t", "--group", "g", "--limit", "4")
+            assert done.stdout.split() == [b"returned", b"new", b"old", b"late"], done
+            held.ack()
+            assert member.next(timeout=0) is None and jobs.count() == 2
+    for command in ("topic t", "log", "verify"):
+        assert old_command(old, cluster, *command.split()).returncode == 0

@@ -87,3 +87,17 @@ def test_the_leader_fits_the_kept_results_to_the_limit(small):
     small.config.write_text(small.yaml(False, "limits: {data_bytes: 96MiB}\n"))
     small.start()
     wait_until("more are kept", lambda: f"keep {16 << 20} bytes" in small.command("log").stdout)
+
+
+def test_batches_retries_and_dead_messages_work_at_the_limit(db):
+    jobs = db.topic("jobs")
+    jobs.publish_many([bytes(1000)] * 300)
+    fill(db)
+    jobs.retain(until_acked=True)
+    with jobs.subscribe(group="workers") as subscription:
+        subscription.next(timeout=20).reject("x" * 1000)
+        subscription.next(timeout=20).release(delay=0.2)
+        assert jobs.retry_dead("workers") == 1
+        while jobs.count():
+            subscription.ack(subscription.fetch(1000, timeout=20))
+    jobs.publish(bytes(1000))

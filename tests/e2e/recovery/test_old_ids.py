@@ -8,6 +8,7 @@ import pytest
 
 import paxledger
 from plain_client import GET, LINEARIZABLE, PUT, REPAIRING, SESSION_EXPIRED
+from waiting import scaled
 
 
 def replace(cluster, how):
@@ -101,3 +102,31 @@ def test_the_token_of_a_restored_lock_guards_nothing(make_cluster):
         old.json("backup", backup := old.root / "saved.backup")
     new.json("restore", backup)
     assert "the lock 'nightly' is lost" in new.command(*put).stderr
+
+
+@pytest.mark.parametrize("how", ["restore", "recover"])
+def test_held_delayed_and_dead_messages_outlast_it(make_cluster, how):
+    cluster = make_cluster(2).start()
+    with paxledger.Client(cluster.endpoints, timeout=scaled(20), codec="str") as db:
+        jobs = db.topic("jobs")
+        jobs.publish_many(["held", "dead", "retried"])
+        member = jobs.subscribe("g", ttl=3600)
+        held, dead, retried = member.fetch(3, scaled(20))
+        dead.reject("no")
+        retried.release(delay=3)
+        jobs.publish("delayed", delay=3)
+        jobs.publish("next year", delay=360 * 86400)
+        replace(cluster, how)
+
+        with pytest.raises(paxledger.LockLost):
+            held.ack()
+        with pytest.raises(paxledger.Pruned):
+            member.next(scaled(20))
+        again = [member.next(scaled(20)) for _ in range(3)]
+        assert [(m.value, m.attempt) for m in again] == [
+            ("held", 2),
+            ("retried", 2),
+            ("delayed", 1),
+        ]
+        assert [each.error for each in jobs.dead("g")] == ["no"]
+        assert db.topics()["jobs"].delayed == 1

@@ -1,0 +1,127 @@
+"""`Topic.work` with jobs that fail, hang and kill their worker."""
+
+import asyncio
+import contextlib
+import itertools
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from coordination_fixtures import SHORT, SOON, connect, program, with_async
+
+import paxledger
+from waiting import wait_until
+
+
+def left(jobs):
+    group = jobs.groups()["g"]
+    return group.waiting + group.held + group.delayed
+
+
+@pytest.mark.parametrize("style", ["threads", "tasks"])
+def test_bad_jobs_end_dead_and_block_no_other(db, style):
+    jobs, done, stop = db.topic("jobs", codec="json"), [], threading.Event()
+    jobs.add_group("g")
+    db.topic("jobs").publish(b"{")
+    jobs.publish_many([0, "hangs", 1, 2])
+    options = {"max_attempts": 2, "backoff": 0.1, "ack_within": SHORT, "stop": stop}
+
+    def handle(message):
+        stop.wait() if message.value == "hangs" else done.append(2 // message.value)
+
+    async def handle_async(message):
+        await asyncio.sleep(SOON) if message.value == "hangs" else handle(message)
+
+    def in_tasks(adb):
+        return adb.topic("jobs", codec="json").work(handle_async, "g", **options)
+
+    with ThreadPoolExecutor(1) as pool:
+        if style == "threads":
+            working = pool.submit(jobs.work, handle, "g", **options)
+        else:
+            working = pool.submit(with_async, db, in_tasks)
+        try:
+            wait_until("all have ended", lambda: working.done() or left(jobs) == 0, 30)
+        finally:
+            stop.set()
+        working.result()
+    dead = list(jobs.dead("g"))
+    assert done == [2, 1] and isinstance(dead[0].value, paxledger.Undecodable)
+    errors = ["CodecError", "ZeroDivisionError", "it was not acknowledged in time"]
+    assert [(each.error.partition(":")[0], each.attempt) for each in dead] == [
+        (error, 2) for error in errors
+    ]
+
+
+def test_sigterm_finishes_what_has_begun_and_leaves_the_rest(db, tmp_path):
+    source = """
+import signal, threading
+told = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: told.set())
+db.topic("jobs").work(lambda m: (os.write(1, b"begun\\n"), told.wait()), "g", concurrency=2)
+"""
+    jobs = db.topic("jobs", codec="json")
+    jobs.publish_many(range(5))
+    with program(db, tmp_path, source) as worker:
+        assert [worker.stdout.readline() for _ in range(2)] == ["begun\n"] * 2
+        worker.terminate()
+        assert worker.wait(SOON) == 0
+    with jobs.subscribe("g") as member:
+        assert [(m.value, m.attempt) for m in member.fetch(5, SOON)] == [(2, 1), (3, 1), (4, 1)]
+
+
+def test_a_job_that_kills_its_worker_takes_no_neighbour_with_it(db, tmp_path):
+    source = f"""
+def handle(message):
+    time.sleep(0.2) if message.value != b"2" else os._exit(9)
+db.topic("jobs").work(handle, "g", concurrency=4, max_attempts=2, ttl={SHORT})
+"""
+    jobs = db.topic("jobs", codec="json")
+    jobs.publish_many(range(4))
+    for _ in range(2):
+        with program(db, tmp_path, source) as worker:
+            assert worker.wait(SOON) == 9
+    with program(db, tmp_path, source):
+        wait_until("all have ended", lambda: left(jobs) == 0, 30)
+    assert [(each.value, each.attempt) for each in jobs.dead("g")] == [(2, 2)]
+
+
+COUNTER = """
+import threading
+def count(message):
+    key = f"count/{os.getpid()}/{threading.get_ident()}"
+    def add(txn):
+        jobs, total = txn.get(key, [0, 0])
+        txn.put(key, [jobs + 1, total + int(message.value)])
+        txn.ack(message)
+    db.transact(add, codec="json")
+db.topic("jobs").work(count, "g", concurrency=16, max_attempts=None, ttl=2)
+"""
+
+
+@pytest.mark.parametrize(
+    "count", [3000, pytest.param(100_000, marks=[pytest.mark.long, pytest.mark.timeout(1800)])]
+)
+def test_a_counter_is_exact_while_workers_and_leaders_are_killed(make_cluster, tmp_path, count):
+    cluster = make_cluster().start()
+    with connect(cluster, codec="json") as db, contextlib.ExitStack() as stack:
+        jobs, workers = db.topic("jobs"), []
+        jobs.add_group("g")
+        jobs.retain(until_acked=True)
+        jobs.publish_many(range(count))
+        for turn in itertools.count():
+            while len(workers) < 3:
+                (folder := tmp_path / f"{turn}-{len(workers)}").mkdir()
+                workers.append(stack.enter_context(program(db, folder, COUNTER)))
+            goal = max(0, jobs.count() - min(count // 5, 2000))
+            wait_until("jobs get done", lambda goal=goal: jobs.count() <= goal, 60)
+            if goal == 0:
+                break
+            workers.pop(0).kill()
+            if turn % 2 == 0:
+                (leader := cluster.leader()).kill()
+                leader.start()
+        sums = [sum(each) for each in zip(*(e.value for e in db.scan("count/")), strict=True)]
+        assert sums == [count, sum(range(count))] and left(jobs) == 0
+    cluster.wait_same_heads()
+    cluster.verify()
