@@ -8,7 +8,7 @@
 #include "base/invariant.hpp"
 #include "kv/state_machine.hpp"
 #include "kv/transactions/transaction_results.hpp"
-#include "sim/checks/model.hpp"
+#include "sim/checks/model_topics.hpp"
 
 namespace paxledger {
 namespace {
@@ -33,8 +33,9 @@ void check(std::string bytes) {
   }
   kv::set_session(bytes, SessionId(1), sequence.next(), {});
   const kv::Command command = *kv::parse_command(bytes);
-  const auto [code, revision, value, reason] = machine.apply(command).result;
-  const sim::Model::Answer expected = model.run(bytes);
+  const kv::Effect effect = machine.apply(command);
+  const auto [code, revision, value, reason] = effect.result;
+  const sim::Model::Answer expected = sim::run_or_adopt(model, bytes, effect, machine);
   invariant(code == expected.code && revision.value() == expected.revision, "the model agrees");
   if (code != ErrorCode::ok) return;
   invariant(value.view() == expected.value, "the model reads the same");
@@ -53,6 +54,21 @@ void check_as_transaction(std::string_view bytes) {
   check(kv::encode_command({kv::Transaction{body, true}, SessionId(1), Sequence(1)}));
 }
 
+// And as the bodies of the commands for topics.
+void check_as_topic_command(std::string_view bytes) {
+  constexpr std::string_view kGroup = "t#topic/group/g#";
+  std::string list;
+  append_sized(list, "t#topic/");
+  list += bytes;
+  for (const kv::Operation& operation : std::initializer_list<kv::Operation>{
+           kv::Publish{list, 0}, kv::Take{{kGroup, bytes}}, kv::Settle{{kGroup, bytes}},
+           kv::EditTopic{{kGroup, bytes}}, kv::EditTopic{{"t#topic/", bytes}}}) {
+    check(kv::encode_command({operation, SessionId(1), Sequence(1)}));
+  }
+  kv::visit_puts(bytes, [](const kv::KeyAccess&) {});
+  (void)kv::decode_topic_page(bytes);
+}
+
 }  // namespace
 }  // namespace paxledger
 
@@ -61,5 +77,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   paxledger::check(bytes);
   paxledger::check_as_transaction(bytes);
+  paxledger::check_as_topic_command(bytes);
   return 0;
 }

@@ -42,6 +42,7 @@ struct SimArguments {
   std::optional<std::uint32_t> nodes;
   std::optional<std::uint64_t> watchers;
   std::optional<std::uint64_t> workers;
+  std::optional<std::uint64_t> members;
   std::optional<double> minutes;  // of the safety phase
   // "all", "none", or a list; as the seed draws them if left out
   std::optional<std::string> faults;
@@ -107,7 +108,9 @@ Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   if (arguments.nodes) profile.options.nodes = *arguments.nodes;
   if (arguments.watchers) profile.work.watchers = *arguments.watchers;
   if (arguments.workers) profile.work.workers = *arguments.workers;
-  if (arguments.workers.value_or(0) > 0 && !profile.faults.versions)
+  if (arguments.members) profile.work.members = *arguments.members;
+  if (arguments.members.value_or(0) > 0) profile.options.limits.data_bytes_max = 0;
+  if (arguments.workers.value_or(0) + arguments.members.value_or(0) > 0 && !profile.faults.versions)
     profile.options.program_version = kv::kVersionMax;
   if (arguments.minutes) {
     profile.safety_phase = std::chrono::duration_cast<Duration>(
@@ -126,6 +129,7 @@ std::string replay_command(const SimArguments& arguments, std::uint64_t seed) {
   if (arguments.minutes) text += fmt::format(" --minutes {}", *arguments.minutes);
   if (arguments.watchers) text += fmt::format(" --watchers {}", *arguments.watchers);
   if (arguments.workers) text += fmt::format(" --workers {}", *arguments.workers);
+  if (arguments.members) text += fmt::format(" --members {}", *arguments.members);
   if (arguments.faults) text += " --faults " + *arguments.faults;
   return text;
 }
@@ -434,6 +438,8 @@ void add_sim_command(CommandLine& line) {
       ->check(CLI::Range(0, 1000));
   app->add_option("--workers", arguments->workers, "Clients with leases, a lock and a topic")
       ->check(CLI::Range(0, 1000));
+  app->add_option("--members", arguments->members, "Clients that share a queue of jobs")
+      ->check(CLI::Range(0, 8));
   app->add_option("--minutes", arguments->minutes, "Simulated time under faults")
       ->check(CLI::Range(0.001, 1440.0));
   app->add_option(

@@ -4,6 +4,7 @@
 
 #include "engine/members/membership_change.hpp"
 #include "kv/commands/command.hpp"
+#include "sim/checks/model_topics.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
@@ -14,7 +15,8 @@ std::string AgreedHistory::append(const ledger::Block& block) {
   if (!commands) return "the ops of a decided block cannot be split";
   std::string complaint;
   store_.advance_time(
-      clock_.advance(block.header.proposal, version() > kFirstVersion, block.header.op_count));
+      clock_.advance(block.header.proposal, version() > kFirstVersion, block.header.op_count),
+      block.header.height, block.header.proposal.timestamp);
   model_.set_time(clock_.now().value());
   for (const auto bytes : *commands) {
     const auto command = kv::parse_command(bytes);
@@ -31,7 +33,7 @@ std::string AgreedHistory::append(const ledger::Block& block) {
     if (auto differs = compare(bytes, *command, applied); !differs.empty()) {
       complaint = describe_command(bytes) + " " + differs;
     }
-    for (const auto& [key, item, revision, previous, expired, order] :
+    for (const auto& [key, item, revision, previous, expired, order, time] :
          std::span(model_.changes()).subspan(known)) {
       versions_[key].push_back({block.header.height,
                                 item ? std::optional(item->value) : std::nullopt,
@@ -39,9 +41,9 @@ std::string AgreedHistory::append(const ledger::Block& block) {
     }
     auto& outcomes = outcomes_[{command->session, command->sequence}];
     const Outcome outcome{result, block.header.height, store_.revision(), effect};
-    const bool every_copy_runs = kv::only_reads(command->operation) ||
-                                 command->as<kv::OpenSession>() != nullptr ||
-                                 command->as<kv::ExpireLeases>() != nullptr;
+    const bool every_copy_runs =
+        kv::only_reads(command->operation) || command->as<kv::OpenSession>() != nullptr ||
+        command->as<kv::ExpireLeases>() != nullptr || command->as<kv::TendTopic>() != nullptr;
     if (outcomes.empty() || every_copy_runs) {
       outcomes.push_back(outcome);
     } else if (effect && outcomes.front().had_effect) {
@@ -64,9 +66,10 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
                           kv::need_of(command.operation).version > store_.version();
   const bool is_modelled = sender == kv::Sender::writer || sender == kv::Sender::administrator ||
                            command.as<kv::ExpireLeases>() != nullptr ||
-                           command.as<kv::RaiseIds>() != nullptr;
+                           command.as<kv::RaiseIds>() != nullptr ||
+                           command.as<kv::TendTopic>() != nullptr;
   if (is_modelled && !is_refused) {
-    Model::Answer answer = model_.run(bytes);
+    Model::Answer answer = run_or_adopt(model_, bytes, effect, store_);
     if (code != answer.code || revision.value() != answer.revision ||
         (code == ErrorCode::ok && value.view() != answer.value)) {
       return "has another result in the model";

@@ -229,6 +229,22 @@ Model::Answer Model::run(std::string_view command) {
   return answers_[id] = answer;
 }
 
+Model::Answer Model::adopt(std::string_view command, const Adopted& adopted) {
+  State next = state_;
+  for (const auto& [key, order] : adopted.orders) {
+    const auto put = adopted.puts.find(key);
+    put == adopted.puts.end()
+        ? void(next.erase(key))
+        : put_item(next, key, put->second.value, adopted.revision, put->second.lease);
+    revision_ = std::max(revision_, adopted.revision - 1);
+  }
+  leases_ = adopted.leases;
+  last_lease_ = adopted.last_lease;
+  commit(std::move(next), false, adopted.orders);
+  return answers_[{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)}] =
+             adopted.answer;
+}
+
 Model::Answer Model::run_transaction(std::string_view bytes) {
   ModelTransaction trial{state_, state_, revision_ + 1, 1};
   trial.run(bytes);
@@ -304,7 +320,7 @@ void Model::commit(State next, bool expires, const std::map<std::string, std::ui
     if (next.contains(key) && next.at(key).revision != revision_) continue;
     const Change& change = changes_.emplace_back(
         Change{key, item_in(next, key), revision_, item_in(state_, key), expires,
-               orders.contains(key) ? orders.at(key) : std::uint16_t{0}});
+               orders.contains(key) ? orders.at(key) : std::uint16_t{0}, now_});
     const auto lease = leases_.find(change.previous ? change.previous->lease : 0);
     if (lease == leases_.end() || (change.item && change.item->lease == lease->first)) continue;
     if (lease->second.is_of_one_key) leases_.erase(lease);

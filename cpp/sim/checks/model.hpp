@@ -34,6 +34,7 @@ class Model {
     std::optional<Item> previous;
     bool expired = false;
     std::uint16_t order = 0;  // puts and deletes that its transaction ran before
+    std::uint64_t time = 0;
   };
 
   struct Lease {
@@ -54,6 +55,16 @@ class Model {
   // A well-formed command for keys or leases, in an open session or by a leader.
   // A repeated write gets its first answer.
   Answer run(std::string_view command);
+  // Instead, for a command that it does not know (sim/checks/model_topics.hpp).
+  struct Adopted {
+    Answer answer;
+    std::uint64_t revision = 0;
+    std::uint64_t last_lease = 0;
+    Leases leases;
+    std::map<std::string, std::uint16_t> orders;  // of all keys that it changed
+    State puts;                                   // their values and leases
+  };
+  Answer adopt(std::string_view command, const Adopted& adopted);
   // The results of a transaction without writes, at a revision up to revision().
   [[nodiscard]] std::string view(std::string_view transaction, std::uint64_t revision) const;
 

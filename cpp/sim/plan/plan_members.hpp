@@ -44,6 +44,7 @@ void visit(In& in, WorkProfile& work) {
   in.number("tellers", work.tellers, 0, 1000);
   in.number("watchers", work.watchers, 0, 1000);
   in.number("workers", work.workers, 0, 1000);
+  in.number("members", work.members, 0, 8);
   in.number("session_ms", work.session_ms, kv::kSessionMillisecondsMin,
             kv::kSessionMillisecondsMax);
   in.number("close_permille", work.close_permille, 0, 1000);

@@ -227,6 +227,8 @@ Profile Profile::draw(Prng& prng) {
   if (profile.faults.versions && prng.chance(1, 2)) {
     profile.options.program_version = Version(kv::kVersionMax.value() - 1);
   }
+  if (prng.chance(1, 5) && profile.options.limits.data_bytes_max == 0)
+    profile.work.members = prng.between(1, 4);
   return profile;
 }
 
@@ -279,6 +281,7 @@ std::string Profile::describe() const {
   if (work.tellers > 0) text += ", transfers";
   if (work.watchers > 0) text += ", watches";
   if (work.workers > 0) text += ", leases";
+  if (work.members > 0) text += ", queue";
   return text;
 }
 

@@ -67,6 +67,7 @@ Clients::Clients(const WorkProfile& work, Prng prng)
       bank_(work, Prng(Seed{prng.next()})),
       watchers_(work, Prng(Seed{prng.next()})),
       workers_(work, Prng(Seed{prng.next()})),
+      queue_(work, Prng(Seed{prng.next()})),
       clients_(work.clients) {}
 
 Duration Clients::timeout() {
@@ -87,6 +88,9 @@ void Clients::wake(std::size_t index, World& world) {
   if (index == 0) {
     watchers_.wake(world, finishing_);
     workers_.wake(world, finishing_);
+    queue_.wake(world, finishing_);
+    if (auto wrong = queue_.take_violation(); !wrong.empty())
+      violations_.push_back(std::move(wrong));
   }
   Client& client = clients_[index];
   const bool idle = client.operations.empty();
@@ -244,7 +248,9 @@ void Clients::answered(const Answered& answered, World& world) {
   }
   const auto request = requests_.extract(answered.request.key);
   if (request.empty()) {
-    if (watchers_.answered(answered, world) || workers_.answered(answered, world)) return;
+    if (watchers_.answered(answered, world) || workers_.answered(answered, world) ||
+        queue_.answered(answered, world))
+      return;
     if (auto wrong = bank_.answered(answered); !wrong.empty())
       violations_.push_back(std::move(wrong));
     return;
@@ -320,6 +326,7 @@ std::string Clients::unfinished() const {
   if (clients_.empty()) return {};
   const auto waits = [](const Client& client) { return !client.operations.empty(); };
   if (std::ranges::any_of(clients_, waits)) return "clients still wait";
+  if (!queue_.is_done()) return "a message is neither acknowledged nor dead";
   return watchers_.idle() ? workers_.unfinished() : "a watcher has not seen all changes";
 }
 

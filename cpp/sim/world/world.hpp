@@ -76,7 +76,8 @@ struct Request {
   bool linearizable = false;
   std::optional<engine::View> view;
   std::optional<kv::ChangeQuery> poll;
-  Revision newest;  // when the poll was asked for
+  bool is_turn = false;  // of that poll; sim/run/queue.hpp judges it
+  Revision newest;       // when the poll was asked for
   std::optional<engine::Prove> proof;
   Height floor;  // was decided when the proof was asked for
   // Or a change of the voters:

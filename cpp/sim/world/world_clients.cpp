@@ -131,6 +131,7 @@ RequestKey World::poll(NodeId id, engine::Poll what, Duration wait, Duration pat
   Request& request = open_request(n);
   const RequestKey name = request.key;
   request.poll = what.query;
+  request.is_turn = what.is_turn;
   request.newest = Revision(history().model().revision());
   hand_in(n, [this, &n, name, what = std::move(what), wait, patience]() mutable -> engine::Input {
     what.waits_until = local_now(n) + wait;
@@ -216,7 +217,7 @@ void World::check_reply(const Answered& answered) {
     return;
   }
   if (request.poll) {
-    safety_.poll_answered(request.node, *request.poll, request.newest, reply);
+    if (!request.is_turn) safety_.poll_answered(request.node, *request.poll, request.newest, reply);
   } else if (request.proof) {
     report_violation(node(request.node),
                      checkpoints_.proves(*request.proof, request.floor, reply, history()));

@@ -28,6 +28,7 @@ class Clients:
         watchers: Further clients, each of which must see every change of its range.
         workers: Further clients with leases, a lock and a topic, which doze off or crash while they
             hold something. Six have all roles.
+        members: Up to 8 further ones that share a queue with delays, retries and dead messages.
 
     Example:
         >>> run(clients=Clients(count=2, reads=0.0), duration=1).metadata["verdict"]
@@ -43,6 +44,7 @@ class Clients:
     timeout: float = 0.3
     watchers: int = 0
     workers: int = 0
+    members: int = 0
 
     def _to_plan(self) -> dict[str, Any]:
         return {
@@ -56,6 +58,7 @@ class Clients:
             "timeout_ms_max": round(self.timeout * 1000),
             "watchers": self.watchers,
             "workers": self.workers,
+            "members": self.members,
         }
 
 

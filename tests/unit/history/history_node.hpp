@@ -110,7 +110,8 @@ class HistoryNode {
     const std::uint64_t after = prng.chance(1, 2) ? 0 : prng.below(newest + 1);
     std::vector<Row> expected;
     bool is_any_gone = false;
-    for (const auto& [key, item, revision, previous, expired, order] : ledger.model.changes()) {
+    for (const auto& [key, item, revision, previous, expired, order, time] :
+         ledger.model.changes()) {
       if (!range.contains(key) || key.starts_with("\xffpaxledger/") || revision > newest ||
           revision <= after)
         continue;

@@ -11,7 +11,7 @@
 #include "engine/state/applied_state.hpp"
 #include "kv/commands/command.hpp"
 #include "ledger/chain.hpp"
-#include "sim/checks/model.hpp"
+#include "sim/checks/model_topics.hpp"
 
 namespace paxledger {
 
@@ -94,10 +94,16 @@ class RandomLedger {
     return run_all({kv::encode_command({operation, SessionId(1), sequence_ = sequence_.next()})});
   }
   kv::BlockRecord run_all(const std::vector<std::string>& commands) {
+    kv::StateMachine twin = further_command ? state.store() : kv::StateMachine();
     auto applied = append(commands);
+    twin.advance_time(state.store().time(), blocks.back().header.height,
+                      blocks.back().header.proposal.timestamp);
     model.set_time(kBlockMicroseconds * (blocks.size() - 1));
     for (std::size_t i = 0; i < commands.size(); ++i) {
-      const sim::Model::Answer expected = model.run(commands[i]);
+      const sim::Model::Answer expected =
+          further_command ? sim::run_or_adopt(model, commands[i],
+                                              twin.apply(*kv::parse_command(commands[i])), twin)
+                          : model.run(commands[i]);
       const auto& [code, revision, bytes, reason] = applied.results.at(i);
       EXPECT_EQ(code, expected.code);
       EXPECT_EQ(revision.value(), expected.revision);
@@ -107,6 +113,15 @@ class RandomLedger {
     return std::move(applied.record);
   }
 
+  // Mostly one that exists.
+  LeaseId lease() {
+    const sim::Model::Leases& all = model.leases();
+    if (all.empty() || prng.chance(1, 10)) return LeaseId(prng.between(1, 99));
+    return LeaseId(
+        std::next(all.begin(), static_cast<std::ptrdiff_t>(prng.below(all.size())))->first);
+  }
+
+  std::function<std::string(RandomLedger&, Sequence)> further_command;  // may be empty
   Prng prng;
   engine::AppliedState state{kCluster};
   sim::Model model;
@@ -117,17 +132,11 @@ class RandomLedger {
   static constexpr std::uint64_t kBlockMicroseconds = 20'000;
 
   std::uint64_t ttl_ms() { return 20 * prng.between(5, 15); }
-  // Mostly one that exists.
-  LeaseId lease() {
-    const sim::Model::Leases& all = model.leases();
-    if (all.empty() || prng.chance(1, 10)) return LeaseId(prng.between(1, 99));
-    return LeaseId(
-        std::next(all.begin(), static_cast<std::ptrdiff_t>(prng.below(all.size())))->first);
-  }
-
   std::string value() { return std::string(prng.below(3), static_cast<char>('1' + prng.below(2))); }
 
   std::string command() {
+    if (further_command && prng.chance(2, 3))
+      return further_command(*this, sequence_ = sequence_.next());
     const std::string one = key();
     std::string bytes = value();
     const Revision near(prng.below(model.revision() + 3));

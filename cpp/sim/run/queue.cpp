@@ -1,0 +1,244 @@
+#include "sim/run/queue.hpp"
+
+#include <algorithm>
+
+#include "recipes/compat/group.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+constexpr std::uint64_t kQueueOpenings = std::uint64_t{1} << 43;  // as kWorkerOpenings
+constexpr std::uint64_t kQueueMessagesMax = 16;
+constexpr int kQueuePreparations = 3;
+constexpr auto kStarvedAfter = std::chrono::milliseconds(300);
+
+}  // namespace
+
+Queue::Queue(const WorkProfile& work, Prng prng)
+    : work_(work), prng_(prng), actors_(work.members == 0 ? 0 : work.members + 2) {
+  for (std::size_t i = 0; i < std::min<std::size_t>(actors_.size(), 4); ++i)
+    actors_[i].role = static_cast<Role>(i);
+}
+
+void Queue::Actor::send(const kv::Operation& operation) {
+  const Sequence last = std::exchange(sequence, sequence.next());
+  command = kv::encode_command({operation, session, sequence, last});
+}
+
+void Queue::wake(World& world, bool finishing) {
+  if (actors_.empty() || world.history().version() < kv::Take::need().version) return;
+  finishing_ = finishing;
+  check_.follow(world.history().model());
+  is_done_ = has_published_last_ && actors_.front().command.empty() && check_.is_done();
+  for (Actor& actor : actors_) {
+    check_starvation(actor, world);
+    if (!is_done_ && world.now() > actor.busy_until) ask(actor, world);
+  }
+}
+
+void Queue::check_starvation(Actor& actor, const World& world) {
+  if (actor.waits_at == kNobody || !world.is_open(actor.request)) return;
+  const auto ready =
+      kv::ready_messages(world.replica(actor.waits_at).applied().store().tree(), actor.keys(), 1);
+  const Revision first = ready.empty() ? Revision(0) : ready.front();
+  if (std::exchange(actor.ready, first) != first || ready.empty()) actor.ready_since = world.now();
+  if (world.now() > actor.ready_since + kStarvedAfter &&
+      world.now() + kStarvedAfter < actor.busy_until)
+    check_.violated("a member starves while message " + std::to_string(first.value()) + " waits");
+}
+
+void Queue::ask(Actor& actor, World& world) {
+  const auto nodes = world.nodes();
+  const NodeId node = nodes[prng_.below(nodes.size())];
+  if (!world.running(node)) return;
+  if (actor.session != SessionId(0) && actor.command.empty()) {
+    actor.role == Role::publisher ? plan_publisher(actor) : plan_member(actor);
+    if (actor.command.empty() && (actor.role == Role::publisher || actor.role == Role::released))
+      return;
+  }
+  const bool waits = actor.session != SessionId(0) && actor.command.empty();
+  const Duration timeout = !finishing_
+                               ? std::chrono::milliseconds(prng_.between(5, work_.timeout_ms_max))
+                           : waits ? 3 * kStarvedAfter
+                                   : kStarvedAfter;
+  actor.busy_until = world.now() + timeout;
+  actor.request = world.next_request();  // the answer may come within the call
+  actor.waits_at = waits && finishing_ ? node : kNobody;
+  actor.ready = {};
+  if (waits) {
+    const kv::ChangeQuery group{kv::KeyRange::of_prefix(actor.keys().prefix),
+                                kv::PastPlace{Revision(1), {}}};
+    (void)world.poll(node, {.query = group, .is_turn = true}, timeout, timeout);
+  } else if (actor.session == SessionId(0)) {
+    (void)world.propose(
+        node,
+        {kv::OpenSession{work_.session_ms}, SessionId(kQueueOpenings + actor.request.value())},
+        timeout);
+  } else {
+    const std::string bytes = actor.command;
+    const kv::Command command = *kv::parse_command(bytes);
+    (void)(kv::only_reads(command.operation)
+               ? world.view(node, {SharedBytes::copy_of(command.as<kv::Transaction>()->body)},
+                            timeout)
+               : world.propose(node, command, timeout));
+  }
+}
+
+// --- what they do next --------------------------------------------------------------------------
+
+void Queue::plan_publisher(Actor& actor) {
+  using Edit = kv::EditTopic::Edit;
+  const kv::TopicKeys topic(kQueueTopic);
+  if (prepared_ == kQueuePreparations - 1)
+    return actor.send(
+        kv::EditTopic{{topic.prefix, Edit{kv::EditTopic::Action::retain_until_acked}.encode()}});
+  if (prepared_ < kQueuePreparations)
+    return actor.send(
+        kv::EditTopic{{kv::GroupKeys(topic, prepared_ == 0 ? kSharedGroup : kSingleGroup).prefix,
+                       Edit().encode()}});
+  // The last one finds the members idle.
+  if (finishing_ ? std::exchange(has_published_last_, true)
+                 : published_ >= kQueueMessagesMax || prng_.chance(3, 4))
+    return;
+  std::string list;
+  for (std::uint64_t count = finishing_ ? 1 : prng_.between(1, 3); count > 0; --count) {
+    const std::string value = std::to_string(++published_);
+    kv::Publication message{topic.prefix, value,
+                            finishing_ || prng_.chance(1, 3) ? kQueueDelayMs : 0};
+    if (prng_.chance(1, 4)) {
+      message.id = value;
+      message.id_ms = kQueueDelayMs;
+      message.append_to(list);
+    }
+    message.append_to(list);
+  }
+  actor.send(kv::Publish{list, 0});
+}
+
+void Queue::plan_member(Actor& actor) {
+  Actor::Memory& its = actor.its;
+  if (!finishing_ && prng_.chance(1, its.held.empty() ? 30 : 6)) its = {};
+  if (!its.held.empty()) return plan_settlement(actor);
+  if (actor.role == Role::released) return plan_released(actor);
+  const std::string prefix = actor.keys().prefix;
+  if (!its.joined) return actor.send(kv::EditTopic{{prefix, kv::EditTopic::Edit().encode()}});
+  if (!its.has_turn) return;
+  if (its.lease == kNoLease)
+    return actor.send(kv::GrantLease(finishing_ ? 1000 : prng_.between(100, 600)));
+  if (!finishing_ && prng_.chance(1, 4))
+    return actor.send(kv::RenewLeases(kv::encode_lease_ids({&its.lease, 1})));
+  const bool is_single = actor.role == Role::single;
+  const kv::Take::Wish wish{
+      .lease = its.lease,
+      .count = is_single ? 1 : static_cast<std::uint32_t>(prng_.between(1, 4)),
+      .attempts_max = is_single ? 0U : 2U,
+      .joined = *its.joined};
+  actor.send(kv::Take{{prefix, wish.encode()}});
+}
+
+void Queue::plan_released(Actor& actor) {
+  Actor::Memory& its = actor.its;
+  if (its.transaction.empty()) {
+    if (finishing_ || check_.is_done() || prng_.chance(1, 2)) return;
+    const auto member = std::make_shared<recipes::Member>(recipes::Member{actor.keys(), "", 200});
+    member->has_probed = true;
+    its.recipe = std::make_unique<recipes::Consumer>(member, false);
+    its.transaction = its.recipe->begin();
+  }
+  actor.send(kv::Transaction{std::exchange(its.transaction, {})});
+}
+
+void Queue::plan_settlement(Actor& actor) {
+  using Verdict = kv::Settlement::Verdict;
+  std::string list;
+  for (kv::Settlement& each : actor.its.held) {
+    if (!finishing_ && actor.role != Role::released && prng_.chance(1, 2))
+      each.verdict =
+          prng_.chance(1, 2) ? Verdict::failed : static_cast<Verdict>(prng_.between(2, 5));
+    if (actor.role == Role::shared && prng_.chance(2, 3)) each.delay_ms = kQueueDelayMs;
+    if (each.verdict == Verdict::done) check_.acknowledging({actor.group(), each.message.value()});
+    each.append_to(list);
+  }
+  if (actor.role == Role::released) {
+    kv::TransactionWriter writer;
+    recipes::add_acknowledgement(writer, actor.its.recipe->claim());
+    return actor.send(kv::Transaction{writer.encode()});
+  }
+  // As a member does after a take without an answer.
+  const bool retires = !finishing_ && prng_.chance(1, 8);
+  if (retires) actor.its.held.clear();
+  actor.send(
+      kv::Settle{{actor.keys().prefix, retires ? "" : list}, retires ? actor.its.lease : kNoLease});
+}
+
+// --- answers ------------------------------------------------------------------------------------
+
+bool Queue::answered(const Answered& answered, World& world) {
+  const auto actor = std::ranges::find(actors_, answered.request.key, &Actor::request);
+  if (actor == actors_.end()) return false;
+  actor->request = {};
+  actor->busy_until = {};
+  actor->waits_at = kNobody;
+  check_.follow(world.history().model());
+  const auto* const result = std::get_if<kv::CommandResult>(&answered.reply.what);
+  if (result == nullptr) {
+    actor->its.has_turn = !std::get<kv::ChangePage>(answered.reply.what).changes.empty();
+  } else if (result->code == ErrorCode::session_expired) {
+    *actor = {actor->role};
+  } else if (actor->session == SessionId(0)) {
+    if (result->code == ErrorCode::ok) actor->session = kv::decode_session_id(result->value.view());
+  } else if (!actor->command.empty() && !is_refusal(result->code) &&
+             result->code != ErrorCode::timeout &&
+             // A node that lags says that the cluster lacks the version, but another copy may run.
+             result->code != ErrorCode::bad_request) {
+    take(*actor, *kv::parse_command(std::exchange(actor->command, {})), *result);
+    if (!finishing_ && !actor->its.held.empty() && prng_.chance(1, 5))
+      actor->busy_until = world.now() + std::chrono::milliseconds(prng_.below(1000));
+  }
+  return true;
+}
+
+void Queue::take(Actor& actor, const kv::Command& command, const kv::CommandResult& result) {
+  Actor::Memory& its = actor.its;
+  const std::string_view value = result.value.view();
+  if (result.code == ErrorCode::not_found) {
+    its.lease = kNoLease;
+  } else if (result.code != ErrorCode::ok) {
+    its = {};
+  } else if (command.as<kv::EditTopic>() != nullptr) {
+    prepared_ += actor.role == Role::publisher ? 1 : 0;
+    its.joined = kv::EditTopic::Edited::of(value).time;
+  } else if (command.as<kv::GrantLease>() != nullptr) {
+    its.lease = kv::decode_lease_ids(value).at(0);
+  } else if (command.as<kv::Take>() != nullptr) {
+    const auto taken = kv::Take::Taken::of(value);
+    its.has_turn = taken.has_more;
+    for (const auto& message : taken.messages) {
+      check_.delivered({actor.group(), message.number.value()}, message.value);
+      its.held.push_back({.message = message.number, .token = result.revision, .lease = its.lease});
+      its.joined = ClusterTime(0);
+    }
+  } else if (actor.role == Role::released && its.held.empty()) {
+    take_move(actor, result);
+  } else {
+    // The messages of a batch share a lease, so they are lost together.
+    const bool were_held =
+        actor.role == Role::released ? kv::choices_of(value).empty() : value.empty();
+    for (const kv::Settlement& each : std::exchange(its.held, {})) {
+      if (were_held && each.verdict == kv::Settlement::Verdict::done)
+        check_.acknowledged({actor.group(), each.message.value()});
+    }
+  }
+}
+
+void Queue::take_move(Actor& actor, const kv::CommandResult& result) {
+  const auto move = actor.its.recipe->take(result.value.view(), result.revision);
+  if (!move || move->awaited) return;
+  actor.its.transaction = move->transaction;
+  if (!move->transaction.empty()) return;
+  const recipes::Claim& claim = actor.its.recipe->claim();
+  check_.delivered({actor.group(), claim.message.value()}, claim.value);
+  actor.its.held = {{.message = claim.message}};
+}
+
+}  // namespace paxledger::sim
