@@ -18,7 +18,8 @@ MAY_BE_EMPTY = {
     "diff --prefix",
     "diff prefix",
 }
-MAY_BE_EMPTY |= {"elect value", "elect command", "lock command"}  # arguments of a program too
+# Arguments of a program too.
+MAY_BE_EMPTY |= {"elect value", "elect command", "lock command", "work command"}
 # The command refuses an empty one.
 KEYS = {"put key", "get key", "delete key", "delete --prefix", "history key", "increment key"}
 KEYS |= {"undo --prefix"}

@@ -59,8 +59,7 @@ def test_txn_warns_of_numbers_that_are_ordered_as_bytes(one):
 
 
 def test_import_refuses_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):
-    for value in "abc":
-        one.json("publish", "t", value)
+    one.command("publish", "t", "--lines", input_text="a\nb\nc")  # they share the key of their time
     one.json("subscribe", "t", "--group", "g", "--limit", 1)
     one.json("put", "z", "v")
     keys = one.command("scan", "-o", "jsonl").stdout
@@ -68,7 +67,7 @@ def test_import_refuses_a_topic_that_is_ahead_of_the_cluster(one, make_cluster):
     for line in keys.splitlines()[:2]:  # the cursor, and a message
         run = new.command("import", "-", input_text=line)
         assert run.returncode == 6 and "line 1: the topic t" in run.stderr
-    for choice, said in (("skip", "imported 1 key, skipped 4\n"), ("keep", "imported 5 keys\n")):
+    for choice, said in (("skip", "imported 1 key, skipped 5\n"), ("keep", "imported 6 keys\n")):
         run = new.command("import", "-", "--topics", choice, input_text=keys)
         assert (run.stdout, run.stderr) == (said, "")
 

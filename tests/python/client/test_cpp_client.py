@@ -46,6 +46,7 @@ def test_the_library_shows_no_internals_and_needs_no_library_of_the_server(prefi
         "coordination.hpp",
         "errors.hpp",
         "history.hpp",
+        "topics.hpp",
         "transaction.hpp",
     ]
     text = "".join(each.read_text(encoding="utf-8") for each in headers)

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import itertools
 import time
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -201,8 +200,7 @@ def test_idle_members_take_turns_and_the_metrics_count(make_cluster):
         members[0].close()  # its turn stays at the node
         jobs.publish_many([b"1", b"2", b"3", b"4"])
         assert sorted(turn.result().value for turn in turns[1:]) == [b"1", b"2", b"3"]
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/metrics") as page:
-            assert rb'group_messages{topic="a\"b",group="g",state="held"} 3' in page.read()
+        assert r'group_messages{topic="a\"b",group="g",state="held"} 3' in node.http("/metrics")[1]
         assert 0 <= jobs.groups()["g"].oldest_age < 3 * SOON
 
 

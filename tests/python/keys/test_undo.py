@@ -107,11 +107,12 @@ def test_keys_of_leases_locks_and_topics_are_left_alone(db):
             "lease",
             "lock",
             "topic",
+            "topic",  # the time of the message
         ]
         with pytest.warns(UserWarning, match="leaves 'c/.*' alone") as caught:
             db.undo(prefix="c/", since=since)
-        assert (len(caught), caught[0].filename) == (4, __file__)
-        assert lock.held and "c/plain" not in db and db.count("c/") == 3
+        assert (len(caught), caught[0].filename) == (5, __file__)
+        assert lock.held and "c/plain" not in db and db.count("c/") == 4
 
 
 def test_a_large_undo_works_in_steps_and_can_be_run_again(make_cluster):
