@@ -11,7 +11,7 @@ inline constexpr std::size_t kLabelBytesMax = 300;  // of an id, an error, or th
 
 // What they share. Each has a struct for its `body`.
 template <class Kind>
-struct TopicOperation {  // NOLINT(bugprone-crtp-constructor-accessibility): it is an aggregate
+struct TopicOperation {     // NOLINT(bugprone-crtp-constructor-accessibility): it is an aggregate
   std::string_view prefix;  // of the keys of its topic, or of its group
   std::string_view body;
 
