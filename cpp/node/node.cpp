@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "config/memory.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
-#include "node/memory.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -52,11 +52,11 @@ spdlog::level::level_enum level_of(storage::Notice::Level level) {
 
 // Precondition: the process has one thread.
 void fit_into_memory(config::Configuration& configuration) {
-  const MemoryLimits found = read_memory_limits();
-  if (found.process) save_address_space();
-  const MemoryShare share = memory_share(found, configuration.nodes_here().size());
+  const config::MemoryLimits found = config::read_memory_limits();
+  if (found.process) config::save_address_space();
+  const config::MemoryShare share = config::memory_share(found, configuration.nodes_here().size());
   configuration.limits =
-      fit_into(share.bytes, configuration.limits, configuration.service.data_bytes);
+      config::fit_into(share.bytes, configuration.limits, configuration.service.data_bytes);
   const std::uint64_t data_bytes = configuration.limits.data_bytes_max;
   spdlog::info("may use {} MiB of memory ({}); the limit for the data is {} MiB", share.bytes >> 20,
                share.source, data_bytes >> 20);
@@ -65,7 +65,7 @@ void fit_into_memory(config::Configuration& configuration) {
   }
   if (!configuration.is_incomplete()) return;
   // The old data may have been above the limit. A restore overwrites nothing, so it has the memory.
-  const std::uint64_t by_default = fit_into(share.bytes, {}, 0).data_bytes_max;
+  const std::uint64_t by_default = config::fit_into(share.bytes, {}, 0).data_bytes_max;
   configuration.limits.data_bytes_max = std::max(data_bytes + data_bytes / 4, 2 * by_default);
 }
 

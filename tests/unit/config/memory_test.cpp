@@ -1,11 +1,11 @@
-#include "node/memory.hpp"
+#include "config/memory.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <fstream>
 
-namespace paxledger::node {
+namespace paxledger::config {
 namespace {
 
 constexpr std::uint64_t kMega = std::uint64_t{1} << 20;
@@ -70,4 +70,4 @@ TEST(FitIntoMemory, GivesTheDataAQuarterAndLowersOnlyDefaults) {
 }
 
 }  // namespace
-}  // namespace paxledger::node
+}  // namespace paxledger::config

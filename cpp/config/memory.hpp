@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "engine/settings.hpp"
+#include "base/tuning.hpp"
 
-namespace paxledger::node {
+namespace paxledger::config {
 
 // In bytes; nothing where there is no limit, or it cannot be read.
 struct MemoryLimits {
@@ -36,4 +36,4 @@ struct MemoryShare {
 // starts.
 void save_address_space();
 
-}  // namespace paxledger::node
+}  // namespace paxledger::config

@@ -1,4 +1,4 @@
-#include "node/memory.hpp"
+#include "config/memory.hpp"
 
 #include <malloc.h>
 #include <pthread.h>
@@ -10,7 +10,7 @@
 #include <sstream>
 #include <vector>
 
-namespace paxledger::node {
+namespace paxledger::config {
 namespace {
 
 constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
@@ -141,4 +141,4 @@ void save_address_space() {
   ::pthread_attr_destroy(&attributes);
 }
 
-}  // namespace paxledger::node
+}  // namespace paxledger::config
