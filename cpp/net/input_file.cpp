@@ -119,10 +119,8 @@ Result<std::string> InputFile::peek(std::size_t size) {
 
 Result<void> InputFile::keep() {
   if (size_) return {};
-  std::string name = temporary_folder() + "/paxledger-input-XXXXXX";
-  copy_ = ::mkostemp(name.data(), O_CLOEXEC);
+  copy_ = open_temporary_file();
   if (copy_ < 0) return cannot_copy(name_);
-  ::unlink(name.c_str());
   return {};
 }
 
@@ -132,6 +130,12 @@ Result<void> InputFile::rewind() {
   size_ = std::exchange(offset_, 0);
   has_ended_ = false;
   return {};
+}
+
+Result<std::string> InputFile::read_at(std::uint64_t offset, std::size_t size) const {
+  std::string bytes(size, '\0');
+  if (!read_fully_at(descriptor_, offset, bytes)) return failure();
+  return bytes;
 }
 
 Result<std::string> read_whole_file(const std::filesystem::path& path) {
@@ -146,6 +150,24 @@ Result<std::string> read_whole_file(const std::filesystem::path& path) {
 std::string temporary_folder() {
   const char* const chosen = std::getenv("TMPDIR");
   return chosen != nullptr && *chosen != 0 ? chosen : "/var/tmp";
+}
+
+int open_temporary_file() {
+  std::string name = temporary_folder() + "/paxledger-XXXXXX";
+  const int descriptor = ::mkostemp(name.data(), O_CLOEXEC);
+  if (descriptor >= 0) ::unlink(name.c_str());
+  return descriptor;
+}
+
+bool read_fully_at(int descriptor, std::uint64_t offset, std::span<char> buffer) {
+  for (std::size_t filled = 0; filled < buffer.size();) {
+    const ssize_t got = ::pread(descriptor, buffer.data() + filled, buffer.size() - filled,
+                                static_cast<off_t>(offset + filled));
+    if (got == 0) errno = ENODATA;
+    if (got <= 0 && errno != EINTR) return false;
+    if (got > 0) filled += static_cast<std::size_t>(got);
+  }
+  return true;
 }
 
 bool write_fully(int descriptor, std::string_view bytes) {

@@ -39,6 +39,9 @@ class InputFile {
   // Precondition: keep() was called, and the end was reached.
   [[nodiscard]] Result<void> rewind();
 
+  // Exactly these bytes. Any thread may call it. Precondition: the file has a size().
+  [[nodiscard]] Result<std::string> read_at(std::uint64_t offset, std::size_t size) const;
+
   // The path, or "standard input".
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::uint64_t offset() const { return offset_; }
@@ -64,6 +67,12 @@ class InputFile {
 
 // A folder for temporary files that may be larger than memory.
 [[nodiscard]] std::string temporary_folder();
+
+// The descriptor of a new file in that folder, which has no name. -1, with errno, if it fails.
+[[nodiscard]] int open_temporary_file();
+
+// False, with errno, if it fails or if the file ends before that.
+[[nodiscard]] bool read_fully_at(int descriptor, std::uint64_t offset, std::span<char> buffer);
 
 // False, with errno, if it fails.
 [[nodiscard]] bool write_fully(int descriptor, std::string_view bytes);

@@ -90,11 +90,7 @@ void Spool::store(Page page) {
     in_memory_.push_back(std::move(page));
     return;
   }
-  if (file_ < 0) {
-    std::string name = net::temporary_folder() + "/paxledger-scan-XXXXXX";
-    file_ = ::mkostemp(name.data(), O_CLOEXEC);
-    if (file_ >= 0) ::unlink(name.c_str());
-  }
+  if (file_ < 0) file_ = net::open_temporary_file();
   std::string bytes;
   bytes.reserve(size);
   append_sized(bytes, page.proof.view());
