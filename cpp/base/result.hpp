@@ -69,6 +69,7 @@ enum class Reason : std::uint8_t {
   invalid_cursor = 15,
   invalid_retention = 16,
   lease_has_other_keys = 17,
+  fronts_changed = 18,
 
   // Of a node.
   data_limit = 64,

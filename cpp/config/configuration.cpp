@@ -4,6 +4,7 @@
 
 #include "base/text.hpp"
 #include "config/secrets.hpp"
+#include "kv/user.hpp"
 #include "net/input_file.hpp"
 
 namespace paxledger::config {
@@ -20,8 +21,10 @@ const NodeEntry* Configuration::find(NodeId id) const {
 }
 
 std::string Configuration::user_name(const std::string& user) const {
-  const NodeEntry* const node = user.empty() ? nullptr : find_key(user);
-  return node == nullptr ? user : "node " + std::to_string(node->id.value());
+  const kv::Author author = kv::Author::parse(user);
+  const NodeEntry* const node = author.user.empty() ? nullptr : find_key(author.user);
+  if (node == nullptr) return user;
+  return kv::Author{author.client, "node " + std::to_string(node->id.value())}.text();
 }
 
 const NodeEntry* Configuration::find_key(std::string_view key) const {

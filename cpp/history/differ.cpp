@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/user.hpp"
+
 namespace paxledger::history {
 namespace {
 
@@ -22,7 +24,8 @@ Result<void> Differ::begin(Reader& reader) {
   page_ = {*since, *until};
   if (query_.signs) digest_.emplace(query_, *since, *until);
   for (const auto& [key, name] : names_) {
-    if (query_.user == name) query_.user = key;
+    const kv::Author asked = query_.user ? kv::Author::parse(*query_.user) : kv::Author();
+    if (asked.user == name) query_.user = kv::Author{asked.client, key}.text();
   }
   return {};
 }
@@ -45,8 +48,9 @@ Result<std::optional<kv::DiffPage>> Differ::advance(Reader& reader) {
 }
 
 void Differ::add(kv::Difference row) {
-  if (const auto name = names_.find(row.last.user); name != names_.end()) {
-    row.last.user = name->second;
+  const kv::Author author = kv::Author::parse(row.last.user);
+  if (const auto name = names_.find(std::string(author.user)); name != names_.end()) {
+    row.last.user = kv::Author{author.client, name->second}.text();
   }
   digest_ ? digest_->add(row) : kv::append_row(rows_, row);
   --query_.limit;

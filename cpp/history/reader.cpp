@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/commands/outcome.hpp"
+#include "kv/user.hpp"
 
 namespace paxledger::history {
 namespace {
@@ -128,7 +129,8 @@ Result<std::vector<Revision>> Reader::revisions_by(std::string_view user, Revisi
       const auto outcomes = kv::decode_outcomes(block.outcomes);
       if (!outcomes) return outcomes.error();
       for (const kv::Outcome& outcome : *outcomes) {
-        if (outcome.changes > 0 && outcome.user == user) revisions.push_back(outcome.revision);
+        if (outcome.changes > 0 && kv::Author::parse(outcome.user).matches(user))
+          revisions.push_back(outcome.revision);
       }
     }
   }

@@ -17,6 +17,7 @@ constexpr std::string_view kMagicAndFormat{"PXLH\x01\0\0\0", 8};
 constexpr std::size_t kHeaderBytes = 72;
 constexpr std::size_t kBucketBytes = 252;
 constexpr std::size_t kKeysPerBucket = 200;  // ten bits each: one false hit in 80
+constexpr Revision kAdopted{UINT64_MAX};     // as `previous`
 constexpr std::size_t kKeyPageBytes = std::size_t{4} << 10;
 
 // Where a key is in the filter.
@@ -85,9 +86,11 @@ class KeyPageWriter {
         static_cast<std::size_t>(std::ranges::mismatch(key_, change.key).in1 - key_.begin());
     append_varint(page, shared);
     append_varint_sized(page, change.key.substr(shared));
-    append_varint(page, change.previous.value());
-    if (change.previous != Revision(0)) {
-      append_varint(page, change.previous.value() - change.created.value());
+    const bool is_adopted = change.previous == Revision(0) && change.version > 0;
+    const Revision previous = is_adopted ? kAdopted : change.previous;
+    append_varint(page, previous.value());
+    if (previous != Revision(0)) {
+      append_varint(page, previous.value() - change.created.value());
       append_varint(page, change.version);
     }
     key_ = change.key;
@@ -114,6 +117,7 @@ bool visit_page(std::string_view page, Revision before, const kv::KeyRange& rang
     if (change.previous != Revision(0)) {
       change.created = Revision(change.previous.value() - in.varint());
       change.version = in.varint();
+      if (change.previous == kAdopted) change.previous = {};
     }
     const bool is_wanted = key >= range.from;
     for (std::uint64_t word = 0; word % 2 == 0;) {

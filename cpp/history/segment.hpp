@@ -12,7 +12,8 @@
 //
 // Keys rise, and begin with `shared` bytes of the one before. `previous`, `created` and `version`
 // are of the key before its first change here; `created` counts down from `previous`. The revision
-// of a change counts from that of the one before, or from `before`.
+// of a change counts from that of the one before, or from `before`. An adopted key has the highest
+// number as `previous`, if it had earlier versions.
 #pragma once
 
 #include <algorithm>

@@ -26,6 +26,12 @@ struct Entry {
 
   bool operator==(const Entry&) const = default;
 
+  // Whether writes can have led to these numbers.
+  [[nodiscard]] bool is_plausible() const {
+    return created > Revision(0) && created <= revision && version > 0 &&
+           version < std::uint64_t{1} << 62 && (version > 1 || created == revision);
+  }
+
   [[nodiscard]] std::size_t encoded_size() const {
     return (lease == kNoLease ? 32 : 40) + key.size() + value.size();
   }

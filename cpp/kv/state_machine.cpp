@@ -80,7 +80,9 @@ template <class Kind>
 CommandResult StateMachine::run_in_session(const Command& command, const Kind& operation) {
   const auto execute = [&] {
     WriteTransaction transaction(space_, changes_, owner_);
-    CommandResult result = operation.run(transaction);
+    const bool may_run = command.via.empty() || Via::parse(command.via).is_current(transaction);
+    CommandResult result =
+        may_run ? operation.run(transaction) : CommandResult::of({Reason::fronts_changed});
     transaction.finish();
     return result;
   };
@@ -105,6 +107,7 @@ CommandResult StateMachine::run_in_session(const Command& command, const Kind& o
 template <class Kind>
 CommandResult StateMachine::run([[maybe_unused]] const Command& command,
                                 [[maybe_unused]] const Kind& operation) {
+  if (!command.via.empty() && Via::need().version > version()) return failure(Via::need().code);
   if constexpr (requires { operation.need(); }) {
     if (const Need need = operation.need(); need.version > version()) return failure(need.code);
   }

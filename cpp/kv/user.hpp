@@ -27,6 +27,28 @@ struct User {
   ClusterTime expires;  // 0: never
 
   bool operator==(const User&) const = default;
+  [[nodiscard]] bool is_confined() const { return role != Role::admin && !prefix.empty(); }
+};
+
+// Who made a change, as the history says it: "USER", or "CLIENT via USER" if that user is an etcd
+// front. Only the user is proven. Does not own its bytes.
+struct Author {
+  static constexpr std::string_view kVia = " via ";
+  std::string_view client;
+  std::string_view user;
+
+  [[nodiscard]] static Author parse(std::string_view text) {
+    const std::size_t at = text.rfind(kVia);
+    if (at == std::string_view::npos) return {{}, text};
+    return {text.substr(0, at), text.substr(at + kVia.size())};
+  }
+  [[nodiscard]] std::string text() const {
+    return std::string(client).append(client.empty() || user.empty() ? "" : kVia).append(user);
+  }
+  // Whether `name` is one of the two, or both.
+  [[nodiscard]] bool matches(std::string_view name) const {
+    return name == user || (!client.empty() && (name == client || name == text()));
+  }
 };
 
 [[nodiscard]] std::string_view to_string(Role role);

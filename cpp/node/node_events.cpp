@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/commands/origin.hpp"
 #include "node/clients/admin.hpp"
 #include "node/node.hpp"
 #include "storage/recovery/verify.hpp"
@@ -117,6 +118,10 @@ wire::ClientReply Node::reply_of(std::uint64_t id, Height height, HistoryPage pa
   if (auto* const past = std::get_if<kv::PastPage>(&page)) {
     for (kv::PastChange& change : past->changes)
       change.user = configuration_.user_name(change.user);
+    const auto origin = kv::Origin::of(replica_->applied().store().tree());
+    if (past->next && past->next->key.empty() && origin.has_older_keys) {
+      past->next->key.assign(1, '\0');  // the same place, but one that Origin::check() allows
+    }
     return wire::HistoryReply{id, height, std::move(*past)};
   }
   if (auto* const answer = std::get_if<kv::DiffPage>(&page)) {

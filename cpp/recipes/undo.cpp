@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kv/transactions/transaction.hpp"
+#include "kv/user.hpp"
 
 namespace paxledger::recipes {
 namespace {
@@ -16,7 +17,7 @@ std::optional<LeftAlone> reason_to_leave(const kv::Difference& difference,
   if (rest.starts_with("#lock/")) return LeftAlone::lock;
   if (rest.starts_with("#topic/")) return LeftAlone::topic;
   if (last.lease != kNoLease || (before && before->lease != kNoLease)) return LeftAlone::lease;
-  if (user && last.user != *user) return LeftAlone::other_user;
+  if (user && !kv::Author::parse(last.user).matches(*user)) return LeftAlone::other_user;
   return std::nullopt;
 }
 

@@ -56,7 +56,8 @@ class Operation:
             "change_members", "begin_checkpoint", "checkpoint", "raise_revision", "raise_version",
             "transaction", "grant_lease", "renew_leases", "revoke_lease", "expire_leases",
             "compact", "raise_ids", "limit_results", "increment", "prune", "publish", "take",
-            "settle", "edit_topic" or "tend_topic"; "refused" for an invalid command.
+            "settle", "edit_topic", "tend_topic", "configure_fronts", "adopt_keys" or
+            "adopt_leases"; "refused" for an invalid command.
         key: The key, if there is one.
         value: The new value, if there is one; or the encoded voters, checkpoint, transaction or
             ids of leases.
@@ -68,6 +69,7 @@ class Operation:
             ids, the bytes of results to keep, or the amount of an increment.
         receipt: Whether the client asked for a receipt.
         outcome: What became of it; None if the node does not know.
+        client: The name of the client for which an etcd front has sent it.
 
     Example:
         >>> _ = db.put("alice", "555-0100")
@@ -83,6 +85,7 @@ class Operation:
     argument: int = 0
     receipt: bool = False
     outcome: Outcome | None = field(default=None, compare=False)
+    client: bytes = b""
 
     @classmethod
     def parse(cls, command: bytes, outcome: Outcome | None = None) -> Operation:
@@ -103,7 +106,7 @@ class Operation:
     def _text(self) -> str:
         if self.kind == "transaction":
             return f"transaction({_core.transaction_text(self.value).partition(': ')[2]})"
-        if self.kind in TOPIC_KINDS:
+        if self.kind in (*TOPIC_KINDS, "configure_fronts", "adopt_keys", "adopt_leases"):
             sizes = blocks.KINDS.index(self.kind) + 1, len(self.key), len(self.value)
             head = blocks.COMMAND.pack(2, *sizes, self.session, self.sequence, 0, self.argument)
             text = _core.command_text(head + self.key + self.value)

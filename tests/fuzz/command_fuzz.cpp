@@ -34,6 +34,8 @@ void check(std::string bytes) {
   kv::set_session(bytes, SessionId(1), sequence.next(), {});
   const kv::Command command = *kv::parse_command(bytes);
   const kv::Effect effect = machine.apply(command);
+  // The model knows no fronts.
+  if (!command.via.empty() || command.as<kv::ConfigureFronts>() != nullptr) return;
   const auto [code, revision, value, reason] = effect.result;
   const sim::Model::Answer expected = sim::run_or_adopt(model, bytes, effect, machine);
   invariant(code == expected.code && revision.value() == expected.revision, "the model agrees");
@@ -54,15 +56,16 @@ void check_as_transaction(std::string_view bytes) {
   check(kv::encode_command({kv::Transaction{body, true}, SessionId(1), Sequence(1)}));
 }
 
-// And as the bodies of the commands for topics.
+// And as the bodies of the commands for topics and of adoption.
 void check_as_topic_command(std::string_view bytes) {
   constexpr std::string_view kGroup = "t#topic/group/g#";
   std::string list;
   append_sized(list, "t#topic/");
   list += bytes;
   for (const kv::Operation& operation : std::initializer_list<kv::Operation>{
-           kv::Publish{list, 0}, kv::Take{{kGroup, bytes}}, kv::Settle{{kGroup, bytes}},
-           kv::EditTopic{{kGroup, bytes}}, kv::EditTopic{{"t#topic/", bytes}}}) {
+           kv::AdoptKeys{Revision(2), bytes}, kv::AdoptLeases{bytes}, kv::Publish{list, 0},
+           kv::Take{{kGroup, bytes}}, kv::Settle{{kGroup, bytes}}, kv::EditTopic{{kGroup, bytes}},
+           kv::EditTopic{{"t#topic/", bytes}}}) {
     check(kv::encode_command({operation, SessionId(1), Sequence(1)}));
   }
   kv::visit_puts(bytes, [](const kv::KeyAccess&) {});

@@ -182,7 +182,7 @@ class BackupRows {
 
   void add(kv::Difference row) {
     if (query_.every_change) return add_change(std::move(row));
-    const bool is_wanted = !query_.user || row.last.user == query_.user;
+    const bool is_wanted = !query_.user || kv::Author::parse(row.last.user).matches(*query_.user);
     auto known = changed_.find(row.last.key.view());
     if (known == changed_.end()) {
       if (!is_wanted) return;
@@ -258,7 +258,8 @@ Result<BackupState> state_in_backup(net::InputFile& file,
   if (!done) return done.error();
   BackupState state{replay.backup, *replay.since.revision, replay.tree,
                     kv::Origin::of(replay.last_tree())};
-  if (!moment.is_present() && state.revision <= state.origin.revision) {
+  const Revision first = state.origin.revision.plus(state.origin.has_older_keys ? 0 : 1);
+  if (!moment.is_present() && state.revision < first) {
     return Error{ErrorCode::pruned, "that moment is before the first write of the cluster"};
   }
   for (const kv::Tree& tree : {replay.last_tree(), replay.tree}) {

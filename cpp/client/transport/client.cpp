@@ -158,7 +158,8 @@ const Counters& Client::counters() const {
   return loop_->counters();
 }
 
-void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done) {
+void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done,
+                     std::string_view via) {
   Result<void> fits;
   const auto check_access = [&fits](const kv::KeyAccess& access) {
     if (fits) fits = check_sizes(access.key, access.value);
@@ -172,7 +173,7 @@ void Client::execute(const kv::Operation& operation, const CallOptions& call, Ca
   };
   std::visit(check_all, operation);
   if (!fits) return done(Outcome::of(fits.error()));
-  loop_->submit(Write(operation), call, to_outcome(std::move(done)));
+  loop_->submit(Write(operation, via), call, to_outcome(std::move(done)));
 }
 
 void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& call,
@@ -185,7 +186,8 @@ void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& 
                 to_outcome(std::move(done)));
 }
 
-void Client::commit(std::string_view transaction, const CallOptions& call, Callback done) {
+void Client::commit(std::string_view transaction, const CallOptions& call, Callback done,
+                    std::string_view via) {
   const kv::Transaction operation{transaction};
   if (const auto checked = operation.check(); !checked) {
     return done({.code = checked.error().code,
@@ -194,7 +196,7 @@ void Client::commit(std::string_view transaction, const CallOptions& call, Callb
   if (kv::only_reads(operation)) {
     return view({.transaction = SharedBytes::copy_of(transaction)}, call, std::move(done));
   }
-  loop_->submit(Write(operation), call, to_outcome(std::move(done)));
+  loop_->submit(Write(operation, via), call, to_outcome(std::move(done)));
 }
 
 void Client::view(wire::ViewRequest request, const CallOptions& call, Callback done) {

@@ -169,12 +169,14 @@ class Client {
 
   // Asynchronous calls. Bytes are copied before the call returns.
 
-  // Runs an operation through the log, in the session of this client.
-  void execute(const kv::Operation& operation, const CallOptions& call, Callback done);
+  // Runs an operation through the log, in the session of this client. `via`: as in kv::Command.
+  void execute(const kv::Operation& operation, const CallOptions& call, Callback done,
+               std::string_view via = {});
   void get(std::string_view key, kv::Consistency mode, const CallOptions& call, Callback done);
   // Runs a transaction (kv/transactions/transaction.hpp); one without writes as a view. The value
   // of the outcome is that of kv/transactions/transaction_results.hpp.
-  void commit(std::string_view transaction, const CallOptions& call, Callback done);
+  void commit(std::string_view transaction, const CallOptions& call, Callback done,
+              std::string_view via = {});
   // Of these three: if a node answers `pruned`, the client asks the others. It sets id and budget.
   void view(wire::ViewRequest request, const CallOptions& call, Callback done);
   void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);

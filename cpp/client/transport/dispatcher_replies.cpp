@@ -23,7 +23,7 @@ Version version_for(const Request& request) {
   if (std::holds_alternative<wire::DiffRequest>(request.body)) return Version(3);
   if (!request.is_write()) return Version(2);
   const auto command = kv::parse_command(std::get<Write>(request.body).bytes.view());
-  return command ? kv::need_of(command->operation).version : Version(2);
+  return command ? kv::need_of(*command).version : Version(2);
 }
 
 }  // namespace

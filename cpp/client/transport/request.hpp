@@ -42,8 +42,8 @@ class Budget {
 
 // A command. It is encoded once, and every attempt sends the same bytes.
 struct Write {
-  explicit Write(const kv::Operation& operation)
-      : unsent(kv::encode_command({operation})),
+  explicit Write(const kv::Operation& operation, std::string_view via = {})
+      : unsent(kv::encode_command({.operation = operation, .via = via})),
         sender(kv::sender_of(operation)),
         only_reads(kv::only_reads(operation)) {}
 

@@ -69,7 +69,7 @@ bool Replica::Impl::awaits_id_base() const {
 }
 
 bool Replica::Impl::refuse_for_version(const Origin& origin, const kv::Command& command) {
-  const kv::Need need = kv::need_of(command.operation);
+  const kv::Need need = kv::need_of(command);
   if (need.version <= version()) return false;
   Error refusal = gate_.refusal(need, version(), election_, now_);
   // The peer that forwarded it has applied the version.

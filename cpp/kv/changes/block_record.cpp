@@ -1,5 +1,6 @@
 #include "kv/changes/block_record.hpp"
 
+#include "base/utf8.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::kv {
@@ -37,12 +38,16 @@ BlockRecorder::BlockRecorder(const ledger::Block& block, const StateMachine& sto
   record_.changes.reserve(block.header.op_count);
 }
 
-std::uint64_t BlockRecorder::user_of(std::string_view owner) {
-  if (owner.empty()) return OutcomeWriter::kNoUser;
-  if (const auto known = users_.find(owner); known != users_.end()) return known->second;
+std::uint64_t BlockRecorder::user_of(std::string_view owner, std::string_view client) {
+  if (owner.empty() && client.empty()) return OutcomeWriter::kNoUser;
+  const std::string both = client.empty() ? std::string() : Author{client, owner}.text();
+  const std::string_view author = client.empty() ? owner : both;
+  if (const auto known = users_.find(author); known != users_.end()) return known->second;
   const auto entry = store_.find(std::string(kUserPrefix) + std::string(owner));
   const auto user = entry ? parse_user(entry->value) : std::nullopt;
-  return users_[std::string(owner)] = outcomes_.add_user(user ? user->name : owner);
+  // Clients take the name for text.
+  return users_[std::string(author)] = outcomes_.add_user(
+             Author{client.substr(0, utf8_length(client)), user ? user->name : owner}.text());
 }
 
 void BlockRecorder::add(const Command& command, const Effect& effect) {
@@ -53,11 +58,14 @@ void BlockRecorder::add(const Command& command, const Effect& effect) {
       continue;
     }
     const bool deleted = change.after.get() == nullptr;
-    const Entry before = change.before.get() == nullptr ? Entry() : change.before->entry();
-    const std::string_view key =
-        change.before.get() == nullptr ? change.after->entry().key : before.key;
+    const bool is_new = change.before.get() == nullptr;
+    Entry before = (is_new ? change.after : change.before)->entry();
+    if (is_new) {
+      before.revision = {};
+      if (--before.version == 0) before.created = {};
+    }
     record_.changes.add(
-        {key, change.revision, deleted, before.revision, before.created, before.version});
+        {before.key, change.revision, deleted, before.revision, before.created, before.version});
     ++count;
   }
   const CommandResult& result = effect.result;
@@ -68,9 +76,11 @@ void BlockRecorder::add(const Command& command, const Effect& effect) {
   const bool has_computed = !effect.changes.empty() && effect.changes.back().is_computed;
   if ((!result.value.empty() || has_computed) && result.code == ErrorCode::ok && !effect.repeated)
     std::visit(ask, command.operation);
+  const bool has_via = !command.via.empty() && store_.version() >= Via::need().version;
+  const std::string_view client = has_via ? Via::parse(command.via).client : std::string_view();
   // The result of a repeat depends on when its client acknowledged the first one.
   outcomes_.add(effect.repeated ? ErrorCode::ok : result.code, store_.revision(), count,
-                user_of(effect.owner), effect.repeated, note_, effect.lease);
+                user_of(effect.owner, client), effect.repeated, note_, effect.lease);
 }
 
 BlockRecord BlockRecorder::finish() {

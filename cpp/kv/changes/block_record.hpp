@@ -19,7 +19,7 @@ struct KeyChange {
   std::string_view key;
   Revision revision;
   bool deleted = false;
-  // Of the key before; all 0 if it was absent.
+  // Of the key before; all 0 if it was absent. If it is adopted, only `previous` is 0.
   Revision previous;
   Revision created;
   std::uint64_t version = 0;
@@ -81,13 +81,14 @@ class BlockRecorder {
   [[nodiscard]] BlockRecord finish();
 
  private:
-  std::uint64_t user_of(std::string_view owner);
+  std::uint64_t user_of(std::string_view owner, std::string_view client);
 
   const StateMachine& store_;
   BlockRecord record_;
   OutcomeWriter outcomes_;
-  std::string note_;                                         // of the last command
-  std::map<std::string, std::uint64_t, std::less<>> users_;  // by their keys
+  std::string note_;  // of the last command
+  std::map<std::string, std::uint64_t, std::less<>>
+      users_;  // by Author::text(), with keys for names
 };
 
 }  // namespace paxledger::kv

@@ -63,8 +63,9 @@ Result<Command> command_from(const Layout& layout) {
     std::string_view flaw = flaw_of_session(layout, Kind::kTraits.sender);
     if (flaw.empty()) flaw = flaw_of_encoding(layout, operation.layout());
     if (flaw.empty()) flaw = flaw_of_values(operation);
+    if (!RunsInSession<Kind> && !layout.via.empty()) flaw = "this kind names no other client";
     if (!flaw.empty()) return bad_command(flaw);
-    return Command{operation, layout.session, layout.sequence, layout.acknowledged};
+    return Command{operation, layout.session, layout.sequence, layout.acknowledged, layout.via};
   }
 }
 
@@ -76,6 +77,7 @@ std::string encode_command(const Command& command) {
   layout.session = command.session;
   layout.sequence = command.sequence;
   layout.acknowledged = command.acknowledged;
+  layout.via = command.via;
   return encode_layout(layout);
 }
 
@@ -155,6 +157,9 @@ Fields fields_of(const Command& command) {
     if (sender != Sender::opener) fields.emplace_back("session", session_text(command.session));
     fields.emplace_back("sequence", command.sequence.value());
     fields.emplace_back("acknowledged", command.acknowledged.value());
+  }
+  if (const Via via = Via::parse(command.via); !via.client.empty()) {
+    fields.emplace_back("client", via.client);
   }
   for (Field& field :
        std::visit([](const auto& each) { return each.fields(); }, command.operation)) {

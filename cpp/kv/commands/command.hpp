@@ -38,6 +38,7 @@ struct Command {
   SessionId session;      // without a session: a random number that tells the answer from others
   Sequence sequence;      // position in the session, from 1; 0 without a session
   Sequence acknowledged;  // the client has seen the results of all commands up to here
+  std::string_view via;   // an encoded Via, or empty
 
   // Null if the operation is of another kind.
   template <class Kind>
@@ -65,6 +66,9 @@ template <class... Kinds>
   return traits_of(operation).sender;
 }
 [[nodiscard]] Need need_of(const Operation& operation);
+[[nodiscard]] inline Need need_of(const Command& command) {
+  return command.via.empty() ? need_of(command.operation) : Via::need();
+}
 [[nodiscard]] Cost cost_of(const Operation& operation, const Leases* leases);
 // Whether it can change nothing, so that sessions need not keep its result.
 [[nodiscard]] bool only_reads(const Operation& operation);

@@ -16,6 +16,7 @@ constexpr std::size_t kSequenceAt = 16;
 constexpr std::size_t kAcknowledgedAt = 24;
 constexpr std::size_t kArgumentAt = 32;
 constexpr std::uint8_t kCommandFormat = 2;
+constexpr std::uint8_t kFormatWithVia = 3;
 constexpr unsigned kReceiptBit = 128;
 
 Error bad_layout(std::size_t found, const std::string& rest) {
@@ -38,8 +39,8 @@ std::string encode_layout(const Layout& layout) {
   invariant(layout.key.size() <= UINT16_MAX && layout.value.size() <= UINT32_MAX,
             "a command's key and value fit their length fields");
   std::string bytes;
-  bytes.reserve(kCommandHeaderBytes + layout.key.size() + layout.value.size());
-  append_le(bytes, kCommandFormat);
+  bytes.reserve(kCommandHeaderBytes + layout.key.size() + layout.value.size() + layout.via.size());
+  append_le(bytes, layout.via.empty() ? kCommandFormat : kFormatWithVia);
   const unsigned flags = layout.receipt ? kReceiptBit : 0;
   append_le(bytes, static_cast<std::uint8_t>(static_cast<unsigned>(layout.kind) | flags));
   append_le(bytes, static_cast<std::uint16_t>(layout.key.size()));
@@ -50,6 +51,7 @@ std::string encode_layout(const Layout& layout) {
   append_le(bytes, layout.argument);
   bytes += layout.key;
   bytes += layout.value;
+  bytes += layout.via;
   return bytes;
 }
 
@@ -58,14 +60,18 @@ Result<Layout> read_layout(std::string_view bytes) {
     return bad_layout(bytes.size(),
                       " bytes, expected at least " + std::to_string(kCommandHeaderBytes));
   }
-  if (const auto format = read_le<std::uint8_t>(bytes, kFormatAt); format != kCommandFormat) {
-    return Error{ErrorCode::bad_request, "command: version " + std::to_string(format) +
-                                             ", expected " + std::to_string(kCommandFormat)};
-  }
   const std::size_t key_length = read_le<std::uint16_t>(bytes, kKeyLengthAt);
   const std::size_t value_length = read_le<std::uint32_t>(bytes, kValueLengthAt);
   const std::size_t size = kCommandHeaderBytes + key_length + value_length;
-  if (bytes.size() != size) {
+  const auto format = read_le<std::uint8_t>(bytes, kFormatAt);
+  const bool has_via = format == kFormatWithVia && bytes.size() >= size + kViaBytesMin &&
+                       bytes.size() <= size + kViaBytesMax && key_length <= kKeyBytesMax &&
+                       value_length <= kValueBytesMax;
+  if (format != kCommandFormat && !has_via) {
+    return Error{ErrorCode::bad_request, "command: version " + std::to_string(format) +
+                                             ", expected " + std::to_string(kCommandFormat)};
+  }
+  if (bytes.size() != size && !has_via) {
     return bad_layout(bytes.size(), " bytes, its lengths say " + std::to_string(size));
   }
   if (key_length > kKeyBytesMax) return over_limit("key", key_length, kKeyBytesMax);
@@ -77,8 +83,9 @@ Result<Layout> read_layout(std::string_view bytes) {
                 Sequence(read_le<std::uint64_t>(bytes, kAcknowledgedAt)),
                 read_le<std::uint64_t>(bytes, kArgumentAt),
                 bytes.substr(kCommandHeaderBytes, key_length),
-                bytes.substr(kCommandHeaderBytes + key_length),
-                (kind & kReceiptBit) != 0};
+                bytes.substr(kCommandHeaderBytes + key_length, value_length),
+                (kind & kReceiptBit) != 0,
+                bytes.substr(size)};
 }
 
 void set_session(std::string& command, SessionId session, Sequence sequence,

@@ -1,11 +1,13 @@
 // The bytes of a command. Only its operation knows what the fields mean.
 //
-//   command := 2:u8 kind:u8 key_length:u16 value_length:u32
+//   command := format:u8 kind:u8 key_length:u16 value_length:u32
 //              session:u64 sequence:u64 acknowledged:u64 argument:u64
-//              key:bytes[key_length] value:bytes[value_length]
+//              key:bytes[key_length] value:bytes[value_length] [ via ]
+//   format  := 2; or 3 with `via`
+//   via     := generation:u64 client:bytes            kv/commands/fronts.hpp
 //   kind    := a CommandKind; 128 is added for a receipt
 //
-// All integers are little-endian. Nothing follows the value.
+// All integers are little-endian.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +23,8 @@ namespace paxledger::kv {
 inline constexpr std::size_t kKeyBytesMax = 4096;
 inline constexpr std::size_t kValueBytesMax = std::size_t{2} << 20;
 inline constexpr std::size_t kCommandHeaderBytes = 40;
+inline constexpr std::size_t kViaBytesMin = 8;
+inline constexpr std::size_t kViaBytesMax = kViaBytesMin + 128;
 
 // Never reuse a number.
 enum class CommandKind : std::uint8_t {
@@ -50,6 +54,9 @@ enum class CommandKind : std::uint8_t {
   settle = 24,
   edit_topic = 25,
   tend_topic = 26,
+  configure_fronts = 27,
+  adopt_keys = 28,
+  adopt_leases = 29,
 };
 
 // Does not own its bytes.
@@ -62,6 +69,7 @@ struct Layout {
   std::string_view key;
   std::string_view value;
   bool receipt = false;
+  std::string_view via;
 };
 
 [[nodiscard]] std::string encode_layout(const Layout& layout);

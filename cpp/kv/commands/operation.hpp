@@ -39,6 +39,7 @@ namespace paxledger::kv {
 inline constexpr Version kVersionMax{3};
 inline constexpr std::size_t kFirstVersionValueBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kOwnerBytesMax = 64;
+inline constexpr Revision kRaisedRevisionMax{std::uint64_t{1} << 56};
 
 enum class Sender : std::uint8_t {
   opener,         // a client, without a session yet

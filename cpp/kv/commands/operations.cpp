@@ -131,7 +131,7 @@ std::string Read::text(const TextContext& context) const {
 }
 
 std::string_view RaiseRevision::flaw() const {
-  return revision > Revision(std::uint64_t{1} << 56) ? "revision must be at most 2^56" : "";
+  return revision > kRaisedRevisionMax ? "revision must be at most 2^56" : "";
 }
 
 std::string RaiseRevision::text(const TextContext& /*context*/) const {

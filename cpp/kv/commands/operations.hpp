@@ -1,6 +1,8 @@
 // What commands can ask for. kv/commands/operation.hpp describes the members of these structs.
 #pragma once
 
+#include "kv/commands/adopt.hpp"
+#include "kv/commands/fronts.hpp"
 #include "kv/commands/increment.hpp"
 #include "kv/commands/operation.hpp"
 #include "kv/commands/prune.hpp"
@@ -312,7 +314,8 @@ using Operation =
     std::variant<Put, Remove, Read, OpenSession, CloseSession, RaiseRevision, ChangeMembers,
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
                  RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune,
-                 Publish, Take, Settle, EditTopic, TendTopic>;
+                 Publish, Take, Settle, EditTopic, TendTopic, ConfigureFronts, AdoptKeys,
+                 AdoptLeases>;
 
 // 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
 [[nodiscard]] std::string session_text(SessionId session);

@@ -20,7 +20,7 @@ void IdBase::save(Tree& tree) const {
 
 Origin Origin::parse(std::string_view value) {
   ByteReader in(value);
-  return {in.id<Revision>(), Timestamp(in.number<std::uint64_t>())};
+  return {in.id<Revision>(), Timestamp(in.number<std::uint64_t>()), !in.empty()};
 }
 
 Origin Origin::of(const Tree& tree) {
@@ -31,6 +31,7 @@ void Origin::save(Tree& tree) const {
   std::string value;
   append_le(value, revision.value());
   append_le(value, time.microseconds());
+  if (has_older_keys) value += '\1';
   tree.put({kOriginKey, value});
 }
 
@@ -47,6 +48,8 @@ Result<void> Origin::check(const PastQuery& query) const {
     return Error{ErrorCode::pruned, "that time is before the restore of this cluster"};
   }
   if (auto checked = check(query.after); !checked || !query.from) return checked;
+  // Only the next page of an answer begins at a key.
+  if (has_older_keys && !query.from->key.empty()) return {};
   return check(query.from->revision);
 }
 

@@ -1,7 +1,7 @@
 // What sets a cluster apart from earlier ones at the same addresses (docs/decisions/0048).
 //
 // In the tree, from cluster version 3 on:  kIdBaseKey  →  base:u64 last_lease:u64
-//                                          kOriginKey  →  revision:u64 timestamp:u64
+//                                          kOriginKey  →  revision:u64 timestamp:u64 [ 1:u8 ]
 #pragma once
 
 #include <cstdint>
@@ -33,6 +33,7 @@ struct IdBase {
 struct Origin {
   Revision revision;
   Timestamp time;
+  bool has_older_keys = false;  // they have kept their revisions (kv/commands/adopt.hpp)
 
   [[nodiscard]] static Origin parse(std::string_view value);
   [[nodiscard]] static Origin of(const Tree& tree);

@@ -71,6 +71,8 @@ Error Refusal::error() const {
     case Reason::lease_has_other_keys:
       return {ErrorCode::bad_request, name + " has keys that are not messages of this group",
               reason};
+    case Reason::fronts_changed:
+      return {ErrorCode::compare_failed, "the users, roles or alarms of etcd have changed", reason};
     default:
       return {ErrorCode::bad_request, "the command was refused", reason};
   }

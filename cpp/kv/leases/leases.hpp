@@ -23,6 +23,8 @@ inline constexpr std::uint64_t kLeaseMillisecondsMax = 365ULL * 24 * 60 * 60 * 1
 inline constexpr std::size_t kLeasesMax = 1'000'000;
 inline constexpr std::size_t kLeaseKeysMax = 16'384;
 inline constexpr std::size_t kLeasesPerCommandMax = 4096;
+// Of an adopted lease, which every user without a prefix may use. No public key is so short.
+inline constexpr std::string_view kSharedOwner = "(etcd)";
 
 // Errors: bad_request, which names the limits.
 [[nodiscard]] Result<void> check_ttl(std::uint64_t milliseconds);

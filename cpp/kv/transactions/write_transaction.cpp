@@ -87,10 +87,21 @@ Revision WriteTransaction::skip_to(Revision revision) {
   return space_->revision = std::max(space_->revision, revision);
 }
 
+void WriteTransaction::adopt(Revision revision, std::span<const Entry> entries) {
+  space_->revision = revision;
+  Origin{revision, space_->timestamp, true}.save(space_->tree);
+  for (const Entry& entry : entries) {
+    NodePointer leaf = TreeNode::make_leaf(entry);
+    space_->tree.graft(leaf);
+    ++space_->keys;
+    space_->topics.add(entry.key);
+    changes_->push_back({{}, std::move(leaf), revision, false, order_++});
+  }
+}
+
 bool WriteTransaction::is_confined() const {
   const auto entry = find(std::string(kUserPrefix).append(owner_));
-  const User user = entry ? parse_user(entry->value).value_or(User()) : User();
-  return user.role != Role::admin && !user.prefix.empty();
+  return entry && parse_user(entry->value).value_or(User()).is_confined();
 }
 
 CommandResult WriteTransaction::compact(Revision revision) {
@@ -119,6 +130,8 @@ std::optional<Refusal> WriteTransaction::check_use(LeaseId id,
                                                    const std::optional<Lease>& lease) const {
   if (!lease) return Refusal{Reason::unknown_lease, id};
   if (lease->owner == owner_) return std::nullopt;
+  if (version() >= Version(3) && lease->owner == kSharedOwner && !is_confined())
+    return std::nullopt;
   // Nodes are administrators. They are the only senders that are no users.
   const auto entry = find(std::string(kUserPrefix).append(owner_));
   if (!entry || parse_user(entry->value).value_or(User()).role == Role::admin) return std::nullopt;
@@ -150,6 +163,15 @@ void WriteTransaction::grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_ke
   space_->leases.grant(
       space_->tree, id,
       {ttl_ms, space_->now.plus(ttl_ms * 1000), is_of_one_key, std::string(owner_)});
+}
+
+void WriteTransaction::adopt_lease(LeaseId id, std::uint64_t ttl_ms) {
+  if (auto lease = Leases::find(tree(), id)) {
+    lease->ttl_ms = ttl_ms;
+    return renew(id, std::move(*lease));
+  }
+  space_->leases.grant(space_->tree, id,
+                       {ttl_ms, now().plus(ttl_ms * 1000), false, std::string(kSharedOwner)});
 }
 
 void WriteTransaction::end_lease(LeaseId id, const Lease& lease) {

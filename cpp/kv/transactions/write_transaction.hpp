@@ -123,6 +123,9 @@ class WriteTransaction {
   [[nodiscard]] Revision began_at() const { return began_at_; }
   [[nodiscard]] const std::vector<Change>& changes() const { return *changes_; }
   [[nodiscard]] bool has_changes() const { return !changes_->empty(); }
+  [[nodiscard]] std::string_view owner() const { return owner_; }
+  // Whether the owner is a user with a prefix.
+  [[nodiscard]] bool is_confined() const;
   [[nodiscard]] ReadWork& block_work() { return space_->work; }
 
   // The changes that follow are those of the next put or delete of a transaction.
@@ -149,7 +152,11 @@ class WriteTransaction {
   // Later transactions get revisions above this one. Returns the revision of the keyspace.
   Revision skip_to(Revision revision);
   // One of kv/state_keys.hpp. It takes no revision, and roll_back() does not undo it.
-  void put_state(std::string_view key, std::string_view value) { space_->tree.put({key, value}); }
+  void put_state(std::string_view key, std::string_view value, std::uint64_t version = 0) {
+    space_->tree.put({.key = key, .value = value, .version = version});
+  }
+  // Adds new keys as they are, and moves the revision and the Origin to theirs.
+  void adopt(Revision revision, std::span<const Entry> entries);
   // Sets the mark of kv/commands/compaction.hpp that the owner sees.
   CommandResult compact(Revision revision);
 
@@ -167,6 +174,7 @@ class WriteTransaction {
   }
   // `is_chosen`: by the client, not by next_leases().
   void grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key, bool is_chosen = false);
+  void adopt_lease(LeaseId id, std::uint64_t ttl_ms);
   void renew(LeaseId id, Lease lease) {
     space_->leases.renew(space_->tree, id, std::move(lease), space_->now);
   }
@@ -179,8 +187,6 @@ class WriteTransaction {
   void expire_if_due(LeaseId id);
 
  private:
-  // Whether the owner is a user with a prefix.
-  [[nodiscard]] bool is_confined() const;
   Revision take_revision();
   void follow_changes();
   std::uint64_t record_removal(NodePointer removed);

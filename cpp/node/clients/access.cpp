@@ -44,10 +44,14 @@ class Access {
     for (const LeaseId id : kv::leases_of(command->operation)) {
       const auto lease =
           user_.role == kv::Role::admin ? std::nullopt : kv::Leases::find(state_.tree(), id);
-      if (lease && lease->owner != key_)
+      if (lease && !owns_lease(user_, key_, lease->owner))
         return refused(
             "use lease " + std::to_string(id.value()) + ", which belongs to another user",
             Reason::lease_of_another_user);
+    }
+    const auto* const fronts = command->as<kv::ConfigureFronts>();
+    if (fronts != nullptr && fronts->owner != fronts_owner() && user_.role != kv::Role::admin) {
+      return refused("configure the etcd fronts of others");
     }
     return to_all_keys(kv::Role::write, command->operation);
   }
@@ -128,15 +132,20 @@ class Access {
   [[nodiscard]] Result<void> to_all_keys(kv::Role least, const kv::Operation& operation) const {
     Result<void> allowed;
     kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
-      if (!allowed || is_own_mark(access)) return;
+      if (!allowed || is_for_fronts(access)) return;
       allowed = access.to ? to_range(least, access.keys().range()) : to_keys(least, access.key);
     });
     return allowed;
   }
-  [[nodiscard]] bool is_own_mark(const kv::KeyAccess& access) const {
-    return access.key.starts_with(kv::kCompactionPrefix) && !access.to &&
-           access.kind == kv::KeyAccess::Kind::read &&
-           (access.key == kv::kCompactionPrefix || access.key == kv::compaction_key(key_));
+  [[nodiscard]] std::string_view fronts_owner() const { return user_.is_confined() ? key_ : ""; }
+  [[nodiscard]] bool is_for_fronts(const kv::KeyAccess& access) const {
+    if (!access.key.starts_with(kv::kStatePrefix) || access.kind != kv::KeyAccess::Kind::read)
+      return false;
+    // For snapshots. The log tells such a user as much.
+    if (access.to) return !user_.is_confined() && access.keys().range().is_within(kv::kLeasePrefix);
+    return access.key == kv::kCompactionPrefix || access.key == kv::kVersionKey ||
+           access.key == kv::kOriginKey || access.key == kv::fronts_key(fronts_owner()) ||
+           access.key == kv::compaction_key(key_);
   }
   // A receipt names a key, and is for the users who may read that key.
   [[nodiscard]] Result<void> to_receipt(std::string_view key) const {

@@ -25,4 +25,10 @@ namespace paxledger::node {
                                         const kv::StateMachine& state, ClusterTime now,
                                         const wire::ClientRequest& request);
 
+// Whether a lease of `owner` belongs to the user with this key.
+[[nodiscard]] inline bool owns_lease(const kv::User& user, std::string_view key,
+                                     std::string_view owner) {
+  return owner == key || (owner == kv::kSharedOwner && !user.is_confined());
+}
+
 }  // namespace paxledger::node

@@ -95,14 +95,17 @@ SharedBytes ClientService::lease_page_for(const LeaseRead& read, const SharedByt
   const auto user = [&](std::string_view key) {
     return find_user(key, *configuration_, state, ClusterTime(0));
   };
-  const bool sees_all =
-      !configuration_->has_keys() || user(read.key).value_or(kv::User()).role == kv::Role::admin;
+  const kv::User reader = user(read.key).value_or(kv::User());
+  const auto sees = [&](const kv::LeaseInfo& lease) {
+    return !configuration_->has_keys() || reader.role == kv::Role::admin ||
+           owns_lease(reader, read.key, lease.owner);
+  };
   kv::LeasePage page = *kv::decode_lease_page(all.view());
   std::erase_if(page.leases, [&](const kv::LeaseInfo& lease) {
-    return !sees_all && lease.owner != read.key && lease.id != read.query.first;
+    return !sees(lease) && lease.id != read.query.first;
   });
   for (kv::LeaseInfo& lease : page.leases) {
-    if (!sees_all && lease.owner != read.key) lease = {lease.id, lease.ttl_ms, lease.deadline};
+    if (!sees(lease)) lease = {lease.id, lease.ttl_ms, lease.deadline};
     lease.left_ms = (lease.deadline.value() - std::min(lease.deadline, now).value()) / 1000;
     if (const auto owner = lease.owner.empty() ? std::nullopt : user(lease.owner))
       lease.owner = owner->name;

@@ -169,6 +169,10 @@ std::string status_json(const Report& report) {
   json["disk_full"] = status.disk_full;
   json["disk_stalled"] = report.log.is_disk_stalled();
   json["disk_wait_ms"] = milliseconds_in(report.log.disk_wait);
+  json["log_sync"] = {{"seconds", report.log.seconds_total}, {"buckets", Json::array()}};
+  for (const auto& bucket : report.log.latencies) {
+    json["log_sync"]["buckets"].push_back({bucket.seconds, bucket.count});
+  }
   json["lost_writes"] = nullptr;
   if (const Height through = report.lost_writes.through; through > Height(0)) {
     json["lost_writes"] = {{"height", through.value()}};

@@ -6,6 +6,7 @@ import hashlib
 import struct
 from dataclasses import dataclass, field
 
+from .adoption import is_adoption_of_keys, is_adoption_of_leases
 from .merkle import merkle_leaf, merkle_root
 from .reader import Damage
 from .topics import TOPIC_KINDS, check_topic_command
@@ -45,6 +46,9 @@ FIELDS = {
     "settle": ("sequence", "argument", "key", "value"),
     "edit_topic": ("sequence", "key", "value"),
     "tend_topic": ("key", "value"),
+    "configure_fronts": ("sequence", "value"),
+    "adopt_keys": ("sequence", "argument", "value"),
+    "adopt_leases": ("sequence", "value"),
 }
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
@@ -181,6 +185,7 @@ class Command:
     key: bytes
     value: bytes
     receipt: bool = False
+    client: bytes = b""  # for which an etcd front has sent it
 
 
 def parse_command(data: bytes) -> Command:
@@ -191,28 +196,32 @@ def parse_command(data: bytes) -> Command:
         COMMAND.unpack_from(data)
     )
     kind, receipt = kind & ~RECEIPT_BIT, kind >= RECEIPT_BIT
-    if version != 2 or not 1 <= kind <= len(KINDS):
+    via = data[COMMAND.size + key_length + value_length :] if version == 3 else b""
+    if (version != 2 and not 8 <= len(via) <= 8 + 128) or not 1 <= kind <= len(KINDS):
         raise ValueError("bad request")
-    if len(data) != COMMAND.size + key_length + value_length:
+    if len(data) != COMMAND.size + key_length + value_length + len(via):
         raise ValueError("bad request")
     if key_length > KEY_BYTES_MAX or value_length > VALUE_BYTES_MAX:
-        raise ValueError("too large")
+        raise ValueError("bad request" if via else "too large")
     name = KINDS[kind - 1]
     key = data[COMMAND.size : COMMAND.size + key_length]
-    value = data[COMMAND.size + key_length :]
+    value = data[COMMAND.size + key_length : len(data) - len(via)]
     used, optional = FIELDS[name], {"argument": argument, "value": value, "receipt": receipt}
     if (
         session == 0
         or not (acknowledged < sequence if "sequence" in used else sequence == acknowledged == 0)
-        or bool(key) != ("key" in used)
+        or (key_length > 64 if name == "configure_fronts" else bool(key) != ("key" in used))
+        or (via and ("sequence" not in used or name == "close_session"))
         or any(given and field not in used for field, given in optional.items())
-        or key.startswith(STATE_PREFIX)
+        or (key.startswith(STATE_PREFIX) and "key" in used)
         or (name == "open_session" and value_length > 64)
         or (name == "raise_revision" and argument > 2**56)
         or (name == "raise_version" and argument >= 2**32)
         or (name == "grant_lease" and argument not in TTL_MS)
         or (name == "grant_lease" and value and (value_length != 8 or not any(value)))
-        or (name.endswith("_leases") and value_length not in range(8, 8 * 4096 + 1, 8))
+        or (name in ("renew_leases", "expire_leases") and value_length not in range(8, 32769, 8))
+        or (name == "adopt_keys" and not is_adoption_of_keys(argument, value))
+        or (name == "adopt_leases" and not is_adoption_of_leases(value))
     ):
         raise ValueError("bad request")
     if name == "transaction":
@@ -221,4 +230,4 @@ def parse_command(data: bytes) -> Command:
         check_topic_command(name, key, value, argument)
     if name == "increment" and argument >= 2**63:
         argument -= 2**64
-    return Command(name, session, sequence, acknowledged, argument, key, value, receipt)
+    return Command(name, session, sequence, acknowledged, argument, key, value, receipt, via[8:])
