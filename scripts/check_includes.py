@@ -50,9 +50,10 @@ ROWS = {
     "sim": "base ledger paxos kv recipes engine wire storage",
     "compat": "base ledger kv engine wire storage net/clients/translator.hpp",
     "etcd": f"base {NET} kv ledger client config terminal",
+    "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
     "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk readable history/audit.hpp history/reader.hpp",
+    "storage/disk readable history/audit.hpp history/reader.hpp etcd/store",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

@@ -1,0 +1,86 @@
+// etcd's data in the buckets of a bbolt file (docs/reference/etcd.md#snapshots).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "etcd/store/bolt_reader.hpp"
+#include "etcd/store/bolt_writer.hpp"
+#include "etcd/store/settings.hpp"
+#include "kv/commands/origin.hpp"
+#include "kv/leases/leases.hpp"
+
+namespace paxledger::etcd {
+
+// The remark of a file that a front wrote begins so. A kv::Origin follows.
+inline constexpr std::string_view kSnapshotMark = "paxledger/snapshot/1\n";
+// Of the record of a lease, for kv::Lease::is_of_one_key. etcd ignores it.
+inline constexpr std::uint64_t kOfOneKeyField = 1000;
+
+// All but the keys.
+struct SnapshotHead {
+  Revision revision{1};
+  std::map<LeaseId, kv::Lease> leases;  // without deadlines and owners
+  Settings settings;                    // its alarms stay with their cluster
+  std::optional<kv::Origin> origin;     // if a front wrote it
+};
+
+class SnapshotReader {
+ public:
+  // Checks all of it. Errors: those of BoltReader; too_large, if a cluster cannot hold a key, a
+  // revision, a lease or the users.
+  [[nodiscard]] static Result<SnapshotReader> open(BoltReader::File file);
+
+  [[nodiscard]] const SnapshotHead& head() const { return head_; }
+  // False for the file of a member.
+  [[nodiscard]] bool has_digest() const { return bolt_.has_digest(); }
+  [[nodiscard]] std::size_t key_count() const { return keys_.size(); }
+  // As the data limit counts them.
+  [[nodiscard]] std::uint64_t memory_bytes() const { return memory_bytes_; }
+
+  // Reads the keys whose revisions are above `after`: by revisions, and then by keys.
+  [[nodiscard]] Result<void> visit(Revision after,
+                                   const std::function<Result<void>(const kv::Entry&)>& each) const;
+
+ private:
+  struct Place {
+    Revision revision;
+    LeaseId lease;
+    std::uint64_t at = 0;
+    std::size_t record_bytes = 0;
+    std::size_t value_bytes = 0;
+  };
+  using Living = std::map<std::string, Place, std::less<>>;
+
+  explicit SnapshotReader(BoltReader bolt) : bolt_(std::move(bolt)) {}
+  Result<void> read_meta();
+  Result<void> read_leases();
+  Result<void> read_settings();
+  Result<void> read_keys();
+  Result<void> check_limits(const Living& living);
+
+  BoltReader bolt_;
+  SnapshotHead head_;
+  std::vector<Place> keys_;
+  std::uint64_t memory_bytes_ = 0;
+};
+
+// Every etcd from 3.5 on takes the result. It has no history.
+class SnapshotWriter {
+ public:
+  // In any order.
+  void add(const kv::Entry& entry);
+  // Precondition: it has an origin, and the lease of each key.
+  void finish(const SnapshotHead& head);
+
+  BoltWriter file;
+
+ private:
+  std::uint64_t keys_ = 0;
+  Revision newest_;  // of those
+};
+
+}  // namespace paxledger::etcd
