@@ -1,10 +1,11 @@
 # The commands of the project. Each runs a script in scripts/, which describes it.
 .DEFAULT_GOAL := help
-.PHONY: help up down notebooks wheel package test verify test-long test-etcd test-planted test-pythons test-bindings-asan bench bench-guard \
+.PHONY: help up etcd down notebooks wheel package test verify test-long test-etcd test-planted test-pythons test-bindings-asan bench bench-guard \
 	check docs clean
 
 help:
 	@echo "make up                 install what is missing, build, start the nodes of cluster.yaml"
+	@echo "make etcd               build the etcd front, and serve etcd's API at 127.0.0.1:2379"
 	@echo "make down               stop the nodes; their data stays"
 	@echo "make notebooks          install the Python package and JupyterLab, and open the examples"
 	@echo "make wheel              build dist/*.whl for machines that have only Python and pip"
@@ -26,6 +27,9 @@ help:
 
 up:
 	@scripts/up
+
+etcd:
+	@scripts/etcd
 
 down:
 	@scripts/down

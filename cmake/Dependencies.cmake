@@ -19,6 +19,7 @@
 #   paxledger::http2    nghttp2                      #include <nghttp2/nghttp2.h>
 #   paxledger::http1    http-parser                  #include <http_parser.h>
 #   paxledger::protobuf protozero                    #include <protozero/pbf_reader.hpp>
+#   paxledger::bcrypt   libxcrypt                    #include <crypt.h>
 #   OpenSSL::SSL                                     under its own name
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
@@ -91,11 +92,13 @@ pkg_check_modules(libzstd REQUIRED IMPORTED_TARGET libzstd>=1.4)
 paxledger_dependency(zstd PkgConfig::libzstd)
 
 pkg_check_modules(libnghttp2 QUIET IMPORTED_TARGET libnghttp2>=1.52)
+pkg_check_modules(libxcrypt QUIET IMPORTED_TARGET libxcrypt>=4.4)
 find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp)
 find_path(HTTP_PARSER_INCLUDE_DIR http_parser.h)
 find_library(HTTP_PARSER_LIBRARY http_parser)
 if(libnghttp2_FOUND AND PROTOZERO_INCLUDE_DIR AND HTTP_PARSER_INCLUDE_DIR AND HTTP_PARSER_LIBRARY
-   AND TARGET OpenSSL::SSL)
+   AND libxcrypt_FOUND AND TARGET OpenSSL::SSL)
+  paxledger_dependency(bcrypt PkgConfig::libxcrypt)
   paxledger_dependency(http2 PkgConfig::libnghttp2)
   paxledger_dependency(http1 ${HTTP_PARSER_LIBRARY})
   target_include_directories(paxledger_dep_http1 SYSTEM INTERFACE ${HTTP_PARSER_INCLUDE_DIR})

@@ -65,6 +65,10 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
   if (!etcd.trusted_ca_file.empty()) {
     flags.insert(flags.end(), {"--trusted-ca-file", etcd.trusted_ca_file, "--client-cert-auth"});
   }
+  if (etcd.insecure) flags.emplace_back("--insecure");
+  flags.insert(flags.end(),
+               {"--ignore-environment", "--member-url", etcd_url(configuration, node)});
+  flags.insert(flags.end(), etcd.options.begin(), etcd.options.end());
   return flags;
 }
 

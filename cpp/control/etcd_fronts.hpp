@@ -19,8 +19,7 @@
 namespace paxledger::control {
 
 inline constexpr const char* kEtcdProgram = "paxledger-etcd";
-inline constexpr const char* kEtcdBuildCommand =
-    "scripts/install-deps etcd && scripts/build programs paxledger-etcd";
+inline constexpr const char* kEtcdBuildCommand = "make etcd";
 
 // Where clients find the front of a node; empty if it has none.
 [[nodiscard]] std::string etcd_url(const config::Configuration& configuration, NodeId node);

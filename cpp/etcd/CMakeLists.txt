@@ -1,14 +1,18 @@
+# Each subfolder is a library, so this folder holds no source but main.cpp.
+paxledger_module(etcd_store FOLDERS store DEPS base kv net LIBS OpenSSL::Crypto Threads::Threads)
+paxledger_build_quickly(etcd_store)
+
 # The front is built where its libraries are installed (scripts/install-deps etcd).
 if(NOT TARGET paxledger::http2)
   return()
 endif()
 
-# Each subfolder is a library, so this folder holds no source but main.cpp.
 paxledger_module(etcd_api FOLDERS api DEPS base
                  PRIVATE_LIBS paxledger::protobuf paxledger::json OpenSSL::Crypto)
 paxledger_module(etcd_server FOLDERS server DEPS base net LIBS paxledger::etcd_api
                  PRIVATE_LIBS paxledger::http2 paxledger::http1 OpenSSL::SSL)
-paxledger_module(etcd_service FOLDERS service DEPS base kv client ledger
-                 LIBS paxledger::etcd_server PRIVATE_LIBS paxledger::json)
-paxledger_program(paxledger-etcd DEPS terminal config net
+paxledger_module(etcd_service FOLDERS service auth operation DEPS base kv client ledger
+                 LIBS paxledger::etcd_server paxledger::etcd_store
+                 PRIVATE_LIBS paxledger::json paxledger::log paxledger::bcrypt)
+paxledger_program(paxledger-etcd FOLDER program DEPS terminal config net
                   LIBS paxledger::etcd_service paxledger::json paxledger::cli11)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import copy
 import http.client
 import json
 import os
@@ -31,7 +32,7 @@ from waiting import scaled, wait_until
 FRONT = BIN_DIR / "paxledger-etcd"
 
 Message = dict[str, Any]
-_BYTES_FIELDS = {"key", "keys", "value"}
+_BYTES_FIELDS = {"key", "keys", "value", "range_end", "blob"}
 
 
 def require_front() -> None:
@@ -69,6 +70,7 @@ class Gateway:
 
     def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
         self.port, self.tls = port, tls
+        self.headers: dict[str, str] = {}
         self.address = f"127.0.0.1:{port}"
         self.url = f"{'https' if tls else 'http'}://{self.address}"
 
@@ -83,7 +85,7 @@ class Gateway:
         """The status and the body of the answer to a GET, or with a body to a POST."""
         with contextlib.closing(self.connect(timeout)) as connection:
             try:
-                connection.request("GET" if body is None else "POST", path, body)
+                connection.request("GET" if body is None else "POST", path, body, self.headers)
                 response = connection.getresponse()
                 return response.status, response.read().decode()
             except http.client.HTTPException as failure:
@@ -95,18 +97,55 @@ class Gateway:
         assert body.startswith("{"), f"{method}: HTTP {status}: {body}"
         answer = json.loads(body)
         if status != 200:
-            error = answer.get("error", answer)
+            error = answer if "code" in answer else answer["error"]
             raise EtcdError(error["code"], error["message"], status)
         return decode(answer)
 
     @contextlib.contextmanager
-    def watch(self, **create_request: Any) -> Iterator[Iterator[Message]]:
-        """The decoded answers of one watch, from `created` on."""
+    def stream(self, method: str, **request: Any) -> Iterator[Iterator[Message]]:
+        """The decoded answers of a streaming call. Raises EtcdError if there is none."""
         with contextlib.closing(self.connect()) as connection:
-            connection.request("POST", "/v3/watch", encode({"create_request": create_request}))
+            connection.request("POST", f"/v3/{method}", encode(request), self.headers)
             with connection.getresponse() as response:
-                assert response.status == 200, response.read()
+                if response.status != 200:
+                    error = json.loads(response.read())["error"]
+                    raise EtcdError(error["code"], error["message"], response.status)
                 yield (decode(json.loads(line)["result"]) for line in response)
+
+    def watch(self, **create_request: Any) -> contextlib.AbstractContextManager[Iterator[Message]]:
+        """The decoded answers of one watch, from `created` on."""
+        return self.stream("watch", create_request=create_request)
+
+    def refusal(self, method: str, **request: Any) -> str:
+        """The text of the error that a call must end with."""
+        with pytest.raises(EtcdError) as raised:
+            self.call(method, **request)
+        return raised.value.message.removeprefix("etcdserver: ")
+
+    def with_token(self, token: str) -> Gateway:
+        other = copy.copy(self)
+        other.headers = {"authorization": token}
+        return other
+
+    def log_in(self, name: str, password: str = "secret") -> Gateway:
+        return self.with_token(
+            self.call("auth/authenticate", name=name, password=password)["token"]
+        )
+
+    def add_user(self, name: str, prefix: bytes = b"") -> None:
+        """With the password "secret", and a role of its name for this prefix, which ends in `/`."""
+        self.call("auth/user/add", name=name, password="secret")
+        self.call("auth/role/add", name=name)
+        self.call("auth/user/grant", user=name, role=name)
+        if prefix:
+            rights = {"permType": "READWRITE", "key": prefix, "range_end": prefix[:-1] + b"0"}
+            self.call("auth/role/grant", name=name, perm=rights)
+
+    def enable_auth(self) -> Gateway:
+        """Returns the calls of the new user root."""
+        self.add_user("root")
+        self.call("auth/enable")
+        return self.log_in("root")
 
     def healthy(self) -> bool:
         status, body = self.http("/health", timeout=3)

@@ -66,6 +66,7 @@ class EtcdStore(Store):
             Server(self._ports.take(), folder / f"etcd-{number}.log") for number in range(size)
         ]
         peers = {node.name: f"http://127.0.0.1:{self._ports.take()}" for node in self.servers}
+        self.peers = peers
         for node in self.servers:
             node.arguments = [
                 *(program, "--name", node.name, "--data-dir", folder / node.name),

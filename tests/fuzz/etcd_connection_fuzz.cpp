@@ -59,7 +59,9 @@ struct FuzzedService final : Service {
     on_call(call, {}, 0);
     return std::make_unique<Handler>(*this, call);
   }
-  void check_health(std::function<void(std::string)> done) override { done("unwell"); }
+  void on_page(std::string, std::function<void(const Page&)> done) override {
+    done({503, "unwell"});
+  }
 
   void act(Call& call) {
     is_acting = true;

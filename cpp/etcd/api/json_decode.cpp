@@ -94,6 +94,8 @@ class JsonDecoder {
       for (JsonValue& child : json.children) {
         if (!has_failed()) read(child, field, member.emplace_back());
       }
+    } else if constexpr (IsOptional<T>) {
+      read_object(json, member.emplace());
     } else if constexpr (IsChoice<T>) {
       if (member.variant.index() != 0) return fail(json, "a second field of a oneof: " + json.name);
       read_object(json, member.variant.template emplace<typename T::Alternative>());

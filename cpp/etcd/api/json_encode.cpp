@@ -26,6 +26,8 @@ void append_value(std::string& out, const Field& field, const T& value) {
     } else {
       out += std::to_string(static_cast<std::int32_t>(value));
     }
+  } else if constexpr (Is<T, std::uint32_t>) {
+    out += std::to_string(value);
   } else if constexpr (IsNumber<T>) {
     out.append("\"").append(std::to_string(value)).append("\"");
   } else if constexpr (Is<T, std::string>) {

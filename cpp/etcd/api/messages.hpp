@@ -10,14 +10,9 @@
 #include <variant>
 #include <vector>
 
-namespace paxledger::etcd {
+#include "etcd/api/auth_messages.hpp"
 
-struct ResponseHeader {
-  std::uint64_t cluster_id = 0;
-  std::uint64_t member_id = 0;
-  std::int64_t revision = 0;
-  std::uint64_t raft_term = 0;
-};
+namespace paxledger::etcd {
 
 struct KeyValue {
   std::string key;
@@ -240,20 +235,35 @@ struct StatusResponse {
   DowngradeInfo downgrade_info;
 };
 
-enum class AlarmType : std::int32_t { none, nospace, corrupt };
-struct AlarmRequest {
-  enum class AlarmAction : std::int32_t { get, activate, deactivate };
-  AlarmAction action = AlarmAction::get;
-  std::uint64_t member_id = 0;
-  AlarmType alarm = AlarmType::none;
-};
-struct AlarmMember {
-  std::uint64_t member_id = 0;
-  AlarmType alarm = AlarmType::none;
-};
-struct AlarmResponse {
+struct HashRequest {};
+struct HashResponse {
   ResponseHeader header;
-  std::vector<AlarmMember> alarms;
+  std::uint32_t hash = 0;
+};
+struct HashKVRequest {
+  std::int64_t revision = 0;
+};
+struct HashKVResponse {
+  ResponseHeader header;
+  std::uint32_t hash = 0;
+  std::int64_t compact_revision = 0;
+  std::int64_t hash_revision = 0;
+};
+
+struct SnapshotRequest {};
+struct SnapshotResponse {
+  ResponseHeader header;
+  std::uint64_t remaining_bytes = 0;
+  std::string blob;
+  std::string version;
+};
+
+struct HealthCheckRequest {
+  std::string service;
+};
+struct HealthCheckResponse {
+  enum class Serving : std::int32_t { unknown, serving, not_serving, service_unknown };
+  Serving status = Serving::unknown;
 };
 
 struct DefragmentRequest {};
@@ -278,35 +288,71 @@ struct MemberListResponse {
   std::vector<Member> members;
 };
 
-// Auth
+// Lock and Election
 
-struct AuthStatusRequest {};
-struct AuthStatusResponse {
-  ResponseHeader header;
-  bool enabled = false;
-  std::uint64_t auth_revision = 0;
-};
-
-struct AuthenticateRequest {
+struct LockRequest {
   std::string name;
-  std::string password;
+  std::int64_t lease = 0;
 };
-struct AuthenticateResponse {
+struct LockResponse {
   ResponseHeader header;
-  std::string token;
+  std::string key;
+};
+struct UnlockRequest {
+  std::string key;
+};
+
+struct LeaderKey {
+  std::string name;
+  std::string key;
+  std::int64_t rev = 0;
+  std::int64_t lease = 0;
+};
+struct CampaignRequest {
+  std::string name;
+  std::int64_t lease = 0;
+  std::string value;
+};
+struct CampaignResponse {
+  ResponseHeader header;
+  LeaderKey leader;
+};
+struct ProclaimRequest {
+  std::optional<LeaderKey> leader;
+  std::string value;
+};
+struct LeaderRequest {
+  std::string name;
+};
+struct LeaderResponse {
+  ResponseHeader header;
+  KeyValue kv;
+};
+struct ResignRequest {
+  std::optional<LeaderKey> leader;
 };
 
 using Request =
     std::variant<RangeRequest, PutRequest, DeleteRangeRequest, TxnRequest, CompactionRequest,
                  WatchRequest, LeaseGrantRequest, LeaseRevokeRequest, LeaseKeepAliveRequest,
                  LeaseTimeToLiveRequest, LeaseLeasesRequest, StatusRequest, AlarmRequest,
-                 DefragmentRequest, MemberListRequest, AuthStatusRequest, AuthenticateRequest>;
+                 DefragmentRequest, MemberListRequest, AuthStatusRequest, AuthenticateRequest,
+                 AuthEnableRequest, AuthDisableRequest, AuthUserAddRequest, AuthUserGetRequest,
+                 AuthUserListRequest, AuthUserDeleteRequest, AuthUserChangePasswordRequest,
+                 AuthUserGrantRoleRequest, AuthUserRevokeRoleRequest, AuthRoleAddRequest,
+                 AuthRoleGetRequest, AuthRoleListRequest, AuthRoleDeleteRequest,
+                 AuthRoleGrantPermissionRequest, AuthRoleRevokePermissionRequest, HashRequest,
+                 HashKVRequest, SnapshotRequest, HealthCheckRequest, LockRequest, UnlockRequest,
+                 CampaignRequest, ProclaimRequest, LeaderRequest, ResignRequest>;
 
 using Response =
     std::variant<RangeResponse, RangeStreamResponse, PutResponse, DeleteRangeResponse, TxnResponse,
                  CompactionResponse, WatchResponse, LeaseGrantResponse, LeaseRevokeResponse,
                  LeaseKeepAliveResponse, LeaseTimeToLiveResponse, LeaseLeasesResponse,
                  StatusResponse, AlarmResponse, DefragmentResponse, MemberListResponse,
-                 AuthStatusResponse, AuthenticateResponse>;
+                 AuthStatusResponse, AuthenticateResponse, HeaderResponse, AuthUserGetResponse,
+                 AuthUserListResponse, AuthRoleGetResponse, AuthRoleListResponse, HashResponse,
+                 HashKVResponse, SnapshotResponse, HealthCheckResponse, LockResponse,
+                 CampaignResponse, LeaderResponse>;
 
 }  // namespace paxledger::etcd

@@ -9,7 +9,7 @@ namespace paxledger::etcd {
 namespace {
 
 // The lines of each message, by its name.
-using Descriptions = std::map<std::string_view, std::string>;
+using Descriptions = std::map<std::string, std::string, std::less<>>;
 
 template <class Message>
 std::string_view describe_message(Descriptions& all);
@@ -21,7 +21,7 @@ std::string describe_type(Descriptions& all, const Field& field) {
   } else if constexpr (std::is_enum_v<T>) {
     return "enum";
   } else if constexpr (IsNumber<T>) {
-    return std::is_signed_v<T> ? "int64" : "uint64";
+    return (std::is_signed_v<T> ? "int" : "uint") + std::to_string(8 * sizeof(T));
   } else if constexpr (Is<T, std::string>) {
     return field.form == Field::text ? "string" : "bytes";
   } else if constexpr (IsRepeated<T>) {
@@ -46,7 +46,7 @@ std::string_view describe_message(Descriptions& all) {
   const Message message{};
   const std::string_view name = fields(message, [](const Field&, const auto&) {});
   if (all.contains(name)) return name;
-  std::string& lines = all[name];
+  std::string& lines = all[std::string(name)];
   fields(message, [&]<class T>(const Field& field, const T&) {
     describe_field(lines, name, field, describe_type<T>(all, field));
   });
@@ -96,6 +96,44 @@ constexpr std::array<Rpc, kMethodCount> kRpcs = {
                                                "/etcdserverpb.Auth/AuthStatus"),
     rpc<AuthenticateRequest, AuthenticateResponse>(Method::authenticate,
                                                    "/etcdserverpb.Auth/Authenticate"),
+    rpc<HashRequest, HashResponse>(Method::hash, "/etcdserverpb.Maintenance/Hash"),
+    rpc<HashKVRequest, HashKVResponse>(Method::hash_kv, "/etcdserverpb.Maintenance/HashKV"),
+    rpc<SnapshotRequest, SnapshotResponse>(Method::snapshot, "/etcdserverpb.Maintenance/Snapshot"),
+    rpc<AuthEnableRequest, HeaderResponse>(Method::auth_enable, "/etcdserverpb.Auth/AuthEnable"),
+    rpc<AuthDisableRequest, HeaderResponse>(Method::auth_disable, "/etcdserverpb.Auth/AuthDisable"),
+    rpc<AuthUserAddRequest, HeaderResponse>(Method::user_add, "/etcdserverpb.Auth/UserAdd"),
+    rpc<AuthUserGetRequest, AuthUserGetResponse>(Method::user_get, "/etcdserverpb.Auth/UserGet"),
+    rpc<AuthUserListRequest, AuthUserListResponse>(Method::user_list,
+                                                   "/etcdserverpb.Auth/UserList"),
+    rpc<AuthUserDeleteRequest, HeaderResponse>(Method::user_delete,
+                                               "/etcdserverpb.Auth/UserDelete"),
+    rpc<AuthUserChangePasswordRequest, HeaderResponse>(Method::user_change_password,
+                                                       "/etcdserverpb.Auth/UserChangePassword"),
+    rpc<AuthUserGrantRoleRequest, HeaderResponse>(Method::user_grant_role,
+                                                  "/etcdserverpb.Auth/UserGrantRole"),
+    rpc<AuthUserRevokeRoleRequest, HeaderResponse>(Method::user_revoke_role,
+                                                   "/etcdserverpb.Auth/UserRevokeRole"),
+    rpc<AuthRoleAddRequest, HeaderResponse>(Method::role_add, "/etcdserverpb.Auth/RoleAdd"),
+    rpc<AuthRoleGetRequest, AuthRoleGetResponse>(Method::role_get, "/etcdserverpb.Auth/RoleGet"),
+    rpc<AuthRoleListRequest, AuthRoleListResponse>(Method::role_list,
+                                                   "/etcdserverpb.Auth/RoleList"),
+    rpc<AuthRoleDeleteRequest, HeaderResponse>(Method::role_delete,
+                                               "/etcdserverpb.Auth/RoleDelete"),
+    rpc<AuthRoleGrantPermissionRequest, HeaderResponse>(Method::role_grant_permission,
+                                                        "/etcdserverpb.Auth/RoleGrantPermission"),
+    rpc<AuthRoleRevokePermissionRequest, HeaderResponse>(Method::role_revoke_permission,
+                                                         "/etcdserverpb.Auth/RoleRevokePermission"),
+    rpc<LockRequest, LockResponse>(Method::lock, "/v3lockpb.Lock/Lock"),
+    rpc<UnlockRequest, HeaderResponse>(Method::unlock, "/v3lockpb.Lock/Unlock"),
+    rpc<CampaignRequest, CampaignResponse>(Method::campaign, "/v3electionpb.Election/Campaign"),
+    rpc<ProclaimRequest, HeaderResponse>(Method::proclaim, "/v3electionpb.Election/Proclaim"),
+    rpc<ResignRequest, HeaderResponse>(Method::resign, "/v3electionpb.Election/Resign"),
+    rpc<LeaderRequest, LeaderResponse>(Method::leader, "/v3electionpb.Election/Leader"),
+    rpc<LeaderRequest, LeaderResponse>(Method::observe, "/v3electionpb.Election/Observe"),
+    rpc<HealthCheckRequest, HealthCheckResponse>(Method::health_check,
+                                                 "/grpc.health.v1.Health/Check"),
+    rpc<HealthCheckRequest, HealthCheckResponse>(Method::health_watch,
+                                                 "/grpc.health.v1.Health/Watch"),
 };
 
 constexpr bool rpcs_are_in_order() {
@@ -120,8 +158,14 @@ std::string describe_api() {
   std::string text;
   Descriptions messages;
   for (const Rpc& each : kRpcs) {
-    text.append("rpc ").append(each.path).append(" ").append(each.describe_request(messages));
-    text.append(" ").append(each.describe_response(messages)).append("\n");
+    const std::string_view request = each.describe_request(messages);
+    std::string response(each.describe_response(messages));
+    if (response.empty()) {
+      response.append(request.substr(0, request.rfind("Request"))).append("Response");
+      messages[response] = response + messages.extract("").mapped();
+    }
+    text.append("rpc ").append(each.path).append(" ").append(request);
+    text.append(" ").append(response).append("\n");
   }
   for (const auto& [name, lines] : messages) text += lines;
   return text;

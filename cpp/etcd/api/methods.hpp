@@ -29,14 +29,47 @@ enum class Method : std::uint8_t {
   member_list,
   auth_status,
   authenticate,
+  hash,
+  hash_kv,
+  snapshot,
+  auth_enable,
+  auth_disable,
+  user_add,
+  user_get,
+  user_list,
+  user_delete,
+  user_change_password,
+  user_grant_role,
+  user_revoke_role,
+  role_add,
+  role_get,
+  role_list,
+  role_delete,
+  role_grant_permission,
+  role_revoke_permission,
+  lock,
+  unlock,
+  campaign,
+  proclaim,
+  resign,
+  leader,
+  observe,
+  health_check,
+  health_watch,
 };
-inline constexpr std::size_t kMethodCount = static_cast<std::size_t>(Method::authenticate) + 1;
+inline constexpr std::size_t kMethodCount = static_cast<std::size_t>(Method::health_watch) + 1;
 
 [[nodiscard]] constexpr bool streams_requests(Method method) {
   return method == Method::watch || method == Method::lease_keep_alive;
 }
 [[nodiscard]] constexpr bool streams_responses(Method method) {
-  return streams_requests(method) || method == Method::range_stream;
+  return streams_requests(method) || method == Method::range_stream || method == Method::snapshot ||
+         method == Method::observe || method == Method::health_watch;
+}
+// Whether a call may stay open for as long as its client likes.
+[[nodiscard]] constexpr bool lasts(Method method) {
+  return streams_requests(method) || method == Method::lock || method == Method::campaign ||
+         method == Method::observe || method == Method::health_watch;
 }
 
 // "/etcdserverpb.KV/Range"

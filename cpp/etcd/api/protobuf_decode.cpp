@@ -60,6 +60,8 @@ class ProtobufDecoder {
       const protozero::data_view bytes = in.get_view();
       member.assign(bytes.data(), bytes.size());
       if (field.form == Field::text && utf8_length(member) < member.size()) has_invalid_text = true;
+    } else if constexpr (IsOptional<T>) {
+      read_message(in.get_message(), member ? *member : member.emplace());
     } else if constexpr (IsChoice<T>) {
       using Alternative = typename T::Alternative;
       auto* held = std::get_if<Alternative>(&member.variant);

@@ -1,8 +1,10 @@
 // How a call ends.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace paxledger::etcd {
 
@@ -26,6 +28,16 @@ enum class Code : std::uint8_t {
   data_loss = 15,
   unauthenticated = 16,
 };
+
+// As Go's gRPC spells them.
+inline constexpr std::array<std::string_view, 17> kCodeNames = {
+    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+    "DataLoss", "Unauthenticated"};
+[[nodiscard]] constexpr std::string_view name_of(Code code) {
+  return kCodeNames.at(static_cast<std::size_t>(code));
+}
 
 struct Status {
   Code code = Code::ok;

@@ -7,18 +7,12 @@
 #include <array>
 #include <string_view>
 
+#include "etcd/api/auth_tables.hpp"
 #include "etcd/api/field.hpp"
 #include "etcd/api/messages.hpp"
 
 namespace paxledger::etcd {
 
-std::string_view fields(Is<ResponseHeader> auto& m, auto&& f) {
-  f(Field{1, "cluster_id"}, m.cluster_id);
-  f(Field{2, "member_id"}, m.member_id);
-  f(Field{3, "revision"}, m.revision);
-  f(Field{4, "raft_term"}, m.raft_term);
-  return "etcdserverpb.ResponseHeader";
-}
 std::string_view fields(Is<KeyValue> auto& m, auto&& f) {
   f(Field{1, "key"}, m.key);
   f(Field{2, "create_revision"}, m.create_revision);
@@ -248,22 +242,6 @@ std::string_view fields(Is<StatusResponse> auto& m, auto&& f) {
   f(Field{13, "downgradeInfo"}, m.downgrade_info);
   return "etcdserverpb.StatusResponse";
 }
-std::string_view fields(Is<AlarmRequest> auto& m, auto&& f) {
-  f(Field{1, "action"}, m.action);
-  f(Field{2, "memberID"}, m.member_id);
-  f(Field{3, "alarm"}, m.alarm);
-  return "etcdserverpb.AlarmRequest";
-}
-std::string_view fields(Is<AlarmMember> auto& m, auto&& f) {
-  f(Field{1, "memberID"}, m.member_id);
-  f(Field{2, "alarm"}, m.alarm);
-  return "etcdserverpb.AlarmMember";
-}
-std::string_view fields(Is<AlarmResponse> auto& m, auto&& f) {
-  f(Field{1, "header"}, m.header);
-  f(Field{2, "alarms"}, m.alarms);
-  return "etcdserverpb.AlarmResponse";
-}
 std::string_view fields(Is<DefragmentRequest> auto&, auto&&) {
   return "etcdserverpb.DefragmentRequest";
 }
@@ -288,24 +266,92 @@ std::string_view fields(Is<MemberListResponse> auto& m, auto&& f) {
   f(Field{2, "members"}, m.members);
   return "etcdserverpb.MemberListResponse";
 }
-std::string_view fields(Is<AuthStatusRequest> auto&, auto&&) {
-  return "etcdserverpb.AuthStatusRequest";
+std::string_view fields(Is<HashRequest> auto&, auto&&) {
+  return "etcdserverpb.HashRequest";
 }
-std::string_view fields(Is<AuthStatusResponse> auto& m, auto&& f) {
+std::string_view fields(Is<HashResponse> auto& m, auto&& f) {
   f(Field{1, "header"}, m.header);
-  f(Field{2, "enabled"}, m.enabled);
-  f(Field{3, "authRevision"}, m.auth_revision);
-  return "etcdserverpb.AuthStatusResponse";
+  f(Field{2, "hash"}, m.hash);
+  return "etcdserverpb.HashResponse";
 }
-std::string_view fields(Is<AuthenticateRequest> auto& m, auto&& f) {
-  f(Field{1, "name", Field::text}, m.name);
-  f(Field{2, "password", Field::text}, m.password);
-  return "etcdserverpb.AuthenticateRequest";
+std::string_view fields(Is<HashKVRequest> auto& m, auto&& f) {
+  f(Field{1, "revision"}, m.revision);
+  return "etcdserverpb.HashKVRequest";
 }
-std::string_view fields(Is<AuthenticateResponse> auto& m, auto&& f) {
+std::string_view fields(Is<HashKVResponse> auto& m, auto&& f) {
   f(Field{1, "header"}, m.header);
-  f(Field{2, "token", Field::text}, m.token);
-  return "etcdserverpb.AuthenticateResponse";
+  f(Field{2, "hash"}, m.hash);
+  f(Field{3, "compact_revision"}, m.compact_revision);
+  f(Field{4, "hash_revision"}, m.hash_revision);
+  return "etcdserverpb.HashKVResponse";
+}
+std::string_view fields(Is<SnapshotRequest> auto&, auto&&) {
+  return "etcdserverpb.SnapshotRequest";
+}
+std::string_view fields(Is<SnapshotResponse> auto& m, auto&& f) {
+  f(Field{1, "header", Field::unless_empty}, m.header);
+  f(Field{2, "remaining_bytes"}, m.remaining_bytes);
+  f(Field{3, "blob"}, m.blob);
+  f(Field{4, "version", Field::text}, m.version);
+  return "etcdserverpb.SnapshotResponse";
+}
+std::string_view fields(Is<HealthCheckRequest> auto& m, auto&& f) {
+  f(Field{1, "service", Field::text}, m.service);
+  return "grpc.health.v1.HealthCheckRequest";
+}
+std::string_view fields(Is<HealthCheckResponse> auto& m, auto&& f) {
+  f(Field{1, "status"}, m.status);
+  return "grpc.health.v1.HealthCheckResponse";
+}
+std::string_view fields(Is<LockRequest> auto& m, auto&& f) {
+  f(Field{1, "name"}, m.name);
+  f(Field{2, "lease"}, m.lease);
+  return "v3lockpb.LockRequest";
+}
+std::string_view fields(Is<LockResponse> auto& m, auto&& f) {
+  f(Field{1, "header"}, m.header);
+  f(Field{2, "key"}, m.key);
+  return "v3lockpb.LockResponse";
+}
+std::string_view fields(Is<UnlockRequest> auto& m, auto&& f) {
+  f(Field{1, "key"}, m.key);
+  return "v3lockpb.UnlockRequest";
+}
+std::string_view fields(Is<LeaderKey> auto& m, auto&& f) {
+  f(Field{1, "name"}, m.name);
+  f(Field{2, "key"}, m.key);
+  f(Field{3, "rev"}, m.rev);
+  f(Field{4, "lease"}, m.lease);
+  return "v3electionpb.LeaderKey";
+}
+std::string_view fields(Is<CampaignRequest> auto& m, auto&& f) {
+  f(Field{1, "name"}, m.name);
+  f(Field{2, "lease"}, m.lease);
+  f(Field{3, "value"}, m.value);
+  return "v3electionpb.CampaignRequest";
+}
+std::string_view fields(Is<CampaignResponse> auto& m, auto&& f) {
+  f(Field{1, "header"}, m.header);
+  f(Field{2, "leader"}, m.leader);
+  return "v3electionpb.CampaignResponse";
+}
+std::string_view fields(Is<ProclaimRequest> auto& m, auto&& f) {
+  f(Field{1, "leader"}, m.leader);
+  f(Field{2, "value"}, m.value);
+  return "v3electionpb.ProclaimRequest";
+}
+std::string_view fields(Is<LeaderRequest> auto& m, auto&& f) {
+  f(Field{1, "name"}, m.name);
+  return "v3electionpb.LeaderRequest";
+}
+std::string_view fields(Is<LeaderResponse> auto& m, auto&& f) {
+  f(Field{1, "header"}, m.header);
+  f(Field{2, "kv"}, m.kv);
+  return "v3electionpb.LeaderResponse";
+}
+std::string_view fields(Is<ResignRequest> auto& m, auto&& f) {
+  f(Field{1, "leader"}, m.leader);
+  return "v3electionpb.ResignRequest";
 }
 
 // The names of the enumerators, in the order of their numbers.
@@ -327,11 +373,8 @@ constexpr auto enumerators(Compare::CompareTarget) {
 constexpr auto enumerators(WatchCreateRequest::FilterType) {
   return std::array{"NOPUT", "NODELETE"};
 }
-constexpr auto enumerators(AlarmType) {
-  return std::array{"NONE", "NOSPACE", "CORRUPT"};
-}
-constexpr auto enumerators(AlarmRequest::AlarmAction) {
-  return std::array{"GET", "ACTIVATE", "DEACTIVATE"};
+constexpr auto enumerators(HealthCheckResponse::Serving) {
+  return std::array{"UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"};
 }
 
 }  // namespace paxledger::etcd

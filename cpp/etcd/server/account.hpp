@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/time.hpp"
-#include "etcd/api/methods.hpp"
+#include "etcd/server/call.hpp"
 #include "etcd/server/options.hpp"
 
 namespace paxledger::etcd {
@@ -31,10 +31,9 @@ class Account {
 
   // These add nothing and return false beyond a limit.
   [[nodiscard]] bool add_call(Method method) {
-    const bool lasts = streams_requests(method);
     return add(calls_of(method), 1, limits_.reserved_calls,
-               lasts ? limits_.lasting_calls_per_connection : limits_.calls_per_connection,
-               lasts ? limits_.lasting_calls : limits_.calls);
+               lasts(method) ? limits_.lasting_calls_per_connection : limits_.calls_per_connection,
+               lasts(method) ? limits_.lasting_calls : limits_.calls);
   }
   [[nodiscard]] bool add_request_bytes(std::size_t count) {
     return add(&Usage::request_bytes, count, limits_.reserved_bytes,
@@ -49,7 +48,7 @@ class Account {
   void drop_request_bytes(std::size_t count) { drop(&Usage::request_bytes, count); }
 
   // Also after the connection.
-  [[nodiscard]] std::size_t& collected_bytes() { return collected_bytes_; }
+  [[nodiscard]] Peer& peer() { return peer_; }
 
   // Replaces the amount `charged` by `wanted`.
   void set_unread(std::size_t& charged, std::size_t wanted, Instant now) {
@@ -72,8 +71,8 @@ class Account {
   using Counter = std::atomic<std::size_t> Usage::*;
 
   static Counter calls_of(Method method) {
-    if (method == Method::watch) return &Usage::watch_calls;
-    return method == Method::lease_keep_alive ? &Usage::keep_alive_calls : &Usage::calls;
+    if (method == Method::lease_keep_alive) return &Usage::keep_alive_calls;
+    return lasts(method) ? &Usage::watch_calls : &Usage::calls;
   }
   bool add(Counter counter, std::size_t count, std::size_t reserved, std::size_t own_max,
            std::size_t total_max) {
@@ -93,7 +92,7 @@ class Account {
   const ServerLimits& limits_;
   Instant lagging_since_;
   std::size_t unread_weight_ = 0;
-  std::size_t collected_bytes_ = 0;
+  Peer peer_;
 };
 
 }  // namespace paxledger::etcd

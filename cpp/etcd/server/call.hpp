@@ -7,17 +7,40 @@
 #include <string>
 #include <string_view>
 
+#include "base/time.hpp"
 #include "etcd/api/messages.hpp"
 #include "etcd/api/methods.hpp"
 #include "etcd/api/status.hpp"
 
 namespace paxledger::etcd {
 
+// The other end of a connection. It lives as long as the last call of that.
+struct Peer {
+  std::string host;
+  std::string common_name;  // of its certificate, which was verified
+  // For the service.
+  std::size_t collected_bytes = 0;  // of replies that are being made
+  std::size_t failed_logins = 0;    // since the last good one, with those that wait
+};
+
+// What a call came to.
+struct CallReport {
+  Method method;
+  Code code = Code::cancelled;
+  Duration time{};
+};
+
+struct Page {
+  int http_status = 200;
+  std::string body;
+  bool is_json = false;
+};
+
 // One call, over gRPC or JSON.
 //
 // 1. A call closes when it is finished or cancelled, when its deadline passes, or with its
 //    connection. From then on, send(), finish() and pause_requests() do nothing.
-// 2. No member function calls the service or a handler.
+// 2. No member function calls a handler, or the service but for its on_closed().
 // 3. A call and its request count against the server's limits until the last reference is dropped,
 //    even if it is closed. That may happen on any thread.
 class Call {
@@ -29,6 +52,9 @@ class Call {
   [[nodiscard]] virtual bool requires_leader() const = 0;
   // The header `Host` or `:authority`.
   [[nodiscard]] virtual std::string_view authority() const = 0;
+  // The header `token` or `authorization`.
+  [[nodiscard]] virtual std::string_view token() const = 0;
+  [[nodiscard]] virtual bool is_grpc() const = 0;
   [[nodiscard]] virtual bool is_open() const = 0;
 
   // Encodes and queues one message, whether or not there is room.
@@ -46,8 +72,7 @@ class Call {
   // them, and for a closed call.
   [[nodiscard]] virtual bool keep_bytes(std::size_t count) = 0;
   virtual void drop_bytes(std::size_t count) = 0;
-  // The service's count of what it collects for all calls of the connection. Lives as long as this.
-  [[nodiscard]] virtual std::size_t& collected_bytes() = 0;
+  [[nodiscard]] virtual Peer& peer() = 0;
 };
 
 // The service's side of a streaming call.
@@ -70,10 +95,13 @@ class Service {
 
   // A unary call. `request_bytes` is the size of the request in protobuf form.
   virtual void on_call(std::shared_ptr<Call> call, Request request, std::size_t request_bytes) = 0;
-  // Watch, LeaseKeepAlive or RangeStream. May finish the call at once, and then return null.
+  // A call that streams or lasts. May finish the call at once, and then return null.
   virtual std::unique_ptr<StreamHandler> on_stream(std::shared_ptr<Call> call) = 0;
-  // For /health and /readyz. An empty `problem` means healthy.
-  virtual void check_health(std::function<void(std::string problem)> done) = 0;
+  // Any other path, with its query.
+  virtual void on_page(std::string target, std::function<void(const Page&)> done) = 0;
+  // For counting, once for each call. They must do nothing else.
+  virtual void on_opened(Method /*method*/) {}
+  virtual void on_closed(const CallReport& /*report*/) {}
 };
 
 }  // namespace paxledger::etcd

@@ -34,6 +34,8 @@ class Channel {
   // Why TLS failed; empty if the client merely left.
   [[nodiscard]] const std::string& tls_error() const { return tls_error_; }
   [[nodiscard]] std::string peer() const;
+  // Of the client's certificate; empty without one. Known once bytes were read.
+  [[nodiscard]] std::string common_name() const;
 
   // Tells the client that nothing follows. From then on, read() gives bytes undecrypted.
   void end_output();

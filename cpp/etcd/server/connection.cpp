@@ -14,8 +14,9 @@ constexpr std::string_view kPrefaceStart = "PRI ";
 
 }  // namespace
 
-Connection::Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls)
+Connection::Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls, Listener listener)
     : pool_(pool),
+      listener_(std::move(listener)),
       channel_(descriptor, tls),
       account_(pool.new_account()),
       idle_since_(pool.loop().now()) {}
@@ -27,11 +28,11 @@ void Connection::start() {
 
 Exchange& Connection::open(const RequestHead& head) {
   is_established_ = true;
-  Route target = route(head, pool_.options());
+  Route target = route(head, pool_.options(), listener_);
   Exchange& exchange = *exchanges_.emplace_back(std::make_shared<Exchange>(*this, head, target));
   exchange.slot.index = exchanges_.size() - 1;
   exchange.slot.omits_body = head.method == "HEAD";
-  exchange.start(std::move(target), head.timeout);
+  exchange.start(std::move(target), head);
   return exchange;
 }
 
@@ -95,6 +96,8 @@ void Connection::receive(std::string_view bytes) {
     if (first_bytes_.size() < kPrefaceStart.size()) return;
     joined.swap(first_bytes_);
     bytes = joined;
+    const std::string address = channel_.peer();
+    account_->peer() = {address.substr(0, address.rfind(':')), channel_.common_name()};
     protocol_ = bytes.starts_with(kPrefaceStart) ? make_http2(*this) : make_http1(*this);
   }
   if (!protocol_->receive(bytes)) drop("it breaks the rules of HTTP/2, or floods");
@@ -194,7 +197,7 @@ void Connection::drain() {
   if (!protocol_) return close();
   protocol_->drain();
   for (const std::shared_ptr<Exchange>& exchange : exchanges_) {
-    if (streams_requests(exchange->method())) {
+    if (lasts(exchange->method())) {
       exchange->finish({Code::unavailable, "etcdserver: server stopped"});
     }
   }

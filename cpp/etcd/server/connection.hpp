@@ -22,7 +22,7 @@ class ConnectionPool;
 //    they and the protocol live until the pool destroys the connection.
 class Connection final : public Loop::Watcher {
  public:
-  Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls);
+  Connection(ConnectionPool& pool, int descriptor, ssl_ctx_st* tls, Listener listener);
 
   [[nodiscard]] ConnectionPool& pool() const { return pool_; }
   [[nodiscard]] const std::shared_ptr<Account>& account() const { return account_; }
@@ -70,6 +70,7 @@ class Connection final : public Loop::Watcher {
   void flush_later();
 
   ConnectionPool& pool_;
+  Listener listener_;
   Channel channel_;
   std::shared_ptr<Account> account_;
   std::vector<std::shared_ptr<Exchange>> exchanges_;

@@ -1,7 +1,6 @@
 #include "etcd/server/exchange.hpp"
 
 #include "etcd/api/codec.hpp"
-#include "etcd/api/json_text.hpp"
 #include "etcd/server/connection.hpp"
 #include "etcd/server/connection_pool.hpp"
 
@@ -13,8 +12,6 @@ constexpr std::size_t kExchangeBytes = 1024;
 
 constexpr std::string_view kVersionPage =
     R"({"etcdserver":"3.7.0","etcdcluster":"3.7.0","storage":"3.7.0"})";
-// grpc.health.v1.HealthCheckResponse{status: SERVING}, with its prefix.
-constexpr std::string_view kServing("\0\0\0\0\2\x08\x01", 7);
 
 Status too_many_requests() {
   return {Code::resource_exhausted, "etcdserver: too many requests"};
@@ -36,6 +33,7 @@ Framing framing_of(const RequestHead& head, Method method) {
 Exchange::Exchange(Connection& connection, const RequestHead& head, const Route& route)
     : connection_(&connection),
       account_(connection.account()),
+      token_(head.token),
       reader_(framing_of(head, route.method), connection.pool().limits().message_bytes),
       method_(route.method),
       requires_leader_(head.requires_leader) {
@@ -51,54 +49,34 @@ Exchange::~Exchange() {
   account_->drop_request_bytes(charged_request_bytes_);
 }
 
-void Exchange::start(Route route, std::optional<Duration> timeout) {
+void Exchange::start(Route route, const RequestHead& head) {
   using Kind = Route::Kind;
-  switch (route.kind) {
-    case Kind::refusal:
-      return finish(std::move(route.status));
-    case Kind::no_page:
-      return answer(404, kTextType, "404 page not found\n");
-    case Kind::version:
-      return answer(200, kJsonType, kVersionPage);
-    case Kind::livez:
-      return answer(200, kTextType, "ok\n");
-    case Kind::serving:
-      return answer(200, kGrpcType, kServing);
-    case Kind::health:
-    case Kind::readyz:
-    case Kind::call:
-      break;
+  if (route.kind == Kind::refusal) return finish(std::move(route.status));
+  if (route.kind == Kind::version) return answer(200, kJsonType, kVersionPage);
+  ConnectionPool& pool = connection_->pool();
+  if (route.kind == Kind::call) {
+    opened_at_ = pool.loop().now();
+    pool.service().on_opened(method_);
   }
   is_counted_ = account_->add_call(method_);
   if (!is_counted_) return finish(too_many_requests());
-  ConnectionPool& pool = connection_->pool();
-  if (timeout) {
-    deadline_ = pool.loop().after(*timeout, [this] {
+  if (head.timeout) {
+    deadline_ = pool.loop().after(*head.timeout, [this] {
       finish({Code::deadline_exceeded, "context deadline exceeded"});
     });
   }
-  if (route.kind != Kind::call) return check_health(route.kind);
+  if (route.kind == Kind::page) {
+    return pool.service().on_page(head.path, [self = shared_from_this()](const Page& page) {
+      self->answer(page.http_status, page.is_json ? kJsonType : kTextType, page.body);
+    });
+  }
 
   expects_requests_ = true;
   if (!streams_requests(method_)) incomplete_since_ = pool.loop().now();
-  if (!streams_responses(method_)) return;
+  if (!streams_responses(method_) && !lasts(method_)) return;
   handler_ = pool.service().on_stream(shared_from_this());
   invariant(handler_ || !is_open_, "an open stream has a handler");
   if (handler_ && !is_open_) pool.retire(std::move(handler_));
-}
-
-void Exchange::check_health(Route::Kind page) {
-  connection_->pool().service().check_health(
-      [self = shared_from_this(), page](const std::string& problem) {
-        const int code = problem.empty() ? 200 : 503;
-        if (page == Route::Kind::readyz) {
-          return self->answer(code, kTextType, problem.empty() ? "ok\n" : problem + '\n');
-        }
-        std::string body = R"({"health":")";
-        body.append(problem.empty() ? "true" : "false").append(R"(","reason":)");
-        append_json_string(body, problem);
-        self->answer(code, kJsonType, body + '}');
-      });
 }
 
 void Exchange::answer(int code, std::string_view type, std::string_view bytes) {
@@ -123,8 +101,9 @@ void Exchange::send(const Response& response) {
 
 void Exchange::finish(Status status) {
   if (!is_open_) return;
+  const Code code = status.code;
   reply_.end(std::move(status));
-  close();
+  close(code);
   charge_reply();
 }
 
@@ -242,14 +221,16 @@ void Exchange::take_reply(std::size_t count) {
                        connection_->pool().loop().now());
 }
 
-void Exchange::close() {
+void Exchange::close(Code code) {
   if (!std::exchange(is_open_, false)) return;
   expects_requests_ = false;
   incomplete_since_ = Instant::never();
   deadline_.cancel();
   reader_.clear();
   charge_requests();
-  if (handler_) connection_->pool().retire(std::move(handler_));
+  ConnectionPool& pool = connection_->pool();
+  if (opened_at_) pool.service().on_closed({method_, code, pool.loop().now() - *opened_at_});
+  if (handler_) pool.retire(std::move(handler_));
 }
 
 void Exchange::detach() {

@@ -27,6 +27,8 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   [[nodiscard]] Method method() const override { return method_; }
   [[nodiscard]] bool requires_leader() const override { return requires_leader_; }
   [[nodiscard]] std::string_view authority() const override { return authority_; }
+  [[nodiscard]] std::string_view token() const override { return token_; }
+  [[nodiscard]] bool is_grpc() const override { return reply_.is_grpc; }
   [[nodiscard]] bool is_open() const override { return is_open_; }
   void send(const Response& response) override;
   void finish(Status status = {}) override;
@@ -36,7 +38,7 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
     return is_open_ && account_->add_kept_bytes(count);
   }
   void drop_bytes(std::size_t count) override { account_->drop_kept_bytes(count); }
-  [[nodiscard]] std::size_t& collected_bytes() override { return account_->collected_bytes(); }
+  [[nodiscard]] Peer& peer() override { return account_->peer(); }
 
   // For the protocol.
   void receive(std::string_view bytes);
@@ -44,12 +46,12 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   // Whether the client should send no more for now.
   [[nodiscard]] bool is_holding() const { return is_holding_ && is_open_; }
   // Whether it was admitted as a call that has no end of its own.
-  [[nodiscard]] bool is_lasting() const { return is_counted_ && streams_requests(method_); }
+  [[nodiscard]] bool is_lasting() const { return is_counted_ && lasts(method_); }
   [[nodiscard]] const Reply& reply() const { return reply_; }
   void take_reply(std::size_t count);
 
   // For the connection.
-  void start(Route route, std::optional<Duration> timeout);
+  void start(Route route, const RequestHead& head);
   // Delivers what waited for room or for the end of a pause.
   void resume();
   [[nodiscard]] bool waits_for_room() const { return wants_room_ && is_open_; }
@@ -69,21 +71,22 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   } slot;
 
  private:
-  void check_health(Route::Kind page);
   void answer(int code, std::string_view type, std::string_view bytes);
   void deliver_requests();
   void deliver(std::string_view message);
   bool charge_requests();
   void charge_reply();
-  void close();
+  void close(Code code = Code::cancelled);
 
   Connection* connection_;
   std::shared_ptr<Account> account_;
   std::string authority_;
+  std::string token_;
   MessageReader reader_;
   Reply reply_;
   std::unique_ptr<StreamHandler> handler_;
   Timer deadline_;
+  std::optional<Instant> opened_at_;  // of a call of the API
   Instant incomplete_since_ = Instant::never();
 
   std::size_t delivered_bytes_ = 0;  // memory of the unary request that the service has

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/time.hpp"
 #include "net/addresses/address.hpp"
@@ -32,7 +33,7 @@ struct ServerLimits {
   // Calls that are open, or that the service still holds.
   std::size_t calls_per_connection = 4096;
   std::size_t calls = 32'768;
-  // Lasting calls are counted apart: those of Watch, and again those of LeaseKeepAlive.
+  // Lasting calls are counted apart: those of LeaseKeepAlive, and again all others.
   std::size_t lasting_calls_per_connection = 16'384;
   std::size_t lasting_calls = 32'768;
   // Requests that are incomplete, wait, or belong to a unary call that the service still holds.
@@ -58,8 +59,19 @@ struct ServerLimits {
   Duration idle_time = std::chrono::minutes(10);       // without a call
 };
 
-struct ServerOptions {
+struct Listener {
   net::Address address;  // port 0: any free one
+  bool has_tls = false;
+  bool is_for_metrics = false;  // and for probes; it serves no data
+
+  [[nodiscard]] std::string url() const {
+    return (has_tls ? "https://" : "http://") + address.text();
+  }
+};
+
+struct ServerOptions {
+  std::vector<Listener> listeners;
+  bool is_insecure = false;  // clients beyond loopback need no certificate
   TlsOptions tls;
   ServerLimits limits;
   // Gets a line when certificates are renewed or broken, and when a connection is refused or

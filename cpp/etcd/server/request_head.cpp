@@ -42,6 +42,12 @@ void RequestHead::add(std::string_view name, std::string_view value) {
     has_bad_timeout = !timeout;
   } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
     requires_leader = value == "true";
+  } else if (name == "token" || name == "grpc-metadata-token" ||
+             (name == "authorization" && token.empty())) {
+    constexpr std::string_view kScheme = "Bearer ";
+    // Every open call keeps it, and no valid one is so long.
+    constexpr std::size_t kTokenBytesMax = 1024;
+    token = value.substr(value.starts_with(kScheme) ? kScheme.size() : 0, kTokenBytesMax);
   } else if (name == "origin") {
     has_origin = true;
   } else if (name == "expect") {
@@ -50,10 +56,11 @@ void RequestHead::add(std::string_view name, std::string_view value) {
 }
 
 void RequestHead::clear() {
-  *this = {std::move(method), std::move(path), std::move(authority)};
+  *this = {std::move(method), std::move(path), std::move(authority), std::move(token)};
   method.clear();
   path.clear();
   authority.clear();
+  token.clear();
 }
 
 bool is_foreign_host(std::string_view authority, std::string_view own_host) {

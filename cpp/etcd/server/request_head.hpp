@@ -14,6 +14,7 @@ struct RequestHead {
   std::string method;
   std::string path;
   std::string authority;
+  std::string token;
   std::optional<Duration> timeout;
   std::size_t bytes = 0;  // of all headers, counted by the protocol
   bool is_grpc = false;

@@ -33,6 +33,31 @@ constexpr JsonRoute kJsonRoutes[] = {
     {"cluster/member/list", Method::member_list},
     {"auth/status", Method::auth_status},
     {"auth/authenticate", Method::authenticate},
+    {"maintenance/hash", Method::hash},
+    {"maintenance/hashkv", Method::hash_kv},
+    {"maintenance/snapshot", Method::snapshot},
+    {"auth/enable", Method::auth_enable},
+    {"auth/disable", Method::auth_disable},
+    {"auth/user/add", Method::user_add},
+    {"auth/user/get", Method::user_get},
+    {"auth/user/list", Method::user_list},
+    {"auth/user/delete", Method::user_delete},
+    {"auth/user/changepw", Method::user_change_password},
+    {"auth/user/grant", Method::user_grant_role},
+    {"auth/user/revoke", Method::user_revoke_role},
+    {"auth/role/add", Method::role_add},
+    {"auth/role/get", Method::role_get},
+    {"auth/role/list", Method::role_list},
+    {"auth/role/delete", Method::role_delete},
+    {"auth/role/grant", Method::role_grant_permission},
+    {"auth/role/revoke", Method::role_revoke_permission},
+    {"lock/lock", Method::lock},
+    {"lock/unlock", Method::unlock},
+    {"election/campaign", Method::campaign},
+    {"election/proclaim", Method::proclaim},
+    {"election/resign", Method::resign},
+    {"election/leader", Method::leader},
+    {"election/observe", Method::observe},
 };
 
 struct Unserved {
@@ -40,49 +65,16 @@ struct Unserved {
   std::string_view json_path;
   std::string_view advice;
 };
-constexpr std::string_view kAuthAdvice =
-    "a front acts as one user (`paxledger user add`), and knows its clients by their certificates";
-constexpr std::string_view kRoleAdvice = "`paxledger user add` gives a user a role and a prefix";
 constexpr Unserved kUnserved[] = {
     {"/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", "use `paxledger member add`"},
     {"/etcdserverpb.Cluster/MemberPromote", "cluster/member/promote", "use `paxledger member add`"},
     {"/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove",
      "use `paxledger member remove`"},
     {"/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", "use `paxledger member move`"},
-    {"/etcdserverpb.Maintenance/Hash", "maintenance/hash", "use `paxledger verify`"},
-    {"/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", "use `paxledger verify`"},
-    {"/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", "use `paxledger backup`"},
     {"/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership",
      "the nodes choose their leader; see `paxledger status`"},
     {"/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade",
      "`paxledger status` shows the versions of the nodes"},
-    {"/etcdserverpb.Auth/AuthEnable", "auth/enable", kAuthAdvice},
-    {"/etcdserverpb.Auth/AuthDisable", "auth/disable", kAuthAdvice},
-    {"/etcdserverpb.Auth/UserAdd", "auth/user/add", "use `paxledger user add`"},
-    {"/etcdserverpb.Auth/UserGet", "auth/user/get", "use `paxledger user list`"},
-    {"/etcdserverpb.Auth/UserList", "auth/user/list", "use `paxledger user list`"},
-    {"/etcdserverpb.Auth/UserDelete", "auth/user/delete", "use `paxledger user remove`"},
-    {"/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", kAuthAdvice},
-    {"/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", kRoleAdvice},
-    {"/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", kRoleAdvice},
-    {"/etcdserverpb.Auth/RoleAdd", "auth/role/add", kRoleAdvice},
-    {"/etcdserverpb.Auth/RoleGet", "auth/role/get", kRoleAdvice},
-    {"/etcdserverpb.Auth/RoleList", "auth/role/list", kRoleAdvice},
-    {"/etcdserverpb.Auth/RoleDelete", "auth/role/delete", kRoleAdvice},
-    {"/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", kRoleAdvice},
-    {"/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", kRoleAdvice},
-    {"/v3lockpb.Lock/Lock", "lock/lock", "use `paxledger lock` or `etcdctl lock`"},
-    {"/v3lockpb.Lock/Unlock", "lock/unlock", "use `paxledger lock` or `etcdctl lock`"},
-    {"/v3electionpb.Election/Campaign", "election/campaign",
-     "use `paxledger elect` or `etcdctl elect`"},
-    {"/v3electionpb.Election/Proclaim", "election/proclaim",
-     "use `paxledger elect` or `etcdctl elect`"},
-    {"/v3electionpb.Election/Resign", "election/resign",
-     "use `paxledger elect` or `etcdctl elect`"},
-    {"/v3electionpb.Election/Leader", "election/leader",
-     "use `paxledger leader` or `etcdctl elect --listen`"},
-    {"/v3electionpb.Election/Observe", "election/observe",
-     "use `paxledger leader` or `etcdctl elect --listen`"},
 };
 
 Route refusal(Code code, std::string message) {
@@ -100,7 +92,6 @@ Route grpc_route(std::string_view path) {
     const auto method = static_cast<Method>(i);
     if (path == grpc_path(method)) return {Route::Kind::call, method};
   }
-  if (path == "/grpc.health.v1.Health/Check") return {Route::Kind::serving};
   for (const Unserved& rpc : kUnserved) {
     if (path == rpc.grpc_path) return unserved(rpc);
   }
@@ -136,15 +127,12 @@ Route http_route(std::string_view path, bool is_post) {
     if (path.starts_with(prefix)) return json_route(path.substr(prefix.size()), is_post);
   }
   if (path == "/version") return {Route::Kind::version};
-  if (path == "/health") return {Route::Kind::health};
-  if (path == "/livez") return {Route::Kind::livez};
-  if (path == "/readyz") return {Route::Kind::readyz};
-  return {Route::Kind::no_page};
+  return {Route::Kind::page};
 }
 
 }  // namespace
 
-Route route(const RequestHead& head, const ServerOptions& options) {
+Route route(const RequestHead& head, const ServerOptions& options, const Listener& listener) {
   if (head.bytes > options.limits.header_bytes) {
     return refusal(Code::resource_exhausted, "paxledger: the headers have more than " +
                                                  std::to_string(options.limits.header_bytes) +
@@ -155,9 +143,14 @@ Route route(const RequestHead& head, const ServerOptions& options) {
     return refusal(Code::permission_denied, "paxledger: requests of web pages are refused");
   }
   if (head.has_bad_timeout) return refusal(Code::invalid_argument, "malformed grpc-timeout");
+  if (listener.is_for_metrics) {
+    return head.is_grpc ? refusal(Code::unimplemented, "paxledger: this port serves only metrics")
+                        : Route{Route::Kind::page};
+  }
   // Browsers speak HTTP/2 only over TLS, where the certificate must match the name.
   if (head.is_grpc) return grpc_route(head.path);
-  if (options.tls.cert_file.empty() && is_foreign_host(head.authority, options.address.host)) {
+  if (!listener.has_tls && !options.is_insecure &&
+      is_foreign_host(head.authority, listener.address.host)) {
     return refusal(Code::permission_denied,
                    "paxledger: the host name " + printable(head.authority) +
                        " is refused without TLS; use localhost or an IP address");

@@ -11,21 +11,13 @@
 namespace paxledger::etcd {
 
 struct Route {
-  enum class Kind : std::uint8_t {
-    call,
-    refusal,
-    no_page,
-    version,
-    health,
-    livez,
-    readyz,
-    serving
-  };
+  enum class Kind : std::uint8_t { call, refusal, version, page };
   Kind kind = Kind::refusal;
   Method method = Method::range;  // of a call
   Status status;                  // of a refusal
 };
 
-[[nodiscard]] Route route(const RequestHead& head, const ServerOptions& options);
+[[nodiscard]] Route route(const RequestHead& head, const ServerOptions& options,
+                          const Listener& listener);
 
 }  // namespace paxledger::etcd

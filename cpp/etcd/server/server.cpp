@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <list>
 #include <system_error>
 
 #include "etcd/server/connection_pool.hpp"
@@ -51,32 +52,26 @@ Result<int> open_listener(const net::Address& address) {
   return Error{ErrorCode::io, "cannot listen on " + address.text() + ": " + reason};
 }
 
-class Acceptor final : public Server, public Loop::Watcher {
+class Acceptor final : public Loop::Watcher {
  public:
-  Acceptor(Loop& loop, Service& service, ServerOptions options, TlsContext tls, int descriptor)
-      : loop_(loop),
-        tls_(std::move(tls)),
-        pool_(loop, service, std::move(options)),
-        descriptor_(descriptor) {
-    net::SocketAddress local;
-    local.length = sizeof local.storage;
-    getsockname(descriptor_, local.raw(), &local.length);
-    port_ = local.address().port;
-  }
-  ~Acceptor() override { stop_accepting(); }
+  Acceptor(ConnectionPool& pool, TlsContext& tls, Listener listener, int descriptor)
+      : loop_(pool.loop()),
+        tls_(tls),
+        pool_(pool),
+        listener_(std::move(listener)),
+        descriptor_(descriptor) {}
+  ~Acceptor() override { stop(); }
 
-  [[nodiscard]] std::uint16_t port() const override { return port_; }
-
-  void drain(Duration time_max, std::function<void()> done) override {
-    stop_accepting();
-    pool_.drain(time_max, std::move(done));
+  void stop() {
+    pause_.cancel();
+    if (descriptor_ >= 0) close(std::exchange(descriptor_, -1));
   }
 
   void on_ready(std::uint32_t) override {
     for (int i = 0; i < kAcceptsPerTurn && descriptor_ >= 0; ++i) {
       const int accepted = accept4(descriptor_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (accepted >= 0) {
-        pool_.adopt(accepted, tls_.current());
+        pool_.adopt(accepted, listener_.has_tls ? tls_.current() : nullptr, listener_);
         continue;
       }
       const int error = errno;
@@ -96,17 +91,69 @@ class Acceptor final : public Server, public Loop::Watcher {
     pause_ = loop_.after(kAcceptPause, [this] { loop_.change(descriptor_, EPOLLIN, *this); });
   }
 
-  void stop_accepting() {
-    pause_.cancel();
-    if (descriptor_ >= 0) close(std::exchange(descriptor_, -1));
+  Loop& loop_;
+  TlsContext& tls_;
+  ConnectionPool& pool_;
+  Listener listener_;
+  int descriptor_;
+  Timer pause_;
+};
+
+class Acceptors final : public Server {
+ public:
+  Acceptors(Loop& loop, Service& service, ServerOptions options, TlsContext tls)
+      : tls_(std::move(tls)), pool_(loop, service, std::move(options)) {}
+
+  Result<void> add(const Listener& listener) {
+    const Result<net::Address> address =
+        listener.address.is_name() ? net::resolve_local(listener.address) : listener.address;
+    const auto allowed = address ? check(listener, address->is_loopback()) : address.error();
+    const Result<int> descriptor = allowed ? open_listener(*address) : allowed.error();
+    if (!descriptor) return descriptor.error();
+    Acceptor& acceptor = acceptors_.emplace_back(pool_, tls_, listener, *descriptor);
+    net::SocketAddress local;
+    local.length = sizeof local.storage;
+    getsockname(*descriptor, local.raw(), &local.length);
+    if (port_ == 0) port_ = local.address().port;
+    if (pool_.loop().watch(*descriptor, EPOLLIN, acceptor)) return {};
+    return Error{ErrorCode::io,
+                 "cannot watch the socket: " + std::generic_category().message(errno)};
   }
 
-  Loop& loop_;
+  [[nodiscard]] std::uint16_t port() const override { return port_; }
+
+  void drain(Duration time_max, std::function<void()> done) override {
+    for (Acceptor& each : acceptors_) each.stop();
+    pool_.drain(time_max, std::move(done));
+  }
+
+ private:
+  [[nodiscard]] Result<void> check(const Listener& listener, bool is_loopback) const {
+    const ServerOptions& options = pool_.options();
+    if (listener.has_tls && options.tls.cert_file.empty()) {
+      return Error{ErrorCode::configuration, listener.url() + " needs --cert-file and --key-file"};
+    }
+    const bool knows_clients = listener.has_tls && !options.tls.trusted_ca_file.empty();
+    if (is_loopback || knows_clients || listener.is_for_metrics) return {};
+    if (!options.is_insecure) {
+      return Error{
+          ErrorCode::configuration,
+          "refusing to listen on " + listener.address.text() +
+              " without client certificates, for anybody there could read and write: give "
+              "--cert-file, --key-file, --trusted-ca-file and --client-cert-auth, or listen "
+              "on 127.0.0.1. --insecure allows it"};
+    }
+    if (!options.log) return {};
+    options.log("warning: anybody who reaches " + listener.url() +
+                " can read and write, unless authentication is enabled" +
+                (listener.has_tls ? "" : "; data and passwords are not encrypted"));
+    return {};
+  }
+
   TlsContext tls_;
   ConnectionPool pool_;
-  int descriptor_;
+  std::list<Acceptor> acceptors_;
   std::uint16_t port_ = 0;
-  Timer pause_;
 };
 
 }  // namespace
@@ -115,29 +162,15 @@ Result<std::unique_ptr<Server>> Server::listen(Loop& loop, Service& service,
                                                ServerOptions options) {
   Result<TlsContext> tls = TlsContext::load(options);
   if (!tls) return tls.error();
-  const Result<net::Address> address =
-      options.address.is_name() ? net::resolve_local(options.address) : options.address;
-  if (!address) return address.error();
-  if (!address->is_loopback() && options.tls.trusted_ca_file.empty()) {
-    return Error{ErrorCode::configuration,
-                 "refusing to listen on " + options.address.text() +
-                     " without client certificates, for anybody there could read and write: give "
-                     "--cert-file, --key-file, --trusted-ca-file and --client-cert-auth, or listen "
-                     "on 127.0.0.1"};
-  }
   (void)net::raise_descriptor_limit();  // a low limit only means fewer connections
   const auto available =
       static_cast<std::size_t>(std::max(net::descriptor_limit() - kSpareDescriptors, 16));
   options.limits.connections = std::min(options.limits.connections, available);
 
-  const Result<int> descriptor = open_listener(*address);
-  if (!descriptor) return descriptor.error();
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
-  auto server =
-      std::make_unique<Acceptor>(loop, service, std::move(options), *std::move(tls), *descriptor);
-  if (!loop.watch(*descriptor, EPOLLIN, *server)) {
-    return Error{ErrorCode::io,
-                 "cannot watch the socket: " + std::generic_category().message(errno)};
+  auto server = std::make_unique<Acceptors>(loop, service, options, *std::move(tls));
+  for (const Listener& listener : options.listeners) {
+    if (const auto added = server->add(listener); !added) return added.error();
   }
   return std::unique_ptr<Server>(std::move(server));
 }

@@ -1,4 +1,4 @@
-// Serves etcd's API on one port: gRPC, and JSON over HTTP/1.1 or HTTP/2.
+// Serves etcd's API, on each of its ports as gRPC, and JSON over HTTP/1.1 or HTTP/2.
 #pragma once
 
 #include <cstdint>
@@ -17,14 +17,16 @@ class Server {
  public:
   // Makes the process ignore SIGPIPE, and raises its limit of descriptors.
   // Errors: configuration if the TLS files cannot be used, or if
-  // the address is not loopback and clients need no certificate; io if the address cannot be bound.
+  // clients beyond loopback need no certificate, unless that is allowed; io if an address cannot be
+  // bound.
   [[nodiscard]] static Result<std::unique_ptr<Server>> listen(Loop& loop, Service& service,
                                                               ServerOptions options);
   virtual ~Server() = default;
 
+  // Of the first listener.
   [[nodiscard]] virtual std::uint16_t port() const = 0;
 
-  // Stops accepting, ends watches and keep-alive streams with Unavailable, and lets other calls
+  // Stops accepting, ends lasting calls with Unavailable, and lets other calls
   // finish. Calls `done` when all connections are closed, which is enforced after `time_max`.
   virtual void drain(Duration time_max, std::function<void()> done) = 0;
 };

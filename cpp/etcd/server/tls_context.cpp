@@ -2,6 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 
 #include <string_view>
@@ -69,12 +70,25 @@ bool has_revoked_authority(X509_STORE_CTX* check) {
   return false;
 }
 
+// As in etcd, only the extended key usages count. OpenSSL's purpose would also judge keyUsage and
+// nsCertType, and refuse the certificates of Kubernetes' own recipe.
+bool is_for_clients(X509_STORE_CTX* check) {
+  const auto* const chain = X509_STORE_CTX_get0_chain(check);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    const std::uint32_t usages = X509_get_extended_key_usage(sk_X509_value(chain, i));
+    if ((usages & (XKU_SSL_CLIENT | XKU_ANYEKU)) == 0) return false;
+  }
+  return true;
+}
+
 // X509_V_FLAG_CRL_CHECK_ALL would demand a current list of every authority, also of an offline
 // root.
 int verify_client(X509_STORE_CTX* check, void*) {
   if (X509_verify_cert(check) != 1) return 0;
-  if (!has_revoked_authority(check)) return 1;
-  X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+  const bool is_revoked = has_revoked_authority(check);
+  if (!is_revoked && is_for_clients(check)) return 1;
+  X509_STORE_CTX_set_error(check,
+                           is_revoked ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_INVALID_PURPOSE);
   return 0;
 }
 
@@ -85,6 +99,8 @@ Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
   }
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authorities));
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  SSL_CTX_set_purpose(context, X509_PURPOSE_ANY);
+  SSL_CTX_set_cert_verify_callback(context, verify_client, nullptr);
   X509_STORE* store = SSL_CTX_get_cert_store(context);
   // As in etcd, any certificate of the file is trusted, not only a root.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
@@ -97,7 +113,6 @@ Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
     return unusable("--client-crl-file", files.client_crl_file);
   }
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
-  SSL_CTX_set_cert_verify_callback(context, verify_client, nullptr);
   return {};
 }
 

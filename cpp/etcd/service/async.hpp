@@ -111,6 +111,14 @@ class Wakeup {
   std::vector<std::coroutine_handle<>> waiting_;
 };
 
+// Runs a function that may block, on a thread that has post().
+template <class Thread, class Work>
+Async<std::invoke_result_t<Work>> run_on(Thread& thread, Loop& loop, const Work& work) {
+  Callback<std::invoke_result_t<Work>> answer(loop);
+  thread.post([&work, done = answer.function()] { done(work()); });
+  co_return co_await answer.result();
+}
+
 inline Async<bool> pause_for(Loop& loop, Duration time) {
   Wakeup wakeup(loop);
   const Timer timer = loop.after(time, [&wakeup] { wakeup.wake(); });

@@ -6,9 +6,35 @@
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "kv/commands/compaction.hpp"
+#include "kv/state_keys.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::etcd {
+namespace {
+
+// `reads`: of the cluster version, and of the settings.
+Result<Rules> rules_in(std::string_view reads, std::string_view results) {
+  const auto found = kv::decode_results(reads, results);
+  if (!found) return found.error();
+  const auto entry = [&found](std::size_t step) {
+    const std::vector<kv::Entry> entries = found->results.at(step).decode_entries();
+    return entries.empty() ? kv::Entry() : entries.front();
+  };
+  if (ByteReader(entry(0).value).id<Version>() < kv::Via::need().version) return Rules();
+  auto settings = Settings::parse(entry(1).value);
+  if (!settings) return Error{ErrorCode::damaged, "the users and roles of etcd are malformed"};
+  return Rules(std::string(found->results[1].step.keys.from), entry(1).version,
+               std::move(*settings));
+}
+
+// Such a node may show a user neither the cluster version nor settings.
+bool is_before_rules(const client::Outcome& status) {
+  const auto json = nlohmann::json::parse(status.value.view(), nullptr, false);
+  return json.is_object() && json.value("versions", nlohmann::json::object()).value("cluster", 0U) <
+                                 kv::Via::need().version.value();
+}
+
+}  // namespace
 
 Result<std::string> cluster_name_in(const client::Outcome& status) {
   if (!status.ok()) return status.error();
@@ -24,7 +50,7 @@ Result<void> Present::check(Revision wanted) const {
 }
 
 Backend::Backend(Loop& loop, client::Client& client, std::string_view own_key)
-    : loop_(&loop), client_(&client), own_mark_(kv::compaction_key(own_key)) {}
+    : loop_(&loop), client_(&client), own_key_(own_key), own_mark_(kv::compaction_key(own_key)) {}
 
 ResponseHeader Backend::header(Revision revision) const {
   ResponseHeader header = identity;
@@ -51,31 +77,65 @@ Async<bool> Backend::off_loop(const std::function<bool()>& work) {
   co_return co_await answer.result();
 }
 
-Async<Result<void>> Backend::begin() {
-  const auto found = co_await present();
+Async<Result<void>> Backend::begin(bool is_local) {
+  const auto found = co_await present(is_local);
   if (!found) co_return found.error();
-  if (has_begun()) co_return {};
-  const kv::Operation raise = kv::RaiseRevision{Revision(1)};
-  const client::Outcome raised = co_await execute(raise);
-  if (!raised.ok()) co_return raised.error();
+  if (newest_ == Revision(0)) {
+    const kv::Operation raise = kv::RaiseRevision{Revision(1)};
+    const client::Outcome raised = co_await execute(raise);
+    if (!raised.ok()) co_return raised.error();
+  }
+  if (rules_ && rules_->are_kept()) co_return {};
+  co_return co_await load_rules(is_local);
+}
+
+// Nodes show a user only the settings that are meant for it, so this tries both places.
+Async<Result<void>> Backend::load_rules(bool is_local) {
+  const ViewOptions options{is_local};
+  const std::array keys{kv::fronts_key({}), kv::fronts_key(own_key_)};
+  client::Outcome outcome;
+  for (const std::string& key : keys) {
+    const SharedBytes reads(
+        kv::TransactionWriter().then({.keys = {kv::kVersionKey}}).then({.keys = {key}}).encode());
+    outcome = co_await view(reads, options);
+    if (outcome.code == ErrorCode::unauthorized) continue;
+    auto rules = outcome.ok() ? rules_in(reads.view(), outcome.value.view()) : outcome.error();
+    if (!rules) co_return rules.error();
+    // Only a majority can tell that the cluster is too old to have rules.
+    if (is_local && !rules->are_kept()) co_return co_await load_rules(false);
+    if (!rules_ || rules->follow(*rules_)) rules_ = std::make_shared<Rules>(std::move(*rules));
+    co_return {};
+  }
+  const client::Outcome node = co_await status(std::nullopt);
+  if (!node.ok()) co_return node.error();
+  if (!is_before_rules(node) || (rules_ && rules_->are_kept())) co_return outcome.error();
+  if (!rules_) rules_ = std::make_shared<Rules>();
   co_return {};
 }
 
-Async<client::Outcome> Backend::execute(const kv::Operation& operation) {
+void Backend::end_write(const client::Outcome& outcome) {
+  --pending_writes;
+  if (!outcome.ok() && is_outage(outcome.error())) ++failed_writes;
+  newest_ = std::max(newest_, outcome.revision);
+}
+
+Async<client::Outcome> Backend::execute(const kv::Operation& operation, std::string_view via) {
   Callback<client::Outcome> answer(*loop_);
-  client_->execute(operation, tied_, answer.function());
+  ++pending_writes;
+  client_->execute(operation, tied_, answer.function(), via);
   client::Outcome outcome = co_await answer.result();
   outcome.code = abandon_if_pruned(outcome.code);
-  newest_ = std::max(newest_, outcome.revision);
+  end_write(outcome);
   co_return outcome;
 }
 
-Async<client::Outcome> Backend::commit(std::string_view transaction) {
+Async<client::Outcome> Backend::commit(std::string_view transaction, std::string_view via) {
   for (int attempts = 1;; ++attempts) {
     Callback<client::Outcome> answer(*loop_);
-    client_->commit(transaction, tied_, answer.function());
+    ++pending_writes;
+    client_->commit(transaction, tied_, answer.function(), via);
     client::Outcome outcome = co_await answer.result();
-    newest_ = std::max(newest_, outcome.revision);
+    end_write(outcome);
     // It ran, but its reads are lost. To the client, its outcome is unknown.
     if (outcome.code == ErrorCode::pruned) outcome.code = ErrorCode::timeout;
     const bool had_no_room = outcome.reason == Reason::block_read_too_much;
@@ -128,6 +188,7 @@ Async<client::Outcome> Backend::view(const SharedBytes& transaction, const ViewO
 Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys) {
   kv::TransactionWriter reads;
   reads.then({.keys = {kv::kCompactionPrefix}}).then({.keys = {own_mark_}});
+  if (rules_ && rules_->are_kept()) reads.then({.keys = {rules_->key()}, .keys_only = true});
   if (keys != nullptr) reads.then({.keys = kv::Keys::of(*keys), .limit = 0});
   const SharedBytes transaction(reads.encode());
   const ViewOptions options{is_local};
@@ -136,11 +197,17 @@ Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys)
   const auto marks = kv::decode_results(transaction.view(), outcome.value.view());
   if (!marks) co_return marks.error();
   Present found{outcome.revision};
+  bool has_new_rules = false;
   for (const kv::StepResult& mark : marks->results) {
     for (const kv::Entry& entry : mark.decode_entries()) {
       found.compacted = std::max(found.compacted, kv::parse_compaction(entry.value));
+      has_new_rules |=
+          entry.key.starts_with(kv::kFrontsPrefix) && entry.version > rules_->generation();
     }
   }
+  if (!has_new_rules) co_return found;
+  const auto loaded = co_await load_rules(is_local);
+  if (!loaded) co_return loaded.error();
   co_return found;
 }
 

@@ -11,6 +11,7 @@
 
 #include "client/transport/client.hpp"
 #include "etcd/api/messages.hpp"
+#include "etcd/auth/rules.hpp"
 #include "etcd/service/async.hpp"
 #include "etcd/service/memory.hpp"
 #include "etcd/service/page_counts.hpp"
@@ -21,6 +22,8 @@ struct ViewOptions {
   bool is_local = false;
   std::optional<Revision> revision;
   bool is_page = false;
+  // Of a range without a revision: it fails with Reason::fronts_changed if there are newer ones.
+  const Rules* rules = nullptr;
 };
 
 // Of the node that gave this answer to `status`.
@@ -48,9 +51,12 @@ class Backend {
   [[nodiscard]] const client::Options& options() const { return client_->options(); }
   [[nodiscard]] bool has_keys() const { return !client_->options().secret_key.empty(); }
 
-  // An empty etcd has the revision 1, and an empty Paxledger 0. This raises that.
-  Async<Result<void>> begin();
-  [[nodiscard]] bool has_begun() const { return newest_ != Revision(0); }
+  // An empty etcd has the revision 1, and an empty Paxledger 0. This raises that, and reads the
+  // rules.
+  Async<Result<void>> begin(bool is_local = false);
+  [[nodiscard]] bool has_begun() const { return rules_ && newest_ != Revision(0); }
+  // At least as new as the state of the last present(). Precondition: has_begun().
+  [[nodiscard]] const std::shared_ptr<const Rules>& rules() const { return rules_; }
 
   // Another cluster has replaced this one. Calls `on_abandon`; all later requests fail.
   void abandon();
@@ -59,8 +65,8 @@ class Backend {
   // Runs a function that may block, on another thread.
   Async<bool> off_loop(const std::function<bool()>& work);
 
-  Async<client::Outcome> execute(const kv::Operation& operation);
-  Async<client::Outcome> commit(std::string_view transaction);
+  Async<client::Outcome> execute(const kv::Operation& operation, std::string_view via = {});
+  Async<client::Outcome> commit(std::string_view transaction, std::string_view via);
   Async<client::Outcome> view(const SharedBytes& transaction, const ViewOptions& options);
   // Fails also if the user may not read `keys`.
   Async<Result<Present>> present(bool is_local = false, const kv::KeyRange* keys = nullptr);
@@ -76,8 +82,13 @@ class Backend {
   [[nodiscard]] ResponseHeader header(Revision revision) const;
   ResponseHeader identity;  // all but the revision
   PageCounts page_counts;
+  // Commands that are under way, and those that got no result.
+  std::uint64_t pending_writes = 0;
+  std::uint64_t failed_writes = 0;
 
  private:
+  Async<Result<void>> load_rules(bool is_local);
+  void end_write(const client::Outcome& outcome);
   Async<client::Outcome> read(const wire::ViewRequest& request);
   // For requests that need no old state: there, `pruned` means that the cluster is another one.
   [[nodiscard]] ErrorCode abandon_if_pruned(ErrorCode code);
@@ -85,7 +96,9 @@ class Backend {
   Loop* loop_;
   client::Client* client_;
   client::CallOptions tied_ = client::CallOptions().tied();
+  std::string own_key_;
   std::string own_mark_;
+  std::shared_ptr<const Rules> rules_;
   Memory memory_;
   std::atomic<std::size_t> arrived_bytes_ = 0;  // of reads that wait for the loop
   Revision newest_;

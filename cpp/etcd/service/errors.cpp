@@ -33,10 +33,33 @@ constexpr std::array<KnownError, static_cast<std::size_t>(Refusal::no_memory) + 
     {Code::resource_exhausted, "etcdserver: too many requests"},
     {Code::resource_exhausted, "etcdserver: mvcc: database space exceeded"},
     {Code::permission_denied, "etcdserver: permission denied"},
+    {Code::data_loss, "etcdserver: corrupt cluster"},
+    {Code::invalid_argument, "etcdserver: user name is empty"},
+    {Code::invalid_argument, "etcdserver: role name is empty"},
+    {Code::invalid_argument, "etcdserver: authentication failed, invalid user ID or password"},
+    {Code::unauthenticated, "etcdserver: invalid auth token"},
+    {Code::invalid_argument, "etcdserver: invalid auth management"},
+    {Code::invalid_argument, "etcdserver: permission not given"},
+    {Code::failed_precondition, "etcdserver: root user does not exist"},
+    {Code::failed_precondition, "etcdserver: root user does not have root role"},
+    {Code::failed_precondition, "etcdserver: user name already exists"},
+    {Code::failed_precondition, "etcdserver: user name not found"},
+    {Code::failed_precondition, "etcdserver: role name already exists"},
+    {Code::failed_precondition, "etcdserver: role name not found"},
+    {Code::failed_precondition, "etcdserver: role is not granted to the user"},
+    {Code::failed_precondition, "etcdserver: permission is not granted to the role"},
+    {Code::unknown, "auth: authentication failed, password was given for no password user"},
+    {Code::unknown, "bcrypt: password length exceeds 72 bytes"},
+    {Code::unknown, "mutex: session is expired"},
+    {Code::unknown, "election: no leader"},
+    {Code::unknown, "election: not leader"},
+    {Code::unknown, "\"leader\" field must be provided"},
+    {Code::not_found, "unknown service"},
     {Code::unimplemented, "RangeStream does not support custom sort orders"},
     {Code::unimplemented, "RangeStream does not support revision filters"},
     {Code::unimplemented,
-     "paxledger: nodes raise and clear alarms by themselves; see `paxledger status`"},
+     "paxledger: nodes clear this alarm by themselves, once they have room; see `paxledger "
+     "status`"},
     {Code::resource_exhausted,
      "paxledger: the front has no memory left for this reply; use a limit in the order of the "
      "keys, or RangeStream"},
@@ -67,6 +90,12 @@ Error refuse(Refusal refusal) {
   const auto index = static_cast<std::size_t>(refusal);
   return {ErrorCode::bad_request, std::string(kKnownErrors.at(index).text),
           static_cast<Reason>(kFirstReason + index)};
+}
+
+bool is_outage(const Error& error) {
+  const auto refusal = refusal_for(error);
+  return refusal == Refusal::no_leader || refusal == Refusal::timed_out ||
+         refusal == Refusal::too_many_requests;
 }
 
 Status status_of(const Error& error) {

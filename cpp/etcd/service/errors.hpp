@@ -28,6 +28,28 @@ enum class Refusal : std::uint8_t {
   too_many_requests,
   no_space,
   permission_denied,
+  corrupt,
+  user_empty,
+  role_empty,
+  login_failed,
+  invalid_token,
+  invalid_management,
+  permission_not_given,
+  no_root_user,
+  no_root_role,
+  user_exists,
+  user_not_found,
+  role_exists,
+  role_not_found,
+  role_not_granted,
+  permission_not_granted,
+  no_password,
+  long_password,
+  lock_lost,
+  nobody_elected,
+  not_elected,
+  leader_not_given,
+  unknown_service,
   // Of the front alone.
   stream_sorted,
   stream_filtered,
@@ -36,6 +58,8 @@ enum class Refusal : std::uint8_t {
 };
 
 [[nodiscard]] Error refuse(Refusal refusal);
+// Whether it says nothing about the request, which may succeed later.
+[[nodiscard]] bool is_outage(const Error& error);
 // Of an error of refuse(), or of the client.
 [[nodiscard]] Status status_of(const Error& error);
 

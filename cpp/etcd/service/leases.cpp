@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 
@@ -42,16 +43,21 @@ Async<Result<Ttls>> find_ttls(Backend& backend, const std::set<LeaseId>& ids) {
 }
 
 // Returns the times to live of those that it renewed.
-Async<Result<Ttls>> renew(Backend& backend, std::set<LeaseId>& ids) {
+Async<Result<Ttls>> renew(Context& context, std::set<LeaseId>& ids) {
+  const Request kind = LeaseKeepAliveRequest{};
+  auto admitted = admit(context, kind);
+  if (!admitted) co_return admitted.error();
+  const auto allowed = co_await check_leases(context, ids);
+  if (!allowed) co_return allowed.error();
   for (bool is_first = true; !ids.empty(); is_first = false) {
     const std::string encoded = kv::encode_lease_ids(std::vector(ids.begin(), ids.end()));
     const kv::Operation renewal = kv::RenewLeases(encoded);
-    const client::Outcome outcome = co_await backend.execute(renewal);
+    const client::Outcome outcome = co_await context.execute(renewal);
     if (!outcome.ok() && (!is_first || outcome.code != ErrorCode::unauthorized))
       co_return outcome.error();
     for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : ""))
       ids.erase(id);
-    auto ttls = co_await find_ttls(backend, ids);
+    auto ttls = co_await find_ttls(context.backend, ids);
     if (!ttls || outcome.ok()) co_return ttls;
     // Another user has the id of one.
     std::erase_if(ids, [&ttls](LeaseId id) { return !ttls->contains(id); });
@@ -68,7 +74,8 @@ Async<Result<LeaseGrantResponse>> serve(Context& context, const LeaseGrantReques
   const LeaseId id = lease_of(request.id);
   const std::string chosen = id == kNoLease ? std::string() : kv::encode_lease_ids({&id, 1});
   const kv::Operation grant = kv::GrantLease(static_cast<std::uint64_t>(ttl) * 1000, chosen);
-  const client::Outcome outcome = co_await context.backend.execute(grant);
+  const client::Outcome outcome = co_await context.execute(grant);
+  if (outcome.reason == Reason::fronts_changed) co_return outcome.error();
   if (outcome.code == ErrorCode::compare_failed) co_return refuse(Refusal::lease_exists);
   if (!outcome.ok()) co_return outcome.error();
   co_return LeaseGrantResponse{context.backend.header(outcome.revision),
@@ -77,7 +84,7 @@ Async<Result<LeaseGrantResponse>> serve(Context& context, const LeaseGrantReques
 
 Async<Result<LeaseRevokeResponse>> serve(Context& context, const LeaseRevokeRequest& request) {
   const kv::Operation revoke = kv::RevokeLease(lease_of(request.id));
-  const client::Outcome outcome = co_await context.backend.execute(revoke);
+  const client::Outcome outcome = co_await context.execute(revoke);
   if (!outcome.ok()) co_return outcome.error();
   co_return LeaseRevokeResponse{context.backend.header(outcome.revision)};
 }
@@ -96,6 +103,8 @@ Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
   if (request.keys && lease.keys.size() < lease.key_count) {
     co_return Error{ErrorCode::too_large, "the keys of the lease have more than 2 MiB"};
   }
+  if (request.keys && !may_use_keys(context, lease, Permission::Type::read))
+    co_return refuse(Refusal::permission_denied);
   response.ttl = static_cast<std::int64_t>(lease.left_ms / 1000);
   response.granted_ttl = ttl_of(lease);
   response.keys = std::move(lease.keys);
@@ -104,21 +113,26 @@ Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
 
 Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequest& /*request*/) {
   LeaseLeasesResponse response;
-  kv::LeaseQuery query{kNoLease, kv::kLeasesPerCommandMax, 0};
+  kv::LeaseQuery query{kNoLease, kv::kLeasesPerCommandMax,
+                       context.is_root() ? 0 : std::uint32_t{kv::kLeaseKeysMax}};
   do {
     const auto page = co_await context.backend.leases(query);
     if (!page) co_return page.error();
     if (!context.share.grow(2 * sizeof(LeaseStatus) * page->leases.size()))
       co_return refuse(Refusal::no_memory);
-    for (const kv::LeaseInfo& lease : page->leases)
+    for (const kv::LeaseInfo& lease : page->leases) {
+      if (!may_use_keys(context, lease, Permission::Type::read))
+        co_return refuse(Refusal::permission_denied);
       response.leases.push_back({signed_of(lease.id)});
+    }
     response.header = context.backend.header(page->revision);
     query.first = page->next;
   } while (query.first != kNoLease && context.call.is_open());
   co_return response;
 }
 
-Async<Result<void>> serve_keep_alives(Backend& backend, Stream& stream) {
+Async<Result<void>> serve_keep_alives(Context& context, Stream& stream) {
+  const Backend& backend = context.backend;
   for (;;) {
     const bool is_asked = co_await stream.await_request();
     if (!is_asked) co_return {};
@@ -127,7 +141,8 @@ Async<Result<void>> serve_keep_alives(Backend& backend, Stream& stream) {
       ids.push_back(lease_of(stream.take<LeaseKeepAliveRequest>().id));
     }
     std::set<LeaseId> distinct(ids.begin(), ids.end());
-    auto ttls = co_await renew(backend, distinct);
+    const auto attempt = [&context, &distinct] { return renew(context, distinct); };
+    auto ttls = co_await under_rules(context, false, attempt);
     if (!ttls) co_return ttls.error();
     for (const LeaseId id : ids) {
       stream.call().send(

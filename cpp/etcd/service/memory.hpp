@@ -17,7 +17,8 @@ class Memory {
   // What one call or watch holds. The call must outlive it.
   class Share {
    public:
-    Share(Memory& memory, Call& call) : memory_(&memory), connection_(&call.collected_bytes()) {}
+    Share(Memory& memory, Call& call)
+        : memory_(&memory), connection_(&call.peer().collected_bytes) {}
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
     ~Share() { shrink_to(0); }

@@ -35,7 +35,10 @@ bool is_full(const nlohmann::json& status) {
 
 Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
     : backend_(&backend), on_failure_(std::move(on_failure)) {
-  backend.loop().post([this] { run(); });
+  backend.loop().post([this] {
+    run();
+    survey();
+  });
 }
 
 Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
@@ -44,11 +47,17 @@ Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
   if (!outcome.ok() || !status.is_object()) co_return false;
   facts_ = {std::max(facts_.height, status.value("height", std::uint64_t{0})),
             status.value("data_bytes", std::int64_t{0}),
-            status.value("data_bytes_max", std::int64_t{0}), is_full(status)};
+            status.value("data_bytes_max", std::int64_t{0}),
+            is_full(status),
+            status.value("leader", 0U) != 0,
+            status.value("keys", std::uint64_t{0})};
   std::uint64_t& term = backend_->identity.raft_term;
   term = std::max(term, term_of(status.value("ballot", "")));
   backend_->identity.cluster_id = ledger::cluster_id(status.value("cluster", "")).value();
-  co_return status.value("role", "") == "leader" && status.value("ready", false);
+  if (status.value("role", "") != "leader" || !status.value("ready", false)) co_return false;
+  const std::uint32_t node = status.value("node", 0U);
+  if (std::exchange(last_leader_, node) != node) ++leader_changes_;
+  co_return true;
 }
 
 Async<bool> Monitor::find_leader() {
@@ -63,11 +72,26 @@ Async<bool> Monitor::find_leader() {
   co_return false;
 }
 
+Detached Monitor::survey() {
+  const Duration pause = std::chrono::seconds(1);
+  for (std::size_t next = 0;; next = (next + 1) % backend_->endpoints()) {
+    const client::Outcome outcome = co_await backend_->status(next);
+    const auto status = nlohmann::json::parse(outcome.value.view(), nullptr, false);
+    if (outcome.ok() && status.contains("log_sync")) {
+      Histogram& syncs = syncs_[status.value("node", 0U)];
+      status.at("log_sync").at("buckets").get_to(syncs.buckets);
+      status.at("log_sync").at("seconds").get_to(syncs.seconds);
+      status.at("counters").at("log_syncs").get_to(syncs.count);
+    }
+    co_await pause_for(backend_->loop(), pause);
+  }
+}
+
 Detached Monitor::run() {
   for (;;) {
     const auto begun = co_await backend_->begin();
-    has_leader_ = begun || begun.error().code == ErrorCode::overloaded ||
-                  !client::is_passing(begun.error().code);
+    serves_ = begun || begun.error().code == ErrorCode::overloaded;
+    has_leader_ = serves_ || !client::is_passing(begun.error().code);
     if (!begun) on_failure_(begun.error());
     if (begun) co_await find_leader();
     const Duration pause = std::chrono::milliseconds(has_leader_ ? 1000 : 100);

@@ -10,7 +10,7 @@ RangeReader::RangeReader(Backend& backend, const kv::Step& get, const ViewOption
       get_(get),
       rest_(get.keys.range()),
       is_one_key_(!get.keys.to),
-      scanned_{options.is_local, options.revision, true} {
+      scanned_{options.is_local, options.revision, true, options.rules} {
   get_.keys = {};
   if (options.revision) count_ = backend.page_counts.find(*options.revision, rest_);
 }
@@ -20,7 +20,14 @@ SharedBytes RangeReader::next_request() const {
   get.keys = is_one_key_ ? kv::Keys{rest_.from} : kv::Keys::of(rest_);
   get.count = !count_;
   if (get.limit != kv::kNoLimit) get.limit -= static_cast<std::uint32_t>(taken_);
-  return SharedBytes(kv::TransactionWriter().then(get).encode());
+  kv::TransactionWriter reads;
+  if (scanned_.rules != nullptr && scanned_.rules->are_kept() && !scanned_.revision) {
+    reads.when({kv::Condition::Target::version,
+                kv::Condition::Relation::at_most,
+                {scanned_.rules->key()},
+                scanned_.rules->generation()});
+  }
+  return SharedBytes(reads.then(get).encode());
 }
 
 Async<Result<std::vector<KeyValue>>> RangeReader::next() {
@@ -29,6 +36,7 @@ Async<Result<std::vector<KeyValue>>> RangeReader::next() {
   if (!outcome.ok()) co_return outcome.error();
   const auto results = kv::decode_results(request.view(), outcome.value.view());
   if (!results) co_return results.error();
+  if (!results->succeeded) co_return kv::Refusal{Reason::fronts_changed}.error();
   const kv::StepResult& found = results->results.front();
   scanned_.revision = outcome.revision;
   if (!count_) count_ = found.count;

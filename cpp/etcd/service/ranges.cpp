@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "etcd/service/range_reader.hpp"
@@ -128,7 +129,9 @@ Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& re
   Selection selection(request);
   RangeReader reader(context.backend, selection.step(), options);
   for (std::size_t held = 0; !reader.has_ended() && !selection.is_complete();) {
-    if (!context.call.is_open()) co_return refuse(Refusal::timed_out);
+    // A call for a lock reads once more after it has closed, to leave the line.
+    if (!context.call.is_open() && !lasts(context.call.method()))
+      co_return refuse(Refusal::timed_out);
     auto page = co_await reader.next();
     if (!page) co_return page.error();
     for (KeyValue& entry : *page) selection.add(std::move(entry));
@@ -148,15 +151,17 @@ Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& re
 }
 
 Async<Result<RangeResponse>> serve(Context& context, const RangeRequest& request) {
-  if (const auto checked = check(request); !checked) co_return checked.error();
-  const auto moment = co_await find_moment(context.backend, request);
+  auto moment = co_await find_moment(context.backend, request);
   if (!moment) co_return moment.error();
+  moment->options.rules = context.rules.get();
+  context.is_confirmed = !moment->present || context.rules == context.backend.rules();
   auto response = co_await read_range(context, request, moment->options);
   if (response && moment->present) response->header.revision = signed_of(*moment->present);
   co_return response;
 }
 
-Async<Result<void>> serve_range_stream(Backend& backend, Stream& stream) {
+Async<Result<void>> serve_range_stream(Context& context, Stream& stream) {
+  Backend& backend = context.backend;
   const bool is_asked = co_await stream.await_request();
   if (!is_asked) co_return refuse(Refusal::empty_key);
   const auto request = stream.take<RangeRequest>();
@@ -164,6 +169,9 @@ Async<Result<void>> serve_range_stream(Backend& backend, Stream& stream) {
   const Selection selection(request);
   if (!selection.is_by_rising_keys()) co_return refuse(Refusal::stream_sorted);
   if (selection.filters()) co_return refuse(Refusal::stream_filtered);
+  const Request asked = request;
+  const auto admitted = co_await admit_now(context, asked);
+  if (!admitted) co_return admitted;
   const auto moment = co_await find_moment(backend, request);
   if (!moment) co_return moment.error();
 

@@ -5,18 +5,11 @@
 #include <memory>
 #include <vector>
 
-#include "etcd/service/backend.hpp"
+#include "etcd/service/context.hpp"
 #include "etcd/service/stream.hpp"
 #include "kv/transactions/transaction.hpp"
 
 namespace paxledger::etcd {
-
-// What a unary call works with.
-struct Context {
-  Backend& backend;
-  Call& call;
-  Memory::Share share{backend.memory(), call};
-};
 
 // Nodes read in the order of the keys. This applies the other orders, the filters and the limit.
 class Selection {
@@ -58,6 +51,6 @@ class Selection {
 Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& request,
                                         const ViewOptions& options);
 Async<Result<RangeResponse>> serve(Context& context, const RangeRequest& request);
-Async<Result<void>> serve_range_stream(Backend& backend, Stream& stream);
+Async<Result<void>> serve_range_stream(Context& context, Stream& stream);
 
 }  // namespace paxledger::etcd

@@ -28,6 +28,11 @@ class Stream {
     while (call_->is_open() && !call_->has_room()) co_await changed_.wait();
     co_return call_->is_open();
   }
+  // Whoever sets the flag calls wake().
+  Async<bool> await_flag(const bool& flag) {
+    while (call_->is_open() && !flag) co_await changed_.wait();
+    co_return call_->is_open();
+  }
   Async<bool> await_close() {
     while (call_->is_open()) co_await changed_.wait();
     co_return false;

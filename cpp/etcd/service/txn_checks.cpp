@@ -12,9 +12,6 @@
 namespace paxledger::etcd {
 namespace {
 
-// Of the longest list of a transaction. What it leaves is for each one that is nested in it.
-constexpr std::size_t kOperationsMax = 128;
-
 Result<void> check_compare(const Compare& compare) {
   using Relation = Compare::CompareResult;
   using Target = Compare::CompareTarget;
@@ -116,9 +113,9 @@ Result<void> check(const DeleteRangeRequest& request) {
   return check_keys(request.key, request.range_end);
 }
 
-Result<void> check(const TxnRequest& request) {
+Result<void> check(const TxnRequest& request, std::size_t operations_max) {
   std::size_t ranges = 0;
-  if (auto parts = check_parts(request, kOperationsMax, ranges); !parts) return parts;
+  if (auto parts = check_parts(request, operations_max, ranges); !parts) return parts;
   if (writes_twice(request.success) || writes_twice(request.failure)) {
     return refuse(Refusal::duplicate_key);
   }

@@ -7,8 +7,6 @@
 namespace paxledger::etcd {
 namespace {
 
-constexpr std::size_t kFragmentBytes = std::size_t{3} << 19;
-
 bool is_filtered(const WatchCreateRequest& request, WatchCreateRequest::FilterType filter) {
   return std::ranges::find(request.filters, filter) != request.filters.end();
 }
@@ -92,7 +90,7 @@ void Watcher::send(Revision through) {
   std::size_t bytes = 0;
   for (auto& [order, event] : events) {
     const std::size_t size = fragments_ ? encoded_size(event) + 8 : 0;
-    if (!response.events.empty() && bytes + size > kFragmentBytes) {
+    if (!response.events.empty() && bytes + size > home_->fragment_bytes) {
       response.fragment = true;
       home_->call.send(message);
       response.events.clear();

@@ -20,6 +20,7 @@ class Watcher final : public Feed::Follower {
     Feed& feed;
     Call& call;
     std::function<void(std::int64_t id)> on_behind;
+    std::size_t fragment_bytes;
   };
 
   // `present`: when it was created.

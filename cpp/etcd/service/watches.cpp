@@ -4,8 +4,10 @@
 #include <map>
 
 #include "client/transport/background.hpp"
+#include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
+#include "etcd/service/parts.hpp"
 #include "etcd/service/watcher.hpp"
 
 namespace paxledger::etcd {
@@ -17,19 +19,20 @@ constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 // The watches of one stream. Its coroutines keep it alive.
 class Watches : public std::enable_shared_from_this<Watches> {
  public:
-  Watches(Backend& backend, Feed& feed, std::shared_ptr<Stream> stream, Duration progress_interval)
+  Watches(Parts& front, std::shared_ptr<Stream> stream)
       : stream_(std::move(stream)),
-        home_{backend, feed, stream_->call(), [this](std::int64_t id) { queue(id); }},
-        progress_interval_(progress_interval) {}
+        home_{front.backend, front.feed, stream_->call(), [this](std::int64_t id) { queue(id); },
+              front.options.request_bytes_max},
+        progress_interval_(front.options.progress_interval) {}
 
   // One after the other: clients match `created` to their requests by order.
-  Async<Result<void>> serve_requests() {
+  Async<Result<void>> serve_requests(Context& context) {
     for (;;) {
       const bool is_asked = co_await stream_->await_request();
       if (!is_asked) break;
       auto request = stream_->take<WatchRequest>().request;
       if (auto* const creation = std::get_if<WatchCreateRequest>(&request)) {
-        const auto created = co_await create(*creation);
+        const auto created = co_await create(context, *creation);
         if (!created) co_return created;
       } else if (const auto* const cancellation = std::get_if<WatchCancelRequest>(&request)) {
         cancel(response(cancellation->watch_id));
@@ -71,8 +74,8 @@ class Watches : public std::enable_shared_from_this<Watches> {
 
   static std::string reason_of(const Error& error) {
     const Status status = status_of(error);
-    const bool is_denied = status.code == Code::permission_denied;
-    return (is_denied ? "rpc error: code = PermissionDenied desc = " : "") + status.message;
+    if (status.message.starts_with("paxledger: ") || is_outage(error)) return status.message;
+    return "rpc error: code = " + std::string(name_of(status.code)) + " desc = " + status.message;
   }
 
   void refuse_creation(std::string reason) {
@@ -100,7 +103,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
     return {};
   }
 
-  Async<Result<void>> create(WatchCreateRequest& request) {
+  Async<Result<void>> create(Context& context, WatchCreateRequest& request) {
     constexpr std::size_t kWatchBytes = 768;
     if (request.key.empty()) request.key.assign(1, '\0');
     const kv::KeyRange range = keys_of(request.key, request.range_end).range();
@@ -114,13 +117,17 @@ class Watches : public std::enable_shared_from_this<Watches> {
       co_return {};
     }
     const auto watch = std::make_shared<Watch>(home_.call, bytes);
-    auto present = co_await home_.backend.present(false, &range);
+    const Monitor& monitor = context.front.monitor;
+    auto present = co_await home_.backend.present(!monitor.has_leader(), &range);
     // An error would end the other watches of the stream, too.
     while (!present && client::is_passing(present.error().code) && home_.call.is_open()) {
       co_await pause_for(home_.backend.loop(), kRetryPause);
-      present = co_await home_.backend.present(false, &range);
+      present = co_await home_.backend.present(!monitor.has_leader(), &range);
     }
     if (!present && present.error().code != ErrorCode::unauthorized) co_return present.error();
+    context.begin_attempt();
+    const auto admitted = admit(context, RangeRequest{request.key, request.range_end});
+    if (!admitted) present = admitted.error();
     present ? begin(request, range, watch, *present) : refuse_creation(reason_of(present.error()));
     co_return {};
   }
@@ -248,13 +255,12 @@ class Watches : public std::enable_shared_from_this<Watches> {
 
 }  // namespace
 
-Async<Result<void>> serve_watches(Backend& backend, Feed& feed,
-                                  const std::shared_ptr<Stream>& stream,
-                                  Duration progress_interval) {
-  const auto watches = std::make_shared<Watches>(backend, feed, stream, progress_interval);
+Async<Result<void>> serve_watches(Context& context, const std::shared_ptr<Stream>& stream) {
+  Backend& backend = context.backend;
+  const auto watches = std::make_shared<Watches>(context.front, stream);
   const auto listener =
       backend.on_abandon.emplace(backend.on_abandon.begin(), [&watches] { watches->abandon(); });
-  auto served = co_await watches->serve_requests();
+  auto served = co_await watches->serve_requests(context);
   backend.on_abandon.erase(listener);
   watches->clear();
   co_return served;

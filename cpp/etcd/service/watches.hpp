@@ -1,14 +1,12 @@
 // The service Watch.
 #pragma once
 
-#include "etcd/service/feed.hpp"
+#include "etcd/service/context.hpp"
 #include "etcd/service/stream.hpp"
 
 namespace paxledger::etcd {
 
-// Serves the watches of one stream until it is closed. `progress_interval`: of notifications.
-Async<Result<void>> serve_watches(Backend& backend, Feed& feed,
-                                  const std::shared_ptr<Stream>& stream,
-                                  Duration progress_interval);
+// Serves the watches of one stream until it is closed.
+Async<Result<void>> serve_watches(Context& context, const std::shared_ptr<Stream>& stream);
 
 }  // namespace paxledger::etcd

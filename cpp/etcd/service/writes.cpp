@@ -9,7 +9,6 @@
 #include "base/prng.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
-#include "etcd/service/txn_checks.hpp"
 #include "etcd/service/txn_translation.hpp"
 
 namespace paxledger::etcd {
@@ -123,7 +122,7 @@ Async<Result<std::optional<TxnResponse>>> try_planned(Context& context, const Tx
   if (!read) co_return read.error();
   Revision revision = answer.revision;
   if (writes) {
-    const client::Outcome outcome = co_await backend.commit(*command);
+    const client::Outcome outcome = co_await context.commit(*command);
     if (!outcome.ok()) co_return outcome.error();
     const auto results = kv::decode_results(*command, outcome.value.view());
     if (!results) co_return results.error();
@@ -160,7 +159,11 @@ Async<Result<TxnResponse>> run_txn(Context& context, const TxnRequest& request) 
     co_return co_await run_planned(context, request);
   }
   const std::string command = encode_txn(request, step_of);
-  const client::Outcome outcome = co_await context.backend.commit(command);
+  const bool writes = may_write(request);
+  const SharedBytes reads = writes ? SharedBytes() : SharedBytes::copy_of(command);
+  const ViewOptions options{is_serializable(request)};
+  auto sent = writes ? context.commit(command) : context.backend.view(reads, options);
+  const client::Outcome outcome = co_await std::move(sent);
   if (outcome.reason == Reason::too_many_keys_read ||
       outcome.reason == Reason::too_many_bytes_read) {
     co_return co_await run_planned(context, request);
@@ -180,6 +183,7 @@ Async<Result<Answer>> run_as_txn(Context& context, Write& write) {
   TxnRequest request;
   request.success.emplace_back().request = std::move(write);
   auto response = co_await run_txn(context, request);
+  write = std::get<Write>(std::move(request.success[0].request));
   if (!response) co_return response.error();
   auto answer = std::get<Answer>(std::move(response->responses.at(0).response));
   answer.header = response->header;
@@ -192,31 +196,36 @@ bool may_write(const TxnRequest& request) {
   return any_operation(request, is_write);
 }
 
+bool is_serializable(const TxnRequest& request) {
+  return !request.success.empty() && !any_operation(request, [](const RequestOp& operation) {
+    const auto* const range = std::get_if<RangeRequest>(&operation.request);
+    return range == nullptr || !range->serializable;
+  });
+}
+
 Async<Result<PutResponse>> serve(Context& context, PutRequest& request) {
-  if (const auto checked = check(request); !checked) co_return checked.error();
   if (request.lease != 0 || request.prev_kv || request.ignore_value || request.ignore_lease) {
     co_return co_await run_as_txn<PutResponse>(context, request);
   }
   const kv::Operation put = kv::Put{request.key, request.value};
-  const client::Outcome outcome = co_await context.backend.execute(put);
+  const client::Outcome outcome = co_await context.execute(put);
   if (!outcome.ok()) co_return outcome.error();
   co_return PutResponse{context.backend.header(outcome.revision)};
 }
 
 Async<Result<DeleteRangeResponse>> serve(Context& context, DeleteRangeRequest& request) {
-  if (const auto checked = check(request); !checked) co_return checked.error();
-  co_return co_await run_as_txn<DeleteRangeResponse>(context, request);
+  return run_as_txn<DeleteRangeResponse>(context, request);
 }
 
 Async<Result<TxnResponse>> serve(Context& context, const TxnRequest& request) {
-  if (const auto checked = check(request); !checked) co_return checked.error();
-  co_return co_await run_txn(context, request);
+  return run_txn(context, request);
 }
 
 Async<Result<CompactionResponse>> serve(Context& context, const CompactionRequest& request) {
   if (request.revision < 0) co_return refuse(Refusal::compacted);
   const kv::Operation compact = kv::Compact{revision_of(request.revision)};
-  const client::Outcome outcome = co_await context.backend.execute(compact);
+  const client::Outcome outcome = co_await context.execute(compact);
+  if (outcome.reason == Reason::fronts_changed) co_return outcome.error();
   if (outcome.code == ErrorCode::compare_failed) co_return refuse(Refusal::compacted);
   if (outcome.code == ErrorCode::not_found) co_return refuse(Refusal::future_revision);
   if (!outcome.ok()) co_return outcome.error();

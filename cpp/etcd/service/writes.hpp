@@ -7,8 +7,10 @@ namespace paxledger::etcd {
 
 // Whether some branch has a put or a delete.
 [[nodiscard]] bool may_write(const TxnRequest& request);
+// Whether any node may answer it alone.
+[[nodiscard]] bool is_serializable(const TxnRequest& request);
 
-// These two take the bytes of their requests.
+// These two borrow the bytes of their requests.
 Async<Result<PutResponse>> serve(Context& context, PutRequest& request);
 Async<Result<DeleteRangeResponse>> serve(Context& context, DeleteRangeRequest& request);
 Async<Result<TxnResponse>> serve(Context& context, const TxnRequest& request);

@@ -106,12 +106,9 @@ def test_what_is_not_implemented_names_the_command_for_it(front, connect):
     for method, command in {
         "Cluster/MemberAdd": "member|join",
         "Cluster/MemberRemove": "member",
-        "Maintenance/Snapshot": "backup",
-        "Maintenance/HashKV": "verify",
-        "Auth/UserAdd": "user",
-        "Auth/RoleAdd": "user",
+        "Maintenance/MoveLeader": "status",
     }.items():
         assert re.match(f"UNIMPLEMENTED: .*paxledger ({command})", etcd.refusal(method)), method
-    with pytest.raises(EtcdError, match="paxledger user") as raised:
-        front.call("auth/user/add", name="alice")
+    with pytest.raises(EtcdError, match="paxledger member") as raised:
+        front.call("cluster/member/add")
     assert (raised.value.code, raised.value.status) == (12, 501)

@@ -38,11 +38,11 @@ class Authority:
             f"-subj /CN={name} -keyout {name}.key -out {name}.crt {more}"
         )
 
-    def issue(self, name: str) -> tuple[Path, Path]:
+    def issue(self, name: str, more: str = "") -> tuple[Path, Path]:
         self._new(
             name,
             f"-CA {self.name}.crt -CAkey {self.name}.key -addext basicConstraints=CA:FALSE "
-            "-addext subjectAltName=IP:127.0.0.1",
+            f"-addext subjectAltName=IP:127.0.0.1 {more}",
         )
         return self.folder / f"{name}.crt", self.folder / f"{name}.key"
 
@@ -191,3 +191,14 @@ def test_a_key_of_another_certificate_stops_the_start(front, tmp_path):
     ended = subprocess.run(command, capture_output=True, text=True, timeout=scaled(20))
     assert ended.returncode == 2
     assert f"cannot use --key-file {tmp_path / 'front.key'}" in ended.stderr
+
+
+def test_only_the_extended_key_usage_of_a_client_counts(front, authority):
+    for usage, is_admitted in {
+        "keyUsage=keyEncipherment": True,
+        "nsCertType=server": True,
+        "extendedKeyUsage=anyExtendedKeyUsage": True,
+        "extendedKeyUsage=serverAuth": False,
+    }.items():
+        identity = authority.issue("odd", f"-addext {usage}")
+        assert gets_in(front, authority.context(identity)) == is_admitted, usage

@@ -147,9 +147,7 @@ def test_with_keys_a_front_is_a_user_and_with_tls_clients_need_a_certificate(
         Gateway(port, context).call("kv/put", key=b"a", value=b"0")
     context.load_cert_chain(cluster.root / "tls.crt", cluster.root / "tls.key")
     Gateway(port, context).call("kv/put", key=b"a", value=b"1")
-    assert re.findall(r'"user":"(\w+)"', cluster.command("history", "a", "-o", "json").stdout) == [
-        "etcd"
-    ]
+    assert [each["user"] for each in cluster.json("history", "a")["changes"]] == ["test via etcd"]
 
 
 @pytest.mark.parametrize("end", ["cluster.close()", "os.kill(os.getpid(), 9)"])
@@ -182,7 +180,7 @@ def test_the_command_passes_its_options_on_or_says_how_to_build_the_front(
         shutil.copy(BIN_DIR / name, cluster.root)
     for command in ("etcd", "up"):
         said = shell(cluster.root, f"./paxledger {command}", OTHER).stderr
-        assert "scripts/build programs paxledger-etcd" in said
+        assert "make etcd" in said
 
 
 @pytest.mark.parametrize(

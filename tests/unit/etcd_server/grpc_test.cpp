@@ -28,7 +28,7 @@ TEST(EtcdGrpc, RefusesWhatItDoesNotServe) {
     client.start(path, body, is_last);
     return client.stream().status();
   };
-  EXPECT_THAT(status("/etcdserverpb.Maintenance/Snapshot", ""), HasSubstr("`paxledger backup`"));
+  EXPECT_THAT(status("/etcdserverpb.Maintenance/Downgrade", ""), HasSubstr("`paxledger status`"));
   EXPECT_EQ(status("/etcdserverpb.KV/X", ""), "12 unknown method X for service etcdserverpb.KV");
   EXPECT_EQ(status("/a/b", ""), "12 unknown service a");
   const std::string_view put = grpc_path(Method::put);
@@ -40,8 +40,6 @@ TEST(EtcdGrpc, RefusesWhatItDoesNotServe) {
             "8 grpc: received message larger than max (2097163 vs. 2097152)");
   EXPECT_TRUE(client.stream().is_reset);
   EXPECT_TRUE(rig.service.held.empty());
-  EXPECT_EQ(status("/grpc.health.v1.Health/Check", big_endian(0, 5)), "0 ");
-  EXPECT_EQ(to_hex(client.stream().body), "00000000020801");
 }
 
 TEST(EtcdGrpc, EndsACallAtItsDeadline) {

@@ -195,12 +195,14 @@ TEST(EtcdServer, RefusesUnsafeOrUnusableOptions) {
     return server ? "" : server.error().message;
   };
   using testing::HasSubstr;
-  const net::Address local{"127.0.0.1", 0};
-  EXPECT_THAT(error({{"0.0.0.0", 0}}), HasSubstr("without client certificates"));
-  EXPECT_THAT(error({local, {.client_cert_auth = true}}), HasSubstr("needs --trusted-ca-file"));
-  EXPECT_THAT(error({local, {"/no/cert", "/no/key"}}), HasSubstr("/no/cert: No such file"));
+  const std::vector local{Listener{{"127.0.0.1", 0}}};
+  EXPECT_THAT(error({{Listener{{"0.0.0.0", 0}}}}), HasSubstr("without client certificates"));
+  EXPECT_THAT(error({local, false, {.client_cert_auth = true}}),
+              HasSubstr("needs --trusted-ca-file"));
+  EXPECT_THAT(error({local, false, {"/no/cert", "/no/key"}}), HasSubstr("/no/cert: No such file"));
   const auto first = Server::listen(rig.loop, rig.service, {local});
-  EXPECT_THAT(error({{"127.0.0.1", (*first)->port()}}), HasSubstr("Address already in use"));
+  EXPECT_THAT(error({{Listener{{"127.0.0.1", (*first)->port()}}}}),
+              HasSubstr("Address already in use"));
 }
 
 }  // namespace

@@ -46,12 +46,13 @@ struct ScriptedService final : Service {
     stream = call;
     return std::make_unique<Handler>(*this, call);
   }
-  void check_health(std::function<void(std::string)> done) override { done(problem); }
+  void on_page(std::string target, std::function<void(const Page&)> done) override {
+    done(target == "/livez" ? Page{200, "ok\n"} : Page{503, target});
+  }
 
   std::vector<std::shared_ptr<Call>> held;
   std::shared_ptr<Call> stream;
   std::string events;
-  std::string problem;
   std::size_t request_bytes = 0;
   int ranges = 0;
   bool pauses = false;

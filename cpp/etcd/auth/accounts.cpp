@@ -1,0 +1,212 @@
+#include "etcd/auth/accounts.hpp"
+
+#include <algorithm>
+#include <ranges>
+
+#include "etcd/api/json_text.hpp"
+#include "etcd/auth/admission.hpp"
+#include "etcd/service/keys.hpp"
+#include "etcd/service/parts.hpp"
+
+namespace paxledger::etcd {
+namespace {
+
+constexpr std::string_view kRoot = Settings::kRoot;
+constexpr std::size_t kUserNameBytesMax = 256;  // a token has the name
+
+std::vector<std::string> names_in(const auto& names) {
+  return {names.begin(), names.end()};
+}
+
+// Answers a request, and makes its change.
+struct AccountEditor {
+  using Answer = Result<Response>;
+  Settings settings;
+  std::string password_hash;  // of the request
+
+  Answer operator()(const AuthStatusRequest& /*request*/) const {
+    return Response(AuthStatusResponse{{}, settings.is_enabled(), settings.revision});
+  }
+  Answer operator()(const AuthEnableRequest& /*request*/) {
+    if (!settings.users.contains(kRoot)) return refuse(Refusal::no_root_user);
+    if (!settings.has_role(kRoot, kRoot)) return refuse(Refusal::no_root_role);
+    if (!settings.is_enabled()) settings.enabled_at = settings.revision;
+    return changed(false);
+  }
+  Answer operator()(const AuthDisableRequest& /*request*/) {
+    return changed(std::exchange(settings.enabled_at, 0) != 0);
+  }
+
+  Answer operator()(const AuthUserAddRequest& add) {
+    if (add.name.empty()) return refuse(Refusal::user_empty);
+    if (settings.users.contains(add.name)) return refuse(Refusal::user_exists);
+    if (add.name.size() > kUserNameBytesMax)
+      return Error{ErrorCode::too_large, "the name of a user has at most 256 bytes"};
+    settings.users[add.name] = {password_hash, {}, add.options.no_password};
+    return changed();
+  }
+  Answer operator()(const AuthUserGetRequest& get) const {
+    if (!settings.users.contains(get.name)) return refuse(Refusal::user_not_found);
+    return Response(AuthUserGetResponse{{}, names_in(settings.users.at(get.name).roles)});
+  }
+  Answer operator()(const AuthUserListRequest& /*request*/) const {
+    return Response(AuthUserListResponse{{}, names_in(std::views::keys(settings.users))});
+  }
+  Answer operator()(const AuthUserDeleteRequest& remove) {
+    if (is_needed(remove.name)) return refuse(Refusal::invalid_management);
+    if (settings.users.erase(remove.name) == 0) return refuse(Refusal::user_not_found);
+    return changed();
+  }
+  Answer operator()(const AuthUserChangePasswordRequest& change) {
+    if (!settings.users.contains(change.name)) return refuse(Refusal::user_not_found);
+    Settings::User& user = settings.users[change.name];
+    if (!user.no_password) user.password_hash = password_hash;
+    return changed();
+  }
+  Answer operator()(const AuthUserGrantRoleRequest& grant) {
+    if (!settings.users.contains(grant.user)) return refuse(Refusal::user_not_found);
+    if (grant.role != kRoot && !settings.roles.contains(grant.role))
+      return refuse(Refusal::role_not_found);
+    return changed(settings.users[grant.user].roles.insert(grant.role).second);
+  }
+  Answer operator()(const AuthUserRevokeRoleRequest& revoke) {
+    if (is_needed(revoke.name) && is_needed(revoke.role))
+      return refuse(Refusal::invalid_management);
+    if (!settings.users.contains(revoke.name)) return refuse(Refusal::user_not_found);
+    if (settings.users[revoke.name].roles.erase(revoke.role) == 0)
+      return refuse(Refusal::role_not_granted);
+    return changed();
+  }
+
+  Answer operator()(const AuthRoleAddRequest& add) {
+    if (add.name.empty()) return refuse(Refusal::role_empty);
+    if (!settings.roles.try_emplace(add.name).second) return refuse(Refusal::role_exists);
+    return changed();
+  }
+  Answer operator()(const AuthRoleGetRequest& get) const {
+    if (!settings.roles.contains(get.role)) return refuse(Refusal::role_not_found);
+    const Settings::Role all{{Permission::Type::read_write, {}, std::string(1, '\0')}};
+    return Response(AuthRoleGetResponse{{}, get.role == kRoot ? all : settings.roles.at(get.role)});
+  }
+  Answer operator()(const AuthRoleListRequest& /*request*/) const {
+    return Response(AuthRoleListResponse{{}, names_in(std::views::keys(settings.roles))});
+  }
+  Answer operator()(const AuthRoleDeleteRequest& remove) {
+    if (is_needed(remove.role)) return refuse(Refusal::invalid_management);
+    if (settings.roles.erase(remove.role) == 0) return refuse(Refusal::role_not_found);
+    for (auto& [name, user] : settings.users) user.roles.erase(remove.role);
+    return changed();
+  }
+  // As in etcd, it replaces only the first permission that begins at its key.
+  Answer operator()(const AuthRoleGrantPermissionRequest& grant) {
+    if (!grant.perm) return refuse(Refusal::permission_not_given);
+    const Permission& given = *grant.perm;
+    if (given.key.empty() || keys_of(given.key, given.range_end).range().is_empty())
+      return refuse(Refusal::invalid_management);
+    if (!settings.roles.contains(grant.name)) return refuse(Refusal::role_not_found);
+    Settings::Role& role = settings.roles[grant.name];
+    const auto same = std::ranges::equal_range(role, given.key, {}, &Permission::key);
+    if (!same.empty() && same.front().range_end == given.range_end) {
+      same.front() = given;
+    } else {
+      role.insert(same.end(), given);
+    }
+    return changed();
+  }
+  Answer operator()(const AuthRoleRevokePermissionRequest& revoke) {
+    if (!settings.roles.contains(revoke.role)) return refuse(Refusal::role_not_found);
+    const auto is_named = [&revoke](const Permission& each) {
+      return each.key == revoke.key && each.range_end == revoke.range_end;
+    };
+    if (std::erase_if(settings.roles[revoke.role], is_named) == 0)
+      return refuse(Refusal::permission_not_granted);
+    return changed();
+  }
+
+ private:
+  // Without it, nobody could manage the others.
+  [[nodiscard]] bool is_needed(std::string_view name) const {
+    return settings.is_enabled() && name == kRoot;
+  }
+  Answer changed(bool counts = true) {
+    if (counts) ++settings.revision;
+    return Response(HeaderResponse{});
+  }
+};
+
+Async<Result<std::string>> hash_password_of(Context& context, const Request& request) {
+  Passwords& passwords = context.front.passwords;
+  const auto* const add = std::get_if<AuthUserAddRequest>(&request);
+  if (add != nullptr && !add->options.no_password)
+    co_return co_await passwords.hash(context.call, add->password);
+  const auto* const change = std::get_if<AuthUserChangePasswordRequest>(&request);
+  if (change == nullptr) co_return std::string();
+  if (!change->password.empty()) co_return co_await passwords.hash(context.call, change->password);
+  auto given = from_any_base64(change->hashed_password);
+  if (!given) co_return refuse(Refusal::no_password);
+  co_return std::move(*given);
+}
+
+}  // namespace
+
+Async<Result<ResponseHeader>> save_settings(Context& context, const Settings& settings) {
+  const std::string bytes = settings.encode();
+  Backend& backend = context.backend;
+  if (bytes == context.settings().encode()) co_return backend.header(backend.newest());
+  if (!context.rules->are_kept()) {
+    co_return Error{ErrorCode::bad_request,
+                    "users, roles and alarms need cluster version 3; see `paxledger status`"};
+  }
+  if (bytes.size() > kv::kValueBytesMax)
+    co_return Error{ErrorCode::too_large, "users and roles would have more than 2 MiB"};
+  const std::string owner = context.rules->key().substr(kv::kFrontsPrefix.size());
+  const kv::Operation configure = kv::ConfigureFronts{owner, bytes};
+  const client::Outcome outcome = co_await context.execute(configure);
+  if (!outcome.ok()) co_return outcome.error();
+  (void)co_await backend.present();  // so that the next call need not run twice
+  co_return backend.header(outcome.revision);
+}
+
+Async<Result<Response>> serve_accounts(Context& context, const Request& request) {
+  auto hash = co_await hash_password_of(context, request);
+  if (!hash) co_return hash.error();
+  // Others have changed the settings meanwhile. Hashing again would let them do that for ever.
+  if (context.rules != context.backend.rules()) {
+    context.begin_attempt();
+    if (const auto admitted = admit(context, request); !admitted) co_return admitted.error();
+  }
+  AccountEditor editor{context.settings(), std::move(*hash)};
+  const auto edit = [&editor]([[maybe_unused]] const auto& each) -> Result<Response> {
+    if constexpr (requires { editor(each); }) return editor(each);
+    return refuse(Refusal::unknown_service);
+  };
+  auto response = std::visit(edit, request);
+  if (!response) co_return response;
+  const auto header = co_await save_settings(context, editor.settings);
+  if (!header) co_return header.error();
+  const auto set_header = [&header]([[maybe_unused]] auto& each) {
+    if constexpr (requires { each.header; }) each.header = *header;
+  };
+  std::visit(set_header, *response);
+  co_return response;
+}
+
+Async<Result<AuthenticateResponse>> serve(Context& context, const AuthenticateRequest& request) {
+  Backend& backend = context.backend;
+  // Before the slow part, so that it is never repeated. A later change ends the token.
+  const auto present = co_await backend.present();
+  if (!present) co_return present.error();
+  context.begin_attempt();
+  context.is_confirmed = true;
+  if (!context.settings().is_enabled()) co_return refuse(Refusal::auth_disabled);
+  const Settings::User* const user = context.settings().find_user(request.name);
+  if (user == nullptr) co_return refuse(Refusal::login_failed);
+  if (user->no_password) co_return refuse(Refusal::no_password);
+  const auto verified = co_await context.front.passwords.verify(
+      context.call, request.name, request.password, user->password_hash);
+  if (!verified) co_return verified.error();
+  co_return AuthenticateResponse{backend.header(present->revision),
+                                 context.front.tokens.issue(*context.rules, request.name)};
+}
+
+}  // namespace paxledger::etcd

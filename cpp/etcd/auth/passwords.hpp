@@ -1,0 +1,48 @@
+// Hashes passwords with bcrypt, one at a time, on a thread of low priority.
+//
+// Calls take turns by their host and user name. Among equals, the connection with the fewest failed
+// logins goes first. So a flood of wrong passwords waits behind itself.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "base/result.hpp"
+#include "client/transport/file_thread.hpp"
+#include "etcd/server/call.hpp"
+#include "etcd/service/async.hpp"
+
+namespace paxledger::etcd {
+
+// Errors of both functions: too_many_requests.
+class Passwords {
+ public:
+  Passwords(Loop& loop, unsigned cost);
+
+  Async<Result<std::string>> hash(Call& call, const std::string& password);
+  // Errors: login_failed.
+  Async<Result<void>> verify(Call& call, const std::string& user, const std::string& password,
+                             const std::string& hash);
+
+ private:
+  struct Waiter {
+    Wakeup wakeup;
+    bool has_turn = false;
+  };
+
+  // `setting`: a hash, or the beginning of one. Empty if that is invalid.
+  Async<Result<std::string>> compute(Call& call, std::string_view user, const std::string& password,
+                                     const std::string& setting);
+  void pass_turn();
+  void drop_one();
+
+  Loop* loop_;
+  unsigned cost_;
+  std::map<std::string, std::multimap<std::size_t, Waiter*>> queues_;  // none is empty
+  std::string last_queue_;                                             // that had a turn
+  std::size_t waiting_ = 0;
+  bool is_busy_ = false;
+  client::FileThread thread_{"passwords"};
+};
+
+}  // namespace paxledger::etcd

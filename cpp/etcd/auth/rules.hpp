@@ -1,0 +1,45 @@
+// One generation of the settings, and what they allow.
+#pragma once
+
+#include <array>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "etcd/store/settings.hpp"
+#include "kv/key_range.hpp"
+
+namespace paxledger::etcd {
+
+class Rules {
+ public:
+  // Those of a cluster below version 3, which allow everything.
+  Rules() = default;
+  Rules(std::string key, std::uint64_t generation, Settings settings)
+      : key_(std::move(key)), generation_(generation), settings_(std::move(settings)) {}
+
+  // By the cluster, under key().
+  [[nodiscard]] bool are_kept() const { return !key_.empty(); }
+  [[nodiscard]] const std::string& key() const { return key_; }
+  [[nodiscard]] std::uint64_t generation() const { return generation_; }
+  [[nodiscard]] bool follow(const Rules& other) const {
+    return are_kept() && (!other.are_kept() || generation_ > other.generation_);
+  }
+  [[nodiscard]] const Settings& settings() const { return settings_; }
+
+  // Whether the roles of the user together cover these keys, to read or to write them. It knows
+  // nothing of the role root.
+  [[nodiscard]] bool allow(std::string_view user, Permission::Type use, const kv::Keys& keys) const;
+
+ private:
+  // To read and to write. Each list rises, and has gaps between its ranges.
+  using Ranges = std::array<std::vector<kv::KeyRange>, 2>;
+  [[nodiscard]] const Ranges& ranges_of(const Settings::User& user) const;
+
+  std::string key_;
+  std::uint64_t generation_ = 0;
+  Settings settings_;
+  mutable std::map<const Settings::User*, Ranges> ranges_;  // of those that have asked
+};
+
+}  // namespace paxledger::etcd

@@ -1,0 +1,54 @@
+// What the calls of one front share.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "etcd/auth/passwords.hpp"
+#include "etcd/auth/tokens.hpp"
+#include "etcd/service/feed.hpp"
+#include "etcd/service/monitor.hpp"
+
+namespace paxledger::etcd {
+
+struct FrontOptions {
+  std::string own_key;  // the public key of the client, or empty
+  std::string own_url;  // one of the advertised ones, or else where it listens
+  // For MemberList. If empty, the one member has the address that the client has used.
+  std::vector<std::string> advertised_urls;
+  Duration progress_interval = std::chrono::minutes(10);
+  // As etcd's flags.
+  std::size_t operations_max = 128;
+  std::size_t request_bytes_max = std::size_t{3} << 19;
+  Duration token_ttl = std::chrono::minutes(5);
+  unsigned bcrypt_cost = 10;
+  bool certificates_name_users = false;
+
+  std::function<void(const std::string& line)> log;
+  // Whether a new front would serve another cluster than this client. It is asked on another
+  // thread, while the cluster does not serve.
+  std::function<bool(const client::Options& client)> is_replaced;
+  // From then on, this front serves nothing.
+  std::function<void()> on_replaced;
+};
+
+struct Parts {
+  // `on_failure`: as for the Monitor.
+  Parts(Loop& loop, client::Client& client, FrontOptions its_options,
+        std::function<void(const Error&)> on_failure)
+      : options(std::move(its_options)),
+        backend(loop, client, options.own_key),
+        monitor(backend, std::move(on_failure)) {}
+
+  FrontOptions options;
+  Backend backend;
+  Monitor monitor;
+  Feed feed{backend};
+  Tokens tokens{backend.options().secret_key, options.token_ttl};
+  Passwords passwords{backend.loop(), options.bcrypt_cost};
+  client::FileThread snapshot_thread{"snapshots"};
+  std::size_t snapshots = 0;  // under way
+};
+
+}  // namespace paxledger::etcd
