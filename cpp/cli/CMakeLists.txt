@@ -1,6 +1,6 @@
 paxledger_module(cli FOLDERS keys import coordination history cluster members recovery compat
                  DEPS base kv recipes engine ledger client compat control console config storage history terminal readable
-                 PRIVATE_LIBS paxledger::json paxledger::log paxledger::cli11 paxledger::zstd OpenSSL::Crypto Threads::Threads)
+                 PRIVATE_LIBS paxledger::etcd_store paxledger::json paxledger::log paxledger::cli11 paxledger::zstd OpenSSL::Crypto Threads::Threads)
 target_compile_definitions(paxledger_cli PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 paxledger_build_quickly(cli)
 

@@ -9,12 +9,14 @@
 #include "cli/recovery/backup_file.hpp"
 #include "client/proofs/answer.hpp"
 #include "client/proofs/receipt.hpp"
+#include "etcd/store/bolt_reader.hpp"
 
 namespace paxledger::cli {
 
 FileKind kind_of_file(std::string_view start) {
   if (start.empty()) return FileKind::empty;
   if (is_backup(start)) return FileKind::backup;
+  if (etcd::BoltReader::is_bolt(start)) return FileKind::etcd_snapshot;
   if (start.starts_with("paxledger/history/")) return FileKind::history_backup;
   if (start.starts_with(client::kReceiptMagic) ||
       start.starts_with(client::kTransactionReceiptMagic))
@@ -48,6 +50,8 @@ std::string_view describe(FileKind kind) {
       return "a backup";
     case FileKind::history_backup:
       return "a backup with history";
+    case FileKind::etcd_snapshot:
+      return "a snapshot of etcd";
     case FileKind::receipt:
       return "a receipt";
     case FileKind::answer:

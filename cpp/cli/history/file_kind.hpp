@@ -12,6 +12,7 @@ namespace paxledger::cli {
 enum class FileKind : std::uint8_t {
   backup,
   history_backup,
+  etcd_snapshot,
   receipt,
   answer,
   history,

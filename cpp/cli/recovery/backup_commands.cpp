@@ -10,10 +10,12 @@
 #include "cli/recovery/backup_file.hpp"
 #include "cli/recovery/backup_replay.hpp"
 #include "cli/recovery/continue_backup.hpp"
+#include "cli/recovery/etcd_snapshot.hpp"
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/scan.hpp"
 #include "client/proofs/trust.hpp"
+#include "config/argument_checks.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 
@@ -25,7 +27,7 @@ struct BackupArguments {
   std::string keys;  // a cluster.pub, or empty
   bool history = false;
   std::optional<std::string> at;
-  bool lower_revisions = false;
+  RevisionChoice revisions;
 };
 
 Result<BackupSummary> check_backup(net::InputFile& file, const std::string& keys_file) {
@@ -156,6 +158,7 @@ bool is_restored(const kv::Entry& entry) {
     const auto user = kv::parse_user(entry.value);
     return user && user->expires == ClusterTime(0);
   }
+  if (entry.key.starts_with(kv::kFrontsPrefix)) return true;
   return !entry.key.starts_with(kv::kStatePrefix) && entry.key != kv::kNodesKey;
 }
 
@@ -205,11 +208,8 @@ Result<RestoreSource> open_history_backup(net::InputFile& file, const BackupArgu
 }
 
 // Nothing changes before all of it is checked, so it is read twice.
-Result<RestoreSource> open_backup(net::InputFile& file, const BackupArguments& arguments) {
-  const auto kept = file.keep();
-  const auto start = kept ? file.peek(kFileStartBytes) : kept.error();
-  if (!start) return start.error();
-  const FileKind kind = kind_of_file(*start);
+Result<RestoreSource> open_backup(net::InputFile& file, FileKind kind,
+                                  const BackupArguments& arguments) {
   if (kind == FileKind::backup) return open_plain_backup(file, arguments);
   if (kind == FileKind::history_backup) return open_history_backup(file, arguments);
   return invalid_backup(
@@ -221,7 +221,17 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   if (!cluster) return cluster.error();
   if (auto unused = check_unused(**cluster); !unused) return unused.error();
   auto file = net::InputFile::open(arguments.file);
-  const auto source = file ? open_backup(*file, arguments) : file.error();
+  const auto kept = file ? file->keep() : file.error();
+  const auto start = kept ? file->peek(kFileStartBytes) : kept.error();
+  if (!start) return start.error();
+  const FileKind kind = kind_of_file(*start);
+  if (kind == FileKind::etcd_snapshot) {
+    if (!arguments.at && arguments.keys.empty())
+      return restore_etcd_snapshot(options, (*cluster)->configuration(), *file,
+                                   arguments.revisions);
+    return Error{ErrorCode::configuration, "--at and --keys are not for a snapshot of etcd"};
+  }
+  const auto source = open_backup(*file, kind, arguments);
   if (!source) return source.error();
   const BackupSummary& summary = source->summary;
   std::uint64_t left_out = 0;
@@ -234,12 +244,12 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
       return is_restored(entry) ? put(entry, lease) : Result<void>();
     });
   };
-  const auto name =
-      found_cluster((*cluster)->configuration(), {.revision = summary.revision,
-                                                  .origin = summary.origin,
-                                                  .keys = summary.keys,
-                                                  .lower_revisions = arguments.lower_revisions,
-                                                  .copy = copy});
+  const auto name = found_cluster((*cluster)->configuration(),
+                                  {.revision = summary.revision,
+                                   .origin = summary.origin,
+                                   .keys = summary.keys,
+                                   .lower_revisions = arguments.revisions.may_be_lower,
+                                   .copy = copy});
   if (!name) return name.error();
   const bool is_checked = !arguments.keys.empty();
   Json json = backup_json(summary, is_checked);
@@ -273,7 +283,8 @@ void add_backup_commands(CommandLine& line) {
   line.add_output(*backup_app, "backup", arguments->file, "The file; - is standard output")
       ->required();
   auto* const restore_app =
-      line.add(line.app, "restore", "Make a new cluster of a backup", restore, arguments);
+      line.add(line.app, "restore", "Make a new cluster of a backup, or of a snapshot of etcd",
+               restore, arguments);
   line.add_input(*restore_app, "backup", arguments->file, "The file; - is standard input")
       ->required();
   for (CLI::App* const app : {backup_app, restore_app}) {
@@ -284,7 +295,17 @@ void add_backup_commands(CommandLine& line) {
                        "Keep every change: add the new blocks to the file, or begin it");
   restore_app->add_option("--at", arguments->at,
                           "A revision or a time, of a file of `backup --history` [its end]");
-  restore_app->add_flag("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
+  restore_app->add_flag("--lower-revisions", arguments->revisions.may_be_lower,
+                        kLowerRevisionsHelp);
+  const auto check_count = CLI::Validator(config::check_whole_number<std::uint64_t>, "");
+  restore_app
+      ->add_option_function<std::uint64_t>(
+          "--bump-revision",
+          [arguments](std::uint64_t count) { arguments->revisions.bump = count; },
+          "etcd went on after its snapshot: skip so many revisions; without a number, a trillion")
+      ->expected(0, 1)
+      ->default_str("0")
+      ->transform(check_count);
 }
 
 }  // namespace paxledger::cli

@@ -4,60 +4,23 @@
 
 #include <algorithm>
 #include <chrono>
-#include <deque>
-#include <future>
 #include <random>
 #include <sstream>
 
 #include "base/text.hpp"
 #include "cli/connection.hpp"
 #include "cli/recovery/folder_change.hpp"
+#include "cli/recovery/write_pipeline.hpp"
 #include "cli/terminal.hpp"
+#include "etcd/store/settings.hpp"
 #include "net/input_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::cli {
 namespace {
 
-constexpr std::size_t kBytesAtOnce = std::size_t{8} << 20;
-constexpr std::size_t kWritesAtOnce = 1000;
 constexpr auto kFoundingTimeout = std::chrono::minutes(5);
 constexpr std::size_t kNameStemMax = 64 - 9;  // leaves room for "-" and eight digits
-
-// Keeps a bounded number of commands under way.
-class WritePipeline {
- public:
-  explicit WritePipeline(client::Client& client) : client_(client) {}
-
-  Result<void> add(const kv::Operation& operation) {
-    std::size_t bytes = 0;
-    kv::for_each_access(operation, [&bytes](const kv::KeyAccess& access) {
-      bytes += access.key.size() + access.value.size();
-    });
-    writes_.push_back({client_.execute(operation, {.deadline = std::chrono::minutes(1)}), bytes});
-    bytes_ += writes_.back().bytes;
-    return wait_until_left(kWritesAtOnce);
-  }
-
-  Result<void> wait_until_left(std::size_t count) {
-    while (writes_.size() > count || bytes_ > kBytesAtOnce) {
-      const auto written = writes_.front().outcome.get();
-      bytes_ -= writes_.front().bytes;
-      writes_.pop_front();
-      if (!written.ok()) return written.error();
-    }
-    return {};
-  }
-
- private:
-  struct Write {
-    std::future<client::Outcome> outcome;
-    std::size_t bytes = 0;
-  };
-  client::Client& client_;
-  std::deque<Write> writes_;
-  std::size_t bytes_ = 0;
-};
 
 // The text of cluster.yaml with another name.
 Result<std::string> renamed(const std::filesystem::path& file, const std::string& name) {
@@ -78,19 +41,6 @@ Result<std::string> renamed(const std::filesystem::path& file, const std::string
 std::string new_cluster_name(const std::string& old) {
   return fmt::format("{}-{:08x}", old.substr(0, std::min(old.rfind('-'), kNameStemMax)),
                      std::random_device()());
-}
-
-Result<Revision> first_revision(const EarlierData& data) {
-  const Timestamp now(static_cast<std::uint64_t>(
-      std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1)));
-  const Revision first = data.origin.of_successor(data.revision, now);
-  if (kv::RaiseRevision{first}.flaw().empty()) return first;
-  if (data.lower_revisions) return kv::Origin().of_successor({}, now);
-  return Error{ErrorCode::configuration,
-               fmt::format("the old cluster has reached revision {}, and a new one cannot begin "
-                           "above 2^56. If nothing relies on rising revisions, such as fencing "
-                           "tokens, add --lower-revisions",
-                           data.revision.value())};
 }
 
 // Moves the data of this machine's nodes away, with a copy of what describes them.
@@ -141,9 +91,19 @@ Result<void> prepare_folder(const config::Configuration& old, const std::string&
   return {};
 }
 
+// Alarms belong to the old cluster.
+Result<void> copy_front_settings(WritePipeline& writes, const kv::Entry& entry) {
+  auto settings = etcd::Settings::parse(entry.value);
+  if (settings) settings->alarms.clear();
+  const std::string value = settings ? settings->encode() : std::string(entry.value);
+  if (value == etcd::Settings().encode()) return {};
+  return writes.add(kv::ConfigureFronts{entry.key.substr(kv::kFrontsPrefix.size()), value});
+}
+
 Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
+  if (data.adopt) return data.adopt(*connection->client);
   WritePipeline writes(*connection->client);
   const auto revision = first_revision(data);
   if (!revision) return revision.error();
@@ -156,6 +116,7 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
   }
   std::uint64_t keys = 0;
   done = data.copy([&](const kv::Entry& entry, const std::optional<kv::Lease>& lease) {
+    if (entry.key.starts_with(kv::kFrontsPrefix)) return copy_front_settings(writes, entry);
     if (keys++ % 100 == 0)
       show_progress(fmt::format("writing key {}{}", keys,
                                 data.keys > 0 ? fmt::format(" of {}", data.keys) : ""));
@@ -201,6 +162,19 @@ std::filesystem::path old_trust_file(const config::Configuration& old) {
 }
 
 }  // namespace
+
+Result<Revision> first_revision(const EarlierData& data) {
+  const Timestamp now(static_cast<std::uint64_t>(
+      std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1)));
+  const Revision first = data.origin.of_successor(data.revision, now);
+  if (kv::RaiseRevision{first}.flaw().empty()) return first;
+  if (data.lower_revisions) return kv::Origin().of_successor({}, now);
+  return Error{ErrorCode::configuration,
+               fmt::format("the old cluster has reached revision {}, and a new one cannot begin "
+                           "above 2^56. If nothing relies on rising revisions, such as fencing "
+                           "tokens, add --lower-revisions",
+                           data.revision.value())};
+}
 
 Result<std::string> found_cluster(const config::Configuration& old, const EarlierData& data) {
   if (auto checked = check_can_found(old, data); !checked) return checked.error();

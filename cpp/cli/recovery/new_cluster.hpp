@@ -14,6 +14,7 @@
 
 #include "base/result.hpp"
 #include "cli/terminal.hpp"
+#include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "config/restore_files.hpp"
 #include "kv/commands/origin.hpp"
@@ -31,11 +32,15 @@ struct EarlierData {
   std::uint64_t keys = 0;        // to show progress; 0: unknown
   bool lower_revisions = false;  // new ones may be lower, if they cannot be higher
   bool is_in_place = false;      // in the folders of this machine's nodes: see old_data_folder()
-  std::function<Result<void>(const Put&)> copy;  // calls its argument for each key
+  std::function<Result<void>(const Put&)> copy;        // calls its argument for each key
+  std::function<Result<void>(client::Client&)> adopt;  // instead: fills the cluster by itself
 };
 
 inline constexpr const char* kLowerRevisionsHelp =
     "If the old revisions are too high to be exceeded, begin below them";
+
+// At which the new cluster begins. Errors: configuration.
+[[nodiscard]] Result<Revision> first_revision(const EarlierData& data);
 
 // Gives `old` a new random name, which it returns, and leaves the nodes of this machine running.
 // Precondition: they do not run, and have no data but that in place. Errors: those of

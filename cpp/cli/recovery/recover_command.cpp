@@ -186,6 +186,9 @@ Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::s
                        std::size_t& leased_keys) {
   auto cursor = tree.seek("");
   while (const auto entry = cursor.next()) {
+    if (entry->key.starts_with(kv::kFrontsPrefix)) {
+      if (auto written = put(*entry, std::nullopt); !written) return written;
+    }
     if (kv::is_system_key(entry->key)) continue;
     const auto lease =
         entry->lease == kNoLease ? std::nullopt : kv::Leases::find(tree, entry->lease);

@@ -1,0 +1,24 @@
+// `restore` of a file of etcd (docs/guide/etcd-move.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "cli/terminal.hpp"
+#include "config/configuration.hpp"
+#include "net/input_file.hpp"
+
+namespace paxledger::cli {
+
+struct RevisionChoice {
+  std::optional<std::uint64_t> bump;  // 0: as far as after any restore
+  bool may_be_lower = false;          // EarlierData::lower_revisions
+};
+
+// Preconditions: those of found_cluster(); keep() was called for the file, and nothing was read.
+[[nodiscard]] Result<ExitCode> restore_etcd_snapshot(const CommonOptions& options,
+                                                     const config::Configuration& configuration,
+                                                     net::InputFile& file,
+                                                     const RevisionChoice& revisions);
+
+}  // namespace paxledger::cli

@@ -1,0 +1,48 @@
+// Keeps a bounded number of commands under way.
+#pragma once
+
+#include <deque>
+#include <future>
+
+#include "client/transport/client.hpp"
+
+namespace paxledger::cli {
+
+class WritePipeline {
+ public:
+  explicit WritePipeline(client::Client& client) : client_(client) {}
+
+  Result<void> add(const kv::Operation& operation) {
+    std::size_t bytes = 0;
+    kv::for_each_access(operation, [&bytes](const kv::KeyAccess& access) {
+      bytes += access.key.size() + access.value.size();
+    });
+    writes_.push_back({client_.execute(operation, {.deadline = std::chrono::minutes(1)}), bytes});
+    bytes_ += writes_.back().bytes;
+    return wait_until_left(kWritesAtOnce);
+  }
+
+  Result<void> wait_until_left(std::size_t count) {
+    while (writes_.size() > count || bytes_ > kBytesAtOnce) {
+      const auto written = writes_.front().outcome.get();
+      bytes_ -= writes_.front().bytes;
+      writes_.pop_front();
+      if (!written.ok()) return written.error();
+    }
+    return {};
+  }
+
+ private:
+  static constexpr std::size_t kBytesAtOnce = std::size_t{8} << 20;
+  static constexpr std::size_t kWritesAtOnce = 1000;
+
+  struct Write {
+    std::future<client::Outcome> outcome;
+    std::size_t bytes = 0;
+  };
+  client::Client& client_;
+  std::deque<Write> writes_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace paxledger::cli
