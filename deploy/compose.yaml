@@ -1,4 +1,5 @@
 # Three nodes on one machine, which find each other by name: docker compose -f deploy/compose.yaml up --wait
+# `--profile etcd` adds two etcd fronts, which every container of the network can use until you enable authentication.
 name: paxledger
 
 x-node: &node
@@ -19,6 +20,20 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+
+x-front: &front
+  <<: *node
+  profiles: [etcd]
+  depends_on: {etcd-user: {condition: service_completed_successfully}}
+  command:
+    - |
+      exec paxledger etcd --credentials credentials --insecure --listen 0.0.0.0:2379 --name "$$HOSTNAME" \
+        --advertise-client-urls http://etcd-1:2379,http://etcd-2:2379
+  healthcheck:
+    test: [CMD, bash, -c, 'exec 3<>/dev/tcp/127.0.0.1/2379; printf "GET /readyz HTTP/1.0\r\n\r\n" >&3; grep -q " 200 " <&3']
+    interval: 5s
+    timeout: 10s
+  volumes: ["etcd:/var/lib/paxledger:ro", /var/tmp]  # a snapshot waits in the second
 
 services:
   # Makes the keys and cluster.yaml, unless a node has data.
@@ -47,5 +62,17 @@ services:
   paxledger-1: {<<: *node, volumes: ["data-1:/var/lib/paxledger"]}
   paxledger-2: {<<: *node, volumes: ["data-2:/var/lib/paxledger"]}
   paxledger-3: {<<: *node, volumes: ["data-3:/var/lib/paxledger"]}
+  # Adds the user of the fronts, once.
+  etcd-user:
+    image: paxledger:0.3.0
+    pull_policy: never
+    profiles: [etcd]
+    depends_on: {paxledger-1: {condition: service_healthy}}
+    mem_limit: 256m
+    volumes: ["etcd:/var/lib/paxledger", "data-1:/node"]
+    entrypoint: [sh, -euc]
+    command: ["[ -s credentials ] || paxledger user add etcd --role write -f /node/cluster.yaml --timeout 30s >credentials"]
+  etcd-1: {<<: *front, hostname: etcd-1}
+  etcd-2: {<<: *front, hostname: etcd-2}
 
-volumes: {data-1: {}, data-2: {}, data-3: {}}
+volumes: {data-1: {}, data-2: {}, data-3: {}, etcd: {}}

@@ -88,3 +88,49 @@ spec:
   selector: {statefulset.kubernetes.io/pod-name: paxledger-3}
   publishNotReadyAddresses: true
   ports: [{name: client, port: 7101}, {name: peer, port: 7201}]
+---
+# Two etcd fronts. They wait for the secret `paxledger-etcd`, which deploy/kubernetes-found-etcd makes once.
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: paxledger-etcd}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: paxledger-etcd}}
+  template:
+    metadata: {labels: {app: paxledger-etcd}}
+    spec:
+      topologySpreadConstraints:
+        - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: paxledger-etcd}}}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: front
+          image: paxledger:0.3.0
+          workingDir: /var/tmp
+          command: [sh, -euc]
+          args:
+            - |
+              install -m 600 /etc/paxledger-etcd/credentials .
+              exec paxledger etcd --credentials credentials \
+                --listen-client-urls https://0.0.0.0:2379 --listen-metrics-urls http://0.0.0.0:2381 \
+                --cert-file /etc/paxledger-etcd/tls.crt --key-file /etc/paxledger-etcd/tls.key \
+                --trusted-ca-file /etc/paxledger-etcd/ca.crt --client-cert-auth
+          ports:
+            - {name: metrics, containerPort: 2381}
+          livenessProbe: {httpGet: {path: /livez, port: metrics}, periodSeconds: 10, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 5, timeoutSeconds: 10}
+          resources: {requests: {cpu: 250m, memory: 256Mi}, limits: {memory: 2Gi}}
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
+          volumeMounts:
+            - {name: temporary, mountPath: /var/tmp}  # a snapshot waits there
+            - {name: secret, mountPath: /etc/paxledger-etcd, readOnly: true}
+      volumes:
+        - {name: temporary, emptyDir: {}}
+        - {name: secret, secret: {secretName: paxledger-etcd}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: paxledger-etcd}
+spec: {selector: {app: paxledger-etcd}, ports: [{name: client, port: 2379}, {name: metrics, port: 2381}]}

@@ -42,7 +42,7 @@ SANITIZER_OPTIONS = {
 
 def _install(folder: Path) -> None:
     folder.mkdir()
-    for program in (COMMAND, DAEMON):
+    for program in (COMMAND, DAEMON, *COMMAND.parent.glob("paxledger-etcd")):
         try:
             os.link(program, folder / program.name)
         except OSError:  # another file system

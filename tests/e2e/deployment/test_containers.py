@@ -15,6 +15,7 @@ import pytest
 import yaml
 
 from cluster import BIN_DIR, ROOT
+from etcd_front import require_front
 from machines import Machines, finish
 from waiting import wait_until
 
@@ -69,7 +70,7 @@ def test_kubernetes_survives_new_services_and_new_keys(pods: Machines, tmp_path:
         f"""#!/bin/bash
 case "$1 $2" in
   "get service") echo -n shop ;;
-  "create secret") cp -r "${{5#--from-file=}}" {secret} ;;
+  "create secret") cp -r "${{5#--from-file=}}" {tmp_path}/secret${{4#paxledger}} ;;
   "patch secret") [[ $5 != --patch-file=* ]] || cat "${{5#*=}}" > {tmp_path}/patch ;;
   "exec paxledger-2") exec {shlex.join(pods.inside("paxledger-2"))} "${{@:4}}" ;;
 esac
@@ -109,6 +110,29 @@ esac
     probe = r"exec 3<>/dev/tcp/fd00::1/7301; printf 'GET /livez HTTP/1.0\r\n\r\n' >&3; cat <&3"
     assert " 200 " in pods.run("paxledger-2", probe)
 
+    require_front()
+    nodes.give_addresses("10.0.0.")
+    nodes.wait_ready()
+    subprocess.run([DEPLOY / "kubernetes-found-etcd", "2"], check=True, env=environment)
+    (script,) = manifest[-2]["spec"]["template"]["spec"]["containers"][0]["args"]
+    Containers(pods, script.replace("/etc/paxledger", str(secret))).start("paxledger-1")
+    request = (
+        r"printf 'POST /v3/kv/range HTTP/1.0\r\nContent-Length: 14\r\n\r\n{\42key\42:\42aw==\42}'"
+    )
+    client = (
+        f"cd {secret}-etcd-client; {request} | openssl s_client -quiet -connect 10.0.0.1:2379 "
+        "-cert tls.crt -key tls.key -CAfile ca.crt -verify_return_error "
+        "-verify_hostname paxledger-etcd.shop.svc || true"
+    )
+
+    def serves() -> bool:
+        answer = pods.run("paxledger-2", client)
+        assert '"value":"dg=="' in answer, answer
+        return True
+
+    wait_until("the front serves", serves)
+    assert " 200 " in pods.run("paxledger-2", probe.replace("fd00::1/7301", "10.0.0.1/2381"))
+
 
 def test_compose_founds_the_cluster_once(pods: Machines, tmp_path: Path) -> None:
     text = (DEPLOY / "compose.yaml").read_text(encoding="utf-8")
@@ -138,3 +162,11 @@ def test_compose_founds_the_cluster_once(pods: Machines, tmp_path: Path) -> None
     up("10.0.7.")
     assert not list(volumes.glob("*/found"))
     nodes.wait_ready()
+
+    require_front()
+    add_user = services["etcd-user"]["command"][0].replace("/node/", "")
+    pods.run("paxledger-1", f"{add_user}; {add_user}")
+    pods.start("paxledger-1", f"HOSTNAME=etcd-1; {services['etcd-1']['command'][0]}")
+    probe = shlex.join(services["etcd-1"]["healthcheck"]["test"][1:])
+    probe = probe.replace("127.0.0.1", "10.0.7.1").replace("1.0\\r", "1.0\\r\\nHost: etcd-1\\r")
+    wait_until("the front serves", lambda: pods.run("paxledger-2", f"{probe}; echo ok") == "ok\n")
