@@ -25,7 +25,7 @@ class ApiServer:
         folder.mkdir()
         self.folder = folder
         self.kubeconfig = folder / "kubeconfig"
-        self._flags = (f"--etcd-servers={etcd_urls}", *flags)
+        self._etcd_urls, self._flags = etcd_urls, flags
         self._token = secrets.token_hex(16)
         self._certificate = folder / "apiserver.crt"
         self._exit = contextlib.ExitStack()
@@ -50,26 +50,34 @@ class ApiServer:
             self.port = stack.enter_context(contextlib.closing(PortBlock())).take()
             url = f"https://127.0.0.1:{self.port}"
             self._write_files(url)
-            command = [
-                *("setpriv", "--pdeathsig", "KILL", str(PROGRAMS / "kube-apiserver")),
-                *("--bind-address=127.0.0.1", f"--secure-port={self.port}"),
-                *("--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"),
-                *("--cert-dir=.", "--token-auth-file=tokens.csv", "--authorization-mode=RBAC"),
-                "--service-account-key-file=accounts.key",
-                "--service-account-signing-key-file=accounts.key",
-                f"--service-account-issuer={url}",
-                "--service-cluster-ip-range=10.96.0.0/24",
-                *self._flags,
-            ]
-            with (self.folder / "log").open("ab") as log:
-                self.process = subprocess.Popen(
-                    command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log
-                )
-            stack.callback(self.process.wait)
-            stack.callback(self.process.kill)
-            wait_until(f"kube-apiserver is ready; see {self.folder}", self._ready, 120, 0.2)
+            stack.callback(self.stop)
+            self.start(self._etcd_urls)
             self._exit = stack.pop_all()
         return self
+
+    def start(self, etcd_urls: str) -> None:
+        """Also again after `stop`, at the same address."""
+        command = [
+            *("setpriv", "--pdeathsig", "KILL", str(PROGRAMS / "kube-apiserver")),
+            *("--bind-address=127.0.0.1", f"--secure-port={self.port}"),
+            *("--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"),
+            *("--cert-dir=.", "--token-auth-file=tokens.csv", "--authorization-mode=RBAC"),
+            "--service-account-key-file=accounts.key",
+            "--service-account-signing-key-file=accounts.key",
+            f"--service-account-issuer=https://127.0.0.1:{self.port}",
+            "--service-cluster-ip-range=10.96.0.0/24",
+            f"--etcd-servers={etcd_urls}",
+            *self._flags,
+        ]
+        with (self.folder / "log").open("ab") as log:
+            self.process = subprocess.Popen(
+                command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
+        wait_until(f"kube-apiserver is ready; see {self.folder}", self._ready, 120, 0.2)
+
+    def stop(self) -> None:
+        self.process.kill()
+        self.process.wait()
 
     def __exit__(self, *exception: object) -> None:
         self._exit.close()

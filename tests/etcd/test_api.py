@@ -8,12 +8,7 @@ from etcd_front import FRONT
 from etcd_stores import REAL_ETCD
 from outside import installed, run
 
-SERVED = (
-    "KV/Range KV/RangeStream KV/Put KV/DeleteRange KV/Txn KV/Compact Watch/Watch "
-    "Lease/LeaseGrant Lease/LeaseRevoke Lease/LeaseKeepAlive Lease/LeaseTimeToLive "
-    "Lease/LeaseLeases Maintenance/Status Maintenance/Alarm Maintenance/Defragment "
-    "Cluster/MemberList"
-).split()
+UNSERVED = "MemberAdd MemberRemove MemberUpdate MemberPromote MoveLeader Downgrade List".split()
 
 
 def table_of(*command: object) -> set[tuple[str, ...]]:
@@ -35,9 +30,8 @@ def test_each_field_and_method_is_one_of_etcd(ours, theirs):
 
 
 def test_the_served_methods_lack_no_field(ours, theirs):
-    paths = {f"/etcdserverpb.{name}" for name in SERVED}
-    needed = {line for line in theirs if line[0] == "rpc" and line[1] in paths}
-    assert len(needed) == len(SERVED)
+    needed = {each for each in theirs if each[0] == "rpc" and each[1].split("/")[2] not in UNSERVED}
+    assert len(needed) == 45
     while True:
         messages = {word for line in needed for word in line[2:]}
         fields = {line for line in theirs if line[0] in messages}
