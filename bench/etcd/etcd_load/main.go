@@ -26,7 +26,8 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "addresses, separated by commas")
-	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range")
+	user        = flag.String("user", "", "to log in as, with the password \"secret\"")
+	workload    = flag.String("workload", "put", "put, get, mixed (half of each), txn, update or range; fill only writes each key once")
 	connections = flag.Int("connections", 16, "number of connections")
 	outstanding = flag.Int("outstanding", 64, "requests that are pending at any time")
 	valueBytes  = flag.Int("value-bytes", 256, "size of a value")
@@ -45,7 +46,13 @@ func check(err error) {
 }
 
 func connect() *clientv3.Client {
+	password := ""
+	if *user != "" {
+		password = "secret"
+	}
 	client, err := clientv3.New(clientv3.Config{
+		Username:    *user,
+		Password:    password,
 		Endpoints:   strings.Split(*endpoints, ","),
 		DialTimeout: 5 * time.Second,
 		Logger:      zap.NewNop(),
@@ -121,6 +128,23 @@ func update(client *clientv3.Client, key, value string, revision *int64) error {
 	return nil
 }
 
+// fill gives each key a random value of its own.
+func fill() {
+	client := connect()
+	var writers sync.WaitGroup
+	for first := range *outstanding {
+		writers.Go(func() {
+			source, bytes := rand.New(rand.NewSource(int64(first))), make([]byte, *valueBytes)
+			for number := first; number < *keys; number += *outstanding {
+				source.Read(bytes)
+				value := string(bytes)
+				check(request(client, key(number), &value))
+			}
+		})
+	}
+	writers.Wait()
+}
+
 func processorSeconds() float64 {
 	var usage syscall.Rusage
 	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
@@ -144,6 +168,10 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 
 func main() {
 	flag.Parse()
+	if *workload == "fill" {
+		fill()
+		return
+	}
 	clients := make([]*clientv3.Client, *connections)
 	for i := range clients {
 		clients[i] = connect()
