@@ -67,6 +67,8 @@ void fit_into_memory(config::Configuration& configuration) {
   // The old data may have been above the limit. A restore overwrites nothing, so it has the memory.
   const std::uint64_t by_default = config::fit_into(share.bytes, {}, 0).data_bytes_max;
   configuration.limits.data_bytes_max = std::max(data_bytes + data_bytes / 4, 2 * by_default);
+  // Nor would snapshots shorten the next start: the blocks are no larger than the data.
+  configuration.limits.checkpoint_bytes = configuration.limits.data_bytes_max;
 }
 
 }  // namespace

@@ -31,7 +31,9 @@ void Node::tend_old_files() {
   if (!disk_state_.full) urgent_first_ = Height(0);
   tasks.prune({replica_->retention(now_), wall_now(), mark, urgent_first_});
   // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
-  if (state.version() >= Version(3) && !disk_state_.full) storage_->compress_blocks();
+  // During a restore, its user would wait for that work.
+  if (state.version() >= Version(3) && !disk_state_.full && !configuration_.is_incomplete())
+    storage_->compress_blocks();
   if (mark.asked_at > tasks.pruned()) growth_.restart();
   constexpr std::uint64_t kUsualLagMax = 64;
   const auto is_ahead = [this](const engine::PeerStatus& peer) {
