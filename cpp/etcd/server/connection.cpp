@@ -55,7 +55,8 @@ void Connection::flush_later() {
 }
 
 Instant Connection::idle_since() const {
-  return exchanges_.empty() || state_ != State::serving ? idle_since_ : Instant::never();
+  const bool is_busy = !exchanges_.empty() && state_ == State::serving && !listener_.is_for_metrics;
+  return is_busy ? Instant::never() : idle_since_;
 }
 
 bool Connection::wants_input() const {

@@ -48,7 +48,8 @@ class Connection final : public Loop::Watcher {
   void close();
   // Closes, and logs why.
   void drop(const std::string& reason);
-  [[nodiscard]] bool is_established() const { return is_established_; }
+  // Anybody may reach the port for metrics, so its connections always make room for others.
+  [[nodiscard]] bool is_established() const { return is_established_ && !listener_.is_for_metrics; }
   // Since when there is no exchange; never() if there is one.
   [[nodiscard]] Instant idle_since() const;
 
