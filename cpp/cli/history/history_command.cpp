@@ -13,6 +13,7 @@
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
+#include "kv/user.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -50,14 +51,17 @@ std::vector<std::string> change_row(const kv::PastChange& change,
                                     const HistoryArguments& arguments) {
   constexpr std::string_view kDeleted = "(deleted)";
   constexpr std::string_view kExpired = "(expired)";
+  // A long name of a client must not hide the user, which alone is proven.
+  const kv::Author author = kv::Author::parse(change.user);
   const auto cell = [&](std::string_view bytes) {
     return arguments.full ? escape(bytes) : shorten(bytes);
   };
   std::string time = format_time(change.time.microseconds());
   time[time.find('T')] = ' ';
   if (!arguments.full) time = time.substr(0, time.find('.')) + "Z";
-  std::vector row{std::to_string(change.revision.value()), time,
-                  change.user.empty() ? "-" : cell(change.user)};
+  std::vector row{
+      std::to_string(change.revision.value()), time,
+      change.user.empty() ? "-" : kv::Author{cell(author.client), cell(author.user)}.text()};
   if (arguments.prefix) row.push_back(cell(change.key.view()));
   row.push_back(change.value ? cell(change.value->view())
                              : std::string(change.expired ? kExpired : kDeleted));

@@ -134,6 +134,18 @@ def test_the_history_names_the_client_and_the_undo_finds_it(keyed, pair):
     assert list(filter(None, clients)) == [b"alice", b"bob"]
 
 
+def test_any_name_stays_text(keyed, pair):
+    name = "\x1b[2J\n" + "é" * 120
+    pair[0].add_user(name, b"shop/")
+    pair[0].enable_auth()
+    pair[1].log_in(name).call("kv/put", key=b"shop/a")
+    with paxledger.Client(keyed.config) as db:
+        assert [each.user for each in db.history("shop/a")] == [f"{name[:66]} via front-1"]
+    for command in ("history shop/a", "history shop/a --verify", "diff --since 0", "log"):
+        run = keyed.command(*command.split())
+        assert "via front-1" in run.stdout and "\x1b" not in run.stdout, run.stderr
+
+
 def test_a_certificate_names_its_client(keyed, make_front, tmp_path):
     authority = Authority(tmp_path, "authority")
     certificate, key = authority.issue("front")
