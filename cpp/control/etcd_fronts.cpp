@@ -92,7 +92,7 @@ Result<void> prepare_credentials(const EtcdFronts& fronts) {
   const Error no_user{
       ErrorCode::configuration,
       fmt::format("the etcd front needs a user. Run `paxledger user add etcd --role write "
-                  "-f {} > {}`, and then this command again",
+                  "-f {} > {}`, and then `paxledger up`",
                   shell_word(configuration.file.string()), shell_word(file.string()))};
   std::error_code missing;
   if (!std::filesystem::exists(file, missing)) return no_user;

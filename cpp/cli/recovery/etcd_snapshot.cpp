@@ -115,11 +115,6 @@ Result<ExitCode> move_in(const CommonOptions& options, const config::Configurati
   const Result<Revision> last = bump == 0U ? first_revision({.revision = head.revision})
                                            : head.revision.plus(bump.value_or(0));
   if (!last) return last.error();
-  const auto adopt = [&](client::Client& client) {
-    return adopt_snapshot(client, snapshot, *last);
-  };
-  const auto name = found_cluster(configuration, {.adopt = adopt});
-  if (!name) return name.error();
   if (!bump) {
     say("note: the revision continues. That is right only if etcd's writers were stopped before "
         "this file was made. Otherwise clients have seen later revisions: restore it again, with "
@@ -129,6 +124,11 @@ Result<ExitCode> move_in(const CommonOptions& options, const config::Configurati
     say("note: a member's file has no hash, and lacks the last writes unless that member was up to "
         "date and stopped cleanly");
   }
+  const auto adopt = [&](client::Client& client) {
+    return adopt_snapshot(client, snapshot, *last);
+  };
+  const auto name = found_cluster(configuration, {.adopt = adopt});
+  if (!name) return name.error();
   const etcd::Settings& settings = head.settings;
   return print(options,
                {{"ok", true},
