@@ -6,6 +6,7 @@ import pytest
 
 import paxledger
 from cluster import DAEMON
+from fronts.test_etcd_database import credentials_of
 from load import Load, check_kept
 from paxledger import op
 from rolling import (
@@ -139,3 +140,18 @@ def test_a_released_member_shares_a_group_with_new_ones(make_cluster, old):
             assert member.next(timeout=0) is None and jobs.count() == 2
     for command in ("topic t", "log", "verify"):
         assert old_command(old, cluster, *command.split()).returncode == 0
+
+
+def test_a_front_serves_released_nodes_and_gets_users_with_their_upgrade(make_cluster, make_front):
+    cluster = old_cluster(make_cluster, programs_of("327ff43", "node"), with_keys=True)
+    wait_newest_version(cluster)
+    front = make_front(cluster, credentials=credentials_of(cluster, "etcd", "--role", "write"))
+    for node in cluster.nodes:
+        front.call("lock/unlock", key=front.call("lock/lock", name=b"n")["key"])
+        assert "cluster version 3" in front.refusal("auth/role/add", name="r")
+        assert node.stop() == 0
+        node.daemon = DAEMON
+        node.start().wait_ready()
+    wait_newest_version(cluster)
+    front.enable_auth().call("kv/put", key=b"k")
+    assert front.refusal("kv/put", key=b"k") == "user name is empty"

@@ -66,6 +66,18 @@ def test_the_history_begins_with_what_etcd_had(make_cluster):
     assert cluster.command("verify").returncode == 0
 
 
+def test_moved_keys_are_audited_backed_up_and_pruned_as_any(make_cluster, make_front):
+    cluster = make_cluster(1)
+    cluster.json("restore", file_of(cluster, SNAPSHOT))
+    front = make_front(cluster)
+    front.call("kv/deleterange", **ALL)
+    shell(cluster.root, "paxledger export all.jsonl && paxledger verify all.jsonl")
+    shell(cluster.root, "paxledger backup --history saved && paxledger verify saved")
+    shell(cluster.root, "paxledger prune --before 574 --yes && paxledger restart")
+    assert front.call("kv/range", **ALL, revision=574)["kvs"] == KEYS
+    assert make_cluster(1).json("restore", cluster.root / "saved", "--at", 574)["keys"] == 283
+
+
 @pytest.mark.parametrize(
     ("command", "revisions"),
     [
