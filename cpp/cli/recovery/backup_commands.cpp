@@ -15,7 +15,6 @@
 #include "cli/terminal.hpp"
 #include "client/keys/scan.hpp"
 #include "client/proofs/trust.hpp"
-#include "config/argument_checks.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 
@@ -297,15 +296,9 @@ void add_backup_commands(CommandLine& line) {
                           "A revision or a time, of a file of `backup --history` [its end]");
   restore_app->add_flag("--lower-revisions", arguments->revisions.may_be_lower,
                         kLowerRevisionsHelp);
-  const auto check_count = CLI::Validator(config::check_whole_number<std::uint64_t>, "");
-  restore_app
-      ->add_option_function<std::uint64_t>(
-          "--bump-revision",
-          [arguments](std::uint64_t count) { arguments->revisions.bump = count; },
-          "etcd went on after its snapshot: skip so many revisions; without a number, a trillion")
-      ->expected(0, 1)
-      ->default_str("0")
-      ->transform(check_count);
+  restore_app->add_flag(
+      "--bump-revision", arguments->revisions.bump,
+      "etcd went on after its snapshot: begin far above all revisions that it can have used");
 }
 
 }  // namespace paxledger::cli

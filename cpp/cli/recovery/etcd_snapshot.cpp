@@ -105,15 +105,11 @@ Result<void> adopt_snapshot(client::Client& client, const etcd::SnapshotReader& 
 }
 
 Result<ExitCode> move_in(const CommonOptions& options, const config::Configuration& configuration,
-                         const etcd::SnapshotReader& snapshot, std::optional<std::uint64_t> bump) {
+                         const etcd::SnapshotReader& snapshot, bool bump) {
   const etcd::SnapshotHead& head = snapshot.head();
   if (auto fits = check_data_limit(configuration, snapshot.memory_bytes()); !fits)
     return fits.error();
-  if (bump > kv::kRaisedRevisionMax.value() - head.revision.value()) {
-    return Error{ErrorCode::configuration, "--bump-revision: a cluster cannot begin above 2^56"};
-  }
-  const Result<Revision> last = bump == 0U ? first_revision({.revision = head.revision})
-                                           : head.revision.plus(bump.value_or(0));
+  const Result<Revision> last = bump ? first_revision({.revision = head.revision}) : head.revision;
   if (!last) return last.error();
   if (!bump) {
     say("note: the revision continues. That is right only if etcd's writers were stopped before "

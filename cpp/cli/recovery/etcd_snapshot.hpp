@@ -1,9 +1,6 @@
 // `restore` of a file of etcd (docs/guide/etcd-move.md).
 #pragma once
 
-#include <cstdint>
-#include <optional>
-
 #include "cli/terminal.hpp"
 #include "config/configuration.hpp"
 #include "net/input_file.hpp"
@@ -11,8 +8,8 @@
 namespace paxledger::cli {
 
 struct RevisionChoice {
-  std::optional<std::uint64_t> bump;  // 0: as far as after any restore
-  bool may_be_lower = false;          // EarlierData::lower_revisions
+  bool bump = false;          // as far as after any restore
+  bool may_be_lower = false;  // EarlierData::lower_revisions
 };
 
 // Preconditions: those of found_cluster(); keep() was called for the file, and nothing was read.

@@ -14,7 +14,6 @@ namespace paxledger::etcd {
 namespace {
 
 constexpr std::uint16_t kEtcdPort = 2379;
-constexpr std::string_view kGroup = "As in etcd, also as variables such as ETCD_MAX_TXN_OPS";
 
 // They are about consensus, storage and logs, which are the business of the nodes.
 constexpr const char* kIgnoredOptions[] = {"data-dir",
@@ -82,7 +81,8 @@ void add_etcd_flags(CLI::App& app, Flags& flags) {
       ->capture_default_str();
 }
 
-void add_flags(CLI::App& app, Flags& flags) {
+// Returns those that can be variables too.
+std::vector<CLI::Option*> add_flags(CLI::App& app, Flags& flags) {
   terminal::add_connection_options(app, flags.common);
   app.get_option("--timeout")
       ->description("How long to wait for an answer [" + config::format_duration(kRequestTime) +
@@ -93,8 +93,13 @@ void add_flags(CLI::App& app, Flags& flags) {
       ->capture_default_str();
   app.add_flag("--insecure", flags.server.is_insecure,
                "Serve clients without certificates off loopback too, also over plain HTTP");
-  app.option_defaults()->group(std::string(kGroup));
+  const auto own = std::ssize(app.get_options());
   add_etcd_flags(app, flags);
+  std::vector<CLI::Option*> of_etcd = app.get_options();
+  of_etcd.erase(of_etcd.begin(), of_etcd.begin() + own);
+  app.footer(
+      "The options from --listen-client-urls on are etcd's, and can be variables such as "
+      "ETCD_NAME.");
   app.option_defaults()->group("");
   for (const char* const name : kIgnoredOptions)
     app.add_option(std::string("--") + name)->expected(0, 1)->take_all();
@@ -103,10 +108,12 @@ void add_flags(CLI::App& app, Flags& flags) {
   app.add_option("--die-with-parent", flags.parent);
   app.add_option("--member-url", flags.front.own_url);
   app.add_flag("--ignore-environment");
+  return of_etcd;
 }
 
 // The variables as arguments, but for options that were given.
-std::vector<std::string> environment_arguments(const CLI::App& app) {
+std::vector<std::string> environment_arguments(const CLI::App& app,
+                                               const std::vector<CLI::Option*>& of_etcd) {
   std::vector<std::string> arguments;
   for (char** each = environ; *each != nullptr; ++each) {
     const std::string_view line = *each;
@@ -119,8 +126,7 @@ std::vector<std::string> environment_arguments(const CLI::App& app) {
     std::string name = "--" + lower_ascii(variable.substr(variable.find('_') + 1));
     std::ranges::replace(name, '_', '-');
     const CLI::Option* const option = app.get_option_no_throw(name);
-    const bool is_used = option != nullptr && option->get_group() == kGroup &&
-                         option->count() == 0 &&
+    const bool is_used = std::ranges::count(of_etcd, option) != 0 && option->count() == 0 &&
                          (name != "--listen-client-urls" || app.count("--listen") == 0);
     log_line((is_used ? "uses " : "ignores ") + variable);
     if (is_used) arguments.push_back(name.append(line.substr(variable.size())));
@@ -189,11 +195,12 @@ void log_line(const std::string& line) {
 }
 
 void parse_flags(CLI::App& app, Flags& flags, std::vector<std::string> arguments) {
-  add_flags(app, flags);
+  const auto of_etcd = add_flags(app, flags);
   config::check_arguments(app, {});
   app.parse(config::parser_input(arguments, {}));
   if (app.count("--ignore-environment") == 0) {
-    std::ranges::copy(environment_arguments(app), std::inserter(arguments, arguments.begin()));
+    std::ranges::copy(environment_arguments(app, of_etcd),
+                      std::inserter(arguments, arguments.begin()));
     app.parse(config::parser_input(arguments, {}));
   }
   for (const std::string name : kIgnoredOptions) {

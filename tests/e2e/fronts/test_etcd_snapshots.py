@@ -82,7 +82,6 @@ def test_moved_keys_are_audited_backed_up_and_pruned_as_any(make_cluster, make_f
     ("command", "revisions"),
     [
         ("head -c -32 etcd.db | paxledger restore -", [574]),
-        ("paxledger restore etcd.db --bump-revision 01000", [1574]),
         ("paxledger restore --bump-revision etcd.db", range(10**12, 10**15)),
     ],
 )
