@@ -17,6 +17,7 @@ MAY_BE_EMPTY = {
     "history --prefix",
     "diff --prefix",
     "diff prefix",
+    "topic --prefix",
 }
 # Arguments of a program too.
 MAY_BE_EMPTY |= {"elect value", "elect command", "lock command", "work command"}
