@@ -38,8 +38,9 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
 }
 
 void CatchUp::hash_into(StateHasher& hasher) const {
-  const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, last_asked] =
-      *this;
+  // Skipped slots matter only on busy links, which no exploration has.
+  const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, last_asked,
+               skipped] = *this;
   hasher.add(retry_interval.count(), answer_timeout.count(), prng, started_at, progressed_at,
              last_asked);
   hasher.add(fetch.has_value());

@@ -1,6 +1,7 @@
 // Fetching blocks that this node missed.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include "base/ids.hpp"
@@ -24,6 +25,10 @@ class CatchUp {
 
   // The node's own height moved.
   void on_progress(Instant now) { progressed_at_ = now; }
+
+  // An Accept for this slot has arrived, and the node did not take it.
+  void on_skipped(Slot slot) { skipped_ = std::max(skipped_, slot); }
+  [[nodiscard]] Slot skipped() const { return skipped_; }
 
   struct Fetch {
     NodeId peer;
@@ -64,6 +69,7 @@ class CatchUp {
   Instant progressed_at_;
   std::optional<Fetch> fetch_;
   std::optional<NodeId> last_asked_;  // the next fetch goes to another peer, if there is one
+  Slot skipped_;
 };
 
 }  // namespace paxledger::engine

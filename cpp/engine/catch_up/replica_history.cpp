@@ -100,15 +100,15 @@ void Replica::Impl::catch_up(bool urgent) {
   }
 }
 
-// Heartbeats overtake Accepts, which arrive in order: only a later one shows that one is missing.
-// Values of earlier ballots show nothing.
+// Heartbeats overtake Accepts, which arrive in order: only a later one shows that one is missing,
+// however far the others are ahead. Values of earlier ballots show nothing.
 bool Replica::Impl::awaits_accept() const {
   std::uint64_t next = applied_slot().value() + 1;
   const bool has_no_gap = std::ranges::all_of(acceptor_.accepted(), [&](const auto& held) {
     return held.second.ballot != acceptor_.promised() || held.first.value() == next++;
   });
   return links_.is_receiving(election_.leader(), now_) && !is_non_voting() && has_no_gap &&
-         learner_.highest().value() < applied_slot().value() + accepts_ahead(settings_);
+         catch_up_.skipped() <= applied_slot();
 }
 
 void Replica::Impl::on(NodeId from, const paxos::FetchBlocks& message) {

@@ -270,6 +270,7 @@ void Replica::Impl::on(NodeId from, const paxos::Accept& message) {
   follow(message.ballot);
   hear_decided(message.ballot, message.applied);
   if (votes_on(message.ballot)) accept_from(from, message);
+  if (acceptor_.at(message.slot) == nullptr) catch_up_.on_skipped(message.slot);
 }
 
 void Replica::Impl::accept_from(NodeId leader, const paxos::Accept& message) {
