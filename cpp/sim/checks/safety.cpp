@@ -235,32 +235,34 @@ bool SafetyCheck::is_chosen(const ledger::Block& block) const {
 
 void SafetyCheck::block_decided(NodeId node, const ledger::Block& block) {
   const Height height = block.header.height;
-  const auto where = "height " + std::to_string(height.value()) + " " + describe_block(block);
+  const auto where = [&] {
+    return "height " + std::to_string(height.value()) + " " + describe_block(block);
+  };
   if (height != next_[node]) {
     violated(
         "chain", node,
-        "decides " + where + " but height " + std::to_string(next_[node].value()) + " is next");
+        "decides " + where() + " but height " + std::to_string(next_[node].value()) + " is next");
     return;
   }
   next_[node] = height.next();
   if (height <= history_.height()) {
     if (history_.block(height).hash != block.hash) {
       violated("value", node,
-               "decides " + where + " where " + describe_block(history_.block(height)) +
+               "decides " + where() + " where " + describe_block(history_.block(height)) +
                    " was decided before");
     }
     return;
   }
   // Node chains have no gaps, so the first node to decide a height knows all heights below it.
   if (height != history_.height().next()) {
-    violated("chain", node, "decides " + where + " above a height that was not decided");
+    violated("chain", node, "decides " + where() + " above a height that was not decided");
     return;
   }
   const Digest previous =
       height == Height(1) ? genesis_ : history_.block(Height(height.value() - 1)).hash;
-  if (block.header.previous != previous) violated("chain", node, where + " does not link");
+  if (block.header.previous != previous) violated("chain", node, where() + " does not link");
   if (!is_chosen(block)) {
-    violated("chosen", node, "decides " + where + " without a quorum that accepted it durably");
+    violated("chosen", node, "decides " + where() + " without a quorum that accepted it durably");
   }
   const std::string complaint = history_.append(block);
   if (!complaint.empty()) violated("exactly-once", node, complaint);

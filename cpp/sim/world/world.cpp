@@ -1,5 +1,6 @@
 #include "sim/world/world.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/invariant.hpp"
@@ -22,11 +23,12 @@ World::World(Options options, Listeners listeners)
       safety_(first_, cluster_),
       promptness_(options.timing, options.limits.undurable_bytes_max()) {
   Prng prng(options.seed);
+  for (std::uint32_t i = 1; i <= options_.nodes; ++i) ids_.emplace_back(i);
   for (const NodeId id : nodes()) {
     auto fresh = std::make_unique<Node>(id, cluster_, nodes(), options.disk);
     fresh->clock_offset = std::chrono::milliseconds(prng.below(1'000'000));
     fresh->program = options.program_version;
-    nodes_[id] = std::move(fresh);
+    nodes_.push_back(std::move(fresh));
   }
   for (const NodeId id : nodes()) restart(id);
 }
@@ -34,10 +36,10 @@ World::World(Options options, Listeners listeners)
 World::~World() = default;
 
 World::Node& World::node(NodeId id) {
-  return *nodes_.at(id);
+  return *nodes_.at(id.value() - 1);
 }
 const World::Node& World::node(NodeId id) const {
-  return *nodes_.at(id);
+  return *nodes_.at(id.value() - 1);
 }
 NodeDisk& World::disk(NodeId id) {
   return node(id).disk;
@@ -50,11 +52,6 @@ bool World::running(NodeId id) const {
 }
 std::optional<Instant> World::restarted_at(NodeId id) const {
   return node(id).restarted_at;
-}
-std::vector<NodeId> World::nodes() const {
-  std::vector<NodeId> nodes;
-  for (std::uint32_t i = 1; i <= options_.nodes; ++i) nodes.emplace_back(i);
-  return nodes;
 }
 const engine::Replica& World::replica(NodeId id) const {
   return *node(id).replica;
@@ -92,6 +89,7 @@ void World::set_clock_rate(NodeId id, std::int64_t ppm) {
   for (auto& [key, request] : open_) {
     if (request.node != id || request.deadline == Instant::never()) continue;
     request.deadline = n.to_world(request.patience_ends);
+    first_deadline_ = std::min(first_deadline_, request.deadline);
   }
 }
 
@@ -167,7 +165,7 @@ void World::leave(Node& n, paxos::Envelope envelope) {
     safety_.message_leaves(n.id, envelope.message, n.disk.durable(), n.disk.trimmed(),
                            n.disk.synced());
   }
-  if (envelope.to == n.id || !nodes_.contains(envelope.to)) {
+  if (envelope.to == n.id || !std::ranges::binary_search(ids_, envelope.to)) {
     safety_.violated("message", n.id, "is sent to node " + name(envelope.to));
     return;
   }

@@ -220,7 +220,7 @@ class World {
   [[nodiscard]] bool is_open(RequestKey request) const { return open_.contains(request); }
 
   // --- looking
-  [[nodiscard]] std::vector<NodeId> nodes() const;
+  [[nodiscard]] const std::vector<NodeId>& nodes() const { return ids_; }
   [[nodiscard]] engine::Status status(NodeId node) const;
   [[nodiscard]] const engine::Replica& replica(NodeId node) const;
   [[nodiscard]] const AgreedHistory& history() const { return safety_.history(); }
@@ -317,10 +317,12 @@ class World {
   VersionCheck versions_;
   CoordinationCheck coordination_;
 
-  std::map<NodeId, std::unique_ptr<Node>> nodes_;
+  std::vector<NodeId> ids_;
+  std::vector<std::unique_ptr<Node>> nodes_;  // by id, from 1
   std::map<std::uint64_t, InFlight> in_flight_;
   std::set<std::pair<NodeId, NodeId>> cut_;
   std::map<RequestKey, Request> open_;
+  Instant first_deadline_;  // none of open_ is earlier
   Instant now_{kBegin};
   std::uint64_t next_message_ = 0;
   std::uint64_t next_request_ = 0;

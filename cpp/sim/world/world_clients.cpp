@@ -24,6 +24,7 @@ Instant World::begin_patience(Node& n, RequestKey key, Duration patience) {
   Request& request = open_.at(key);
   request.patience_ends = local_now(n) + patience;
   request.deadline = n.to_world(request.patience_ends);
+  first_deadline_ = std::min(first_deadline_, request.deadline);
   return request.patience_ends;
 }
 
@@ -266,7 +267,10 @@ void World::check_forged_reply(const Node& n, const Answered& answered) {
 }
 
 void World::check_overdue(Duration slack) {
+  if (now_ <= first_deadline_) return;
+  first_deadline_ = Instant::never();
   for (const auto& [key, request] : open_) {
+    first_deadline_ = std::min(first_deadline_, request.deadline);
     const Node& n = node(request.node);
     if (n.paused || now_ <= std::max(request.deadline, n.resumed_at) + slack) continue;
     safety_.violated("reply", request.node,
