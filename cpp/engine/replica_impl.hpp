@@ -175,7 +175,7 @@ class Replica::Impl {
   void refuse_growth(const Origin& origin, bool is_only_copy);
   void refuse_late();
   void answer_late(const Requests::Request& request);
-  void resolve(const CommandKey& key, const kv::CommandResult& result);
+  void resolve(CommandKey key, const kv::CommandResult& result);
   void answer(const Origin& origin, const kv::CommandResult& result, std::string message);
   void refuse(const Origin& origin, ErrorCode code, std::string message);
   void expire();

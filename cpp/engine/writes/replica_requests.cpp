@@ -195,8 +195,8 @@ void Replica::Impl::answer_late(const Requests::Request& request) {
   }
 }
 
-void Replica::Impl::resolve(const CommandKey& key, const kv::CommandResult& result) {
-  for (const auto& request : requests_.take_copies(key)) answer(request.origin, result, {});
+void Replica::Impl::resolve(CommandKey key, const kv::CommandResult& result) {
+  while (const auto request = requests_.take_copy(key)) answer(request->origin, result, {});
 }
 
 void Replica::Impl::answer(const Origin& origin, const kv::CommandResult& result,

@@ -5,15 +5,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/sorted_map.hpp"
 #include "base/state_hasher.hpp"
 #include "base/time.hpp"
 #include "engine/io.hpp"
@@ -61,6 +60,7 @@ class Requests {
   enum class Stage : std::uint8_t { waiting, forwarded, queued, proposed };
 
   struct Request {
+    std::uint64_t id = 0;
     Origin origin;
     SharedBytes command;
     kv::Operation operation;  // views into `command`
@@ -84,7 +84,7 @@ class Requests {
     return queue_.size() >= limits_.queue_commands_max || queued_bytes_ >= limits_.queue_bytes_max;
   }
   [[nodiscard]] bool empty() const { return size() == 0; }
-  [[nodiscard]] std::size_t size() const { return requests_.size(); }
+  [[nodiscard]] std::size_t size() const { return by_id_.size(); }
   [[nodiscard]] std::size_t queued() const { return queue_.size(); }
   [[nodiscard]] std::size_t queued_bytes() const { return queued_bytes_; }
 
@@ -121,16 +121,16 @@ class Requests {
   void mark_forwarded(std::uint64_t id);
   // The leader refused it without effect.
   void mark_refused(std::uint64_t id);
-  // Null if it ended.
+  // Null if it ended. Valid until the next add().
   [[nodiscard]] const Request* find(std::uint64_t id) const;
 
   // Each of these removes the requests that it returns.
   [[nodiscard]] std::optional<Request> take(std::uint64_t id);
-  [[nodiscard]] std::vector<Request> take_copies(CommandKey key);  // the oldest first
+  [[nodiscard]] std::optional<Request> take_copy(CommandKey key);  // the oldest
   [[nodiscard]] std::vector<Request> take_expired(Instant now);
   // Instant::never() if there is no request.
   [[nodiscard]] Instant next_expiry() const {
-    return by_expiry_.empty() ? Instant::never() : by_expiry_.begin()->first;
+    return by_expiry_.empty() ? Instant::never() : by_expiry_.front().first.first;
   }
 
   void describe(std::vector<QueuedItem>& items, std::size_t count_max) const;
@@ -138,22 +138,28 @@ class Requests {
   void hash_into(StateHasher& hasher) const;
 
  private:
-  using ById = std::map<std::uint64_t, Request>;
+  using Place = std::size_t;  // in requests_
 
-  Request remove(ById::iterator entry);
+  Request& at(std::uint64_t id);
+  Request remove(Place place);
+  // Of the request at the front of the queue; null if that has ended or is queued no more.
+  [[nodiscard]] const Place* place_of_first() const;
   // Calls visit(request) for each copy of a command, the oldest first.
   template <class Visit>
   void for_each_copy(const CommandKey& key, Visit&& visit) {
-    for (auto at = by_key_.lower_bound({key, 0}); at != by_key_.end() && at->first == key; ++at) {
-      visit(requests_.find(at->second)->second);
+    for (const auto* at = by_key_.lower_bound({key, 0}); at != nullptr && at->first.first == key;
+         at = by_key_.lower_bound({key, at->first.second + 1})) {
+      visit(requests_[at->second]);
     }
   }
 
   Limits limits_;
   std::uint64_t next_id_;
-  ById requests_;  // in the order of their arrival
-  std::set<std::pair<CommandKey, std::uint64_t>> by_key_;
-  std::set<std::pair<Instant, std::uint64_t>> by_expiry_;
+  std::vector<Request> requests_;
+  std::vector<Place> free_;
+  SortedMap<std::uint64_t, Place> by_id_;  // in the order of their arrival
+  SortedMap<std::pair<CommandKey, std::uint64_t>, Place> by_key_;
+  SortedMap<std::pair<Instant, std::uint64_t>, Place> by_expiry_;
   // Requests in stage `queued`. Some may have ended, or be proposed as a copy of another.
   std::deque<std::uint64_t> queue_;
   std::size_t queued_bytes_ = 0;

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <optional>
 
 #include "base/byte_reader.hpp"
 #include "base/ids.hpp"
 #include "base/invariant.hpp"
+#include "base/sorted_map.hpp"
 #include "base/state_hasher.hpp"
 #include "kv/commands/command.hpp"
 
@@ -24,7 +24,7 @@ class SessionResults {
   void acknowledge(Sequence sequence) {
     if (sequence <= acknowledged_) return;
     acknowledged_ = sequence;
-    kept_.erase(kept_.begin(), kept_.upper_bound(sequence));
+    kept_.erase_through(sequence);
   }
 
   [[nodiscard]] bool fits(Sequence sequence) const {
@@ -37,17 +37,13 @@ class SessionResults {
     Revision revision;
   };
   // Null if there is none.
-  [[nodiscard]] const Kept* find(Sequence sequence) const {
-    const auto found = kept_.find(sequence);
-    return found == kept_.end() ? nullptr : &found->second;
-  }
+  [[nodiscard]] const Kept* find(Sequence sequence) const { return kept_.find(sequence); }
 
   // Precondition: fits(sequence), and it has no result yet.
   void keep(Sequence sequence, const CommandResult& result) {
     invariant(fits(sequence), "a result is kept within the session's window");
     const bool is_new =
-        kept_.try_emplace(sequence, Kept{result.code, !result.value.empty(), result.revision})
-            .second;
+        kept_.insert(sequence, {result.code, !result.value.empty(), result.revision});
     invariant(is_new, "one result per sequence");
   }
 
@@ -55,11 +51,11 @@ class SessionResults {
   // 128 is added to the code of a result with a value.
   void append_to(std::string& out) const {
     append_le(out, acknowledged_.value());
-    for (const auto& [sequence, result] : kept_) {
+    kept_.for_each([&out](Sequence sequence, const Kept& result) {
       append_le(out, sequence.value());
       out += static_cast<char>(static_cast<unsigned>(result.code) + (result.has_value ? 128 : 0));
       append_le(out, result.revision.value());
-    }
+    });
   }
   static SessionResults read(ByteReader& in) {
     SessionResults results;
@@ -67,15 +63,15 @@ class SessionResults {
     while (!in.empty()) {
       const auto sequence = in.id<Sequence>();
       const auto code = in.number<std::uint8_t>();
-      results.kept_[sequence] = {static_cast<ErrorCode>(code % 128), code >= 128,
-                                 in.id<Revision>()};
+      results.kept_.insert(sequence,
+                           {static_cast<ErrorCode>(code % 128), code >= 128, in.id<Revision>()});
     }
     return results;
   }
 
  private:
   Sequence acknowledged_;
-  std::map<Sequence, Kept> kept_;
+  SortedMap<Sequence, Kept> kept_;
 };
 
 }  // namespace paxledger::kv

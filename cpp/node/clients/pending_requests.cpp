@@ -17,15 +17,15 @@ Result<RequestKey> PendingRequests::add(const Request& request) {
   }
   ++of_connection;
   last_key_ = last_key_.next();
-  requests_.emplace(last_key_, request);
+  requests_.insert(last_key_, request);
   return last_key_;
 }
 
 std::optional<PendingRequests::Request> PendingRequests::take(RequestKey key) {
-  const auto entry = requests_.find(key);
-  if (entry == requests_.end()) return std::nullopt;
-  const Request request = entry->second;
-  requests_.erase(entry);
+  const Request* const found = requests_.find(key);
+  if (found == nullptr) return std::nullopt;
+  const Request request = *found;
+  requests_.erase(key);
   const auto of_connection = per_connection_.find(request.connection);
   if (--of_connection->second == 0) per_connection_.erase(of_connection);
   return request;
@@ -34,8 +34,8 @@ std::optional<PendingRequests::Request> PendingRequests::take(RequestKey key) {
 std::vector<PendingRequests::Request> PendingRequests::take_all() {
   std::vector<Request> all;
   all.reserve(requests_.size());
-  for (const auto& [key, request] : requests_) all.push_back(request);
-  requests_.clear();
+  requests_.for_each([&all](RequestKey, const Request& request) { all.push_back(request); });
+  requests_ = {};
   per_connection_.clear();
   return all;
 }

@@ -9,6 +9,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "base/sorted_map.hpp"
 #include "net/clients/connection_id.hpp"
 
 namespace paxledger::node {
@@ -47,7 +48,7 @@ class PendingRequests {
   std::size_t requests_max_;
   std::size_t per_connection_max_;
   RequestKey last_key_;
-  std::unordered_map<RequestKey, Request> requests_;
+  SortedMap<RequestKey, Request> requests_;
   std::unordered_map<net::ConnectionId, std::size_t> per_connection_;
 };
 

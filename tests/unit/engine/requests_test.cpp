@@ -27,7 +27,7 @@ class RequestsTest : public testing::Test {
   }
   std::vector<Origin> take_copies(CommandKey key) {
     std::vector<Origin> origins;
-    for (const auto& request : requests.take_copies(key)) origins.push_back(request.origin);
+    while (const auto request = requests.take_copy(key)) origins.push_back(request->origin);
     return origins;
   }
 
