@@ -49,7 +49,9 @@ StoredFormats stored_formats(Disk& disk, const std::string& root) {
 
 Result<void> check_stored_formats(Disk& disk, const std::string& root) {
   const auto [log, blocks] = stored_formats(disk, root);
-  if (log && *log != kLogFormatVersion) return other_format(root + "/log", *log, kLogFormatVersion);
+  if (log && (*log < kZeroedLogFormatVersion || *log > kLogFormatVersion)) {
+    return other_format(root + "/log", *log, kLogFormatVersion);
+  }
   if (blocks && *blocks != ledger::kFormatVersion) {
     return other_format(root + "/blocks", *blocks, ledger::kFormatVersion);
   }

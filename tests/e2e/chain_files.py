@@ -83,11 +83,11 @@ class LogFrame:
 
 
 def log_frames(file: Path) -> list[LogFrame]:
-    """The frames of one log segment, up to the sectors that were never written."""
+    """The frames of one log segment, up to the sectors that it has not written."""
     found = []
     data = file.read_bytes()
     offset = 0
-    while data[offset : offset + 4] == b"PXLB":
+    while data[offset : offset + 4] == b"PXLB" and data[offset + SECTOR - 1] == data[SECTOR - 1]:
         kind, length, sequence = struct.unpack_from("<4xB3xIQ", data, offset)
         found.append(LogFrame(file, offset, kind, sequence, length))
         offset += -(-(28 + length) // (SECTOR - 1)) * SECTOR

@@ -60,6 +60,7 @@ storage::StorageOptions storage_options(const config::Configuration& configurati
   options.fresh_incarnation = Incarnation(random_number());
   options.log.segment_bytes =
       configuration.service.log_segment_bytes / storage::kSectorBytes * storage::kSectorBytes;
+  options.log.secret = random_number();
   options.blocks.file_bytes = configuration.service.block_file_bytes;
   options.blocks.has_peers = configuration.nodes.size() > 1;
   options.blocks.history = {configuration.history.age_max, configuration.history.bytes_max};
@@ -222,6 +223,7 @@ void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
   };
   log_ = std::make_unique<storage::LogThread>(disk_, std::move(found.log),
                                               storage::LogThreadOptions{}, durable, end_the_node);
+  if (identity().version >= storage::kLogReuseVersion) log_->reuse_files();
   blocks_ = std::make_unique<storage::BlockThread>(
       disk_, std::move(found.blocks),
       storage::BlockThreadOptions{.appended =
@@ -241,6 +243,7 @@ void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> record
 void NodeStorage::raise_directory(Version version) {
   blocks_->write([this, version](storage::BlockStore& /*store*/) {
     auto raised = directory_.raise_version(disk_, version);
+    if (raised && version >= storage::kLogReuseVersion) log_->reuse_files();
     const bool taken = !raised || events_.push(engine::DirectoryRaised{version});
     invariant(taken, "a replica asks for each version once");
     return raised;

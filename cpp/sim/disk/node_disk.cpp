@@ -183,6 +183,7 @@ bool NodeDisk::prepare_spare() {
 // Continues with work_ as far as there is room.
 void NodeDisk::write_group() {
   storage::Log& log = *storage_->log;
+  if (identity().version >= storage::kLogReuseVersion) log.reuse_files();
   if (!work_.records.empty() && !check(log.append(work_.records))) return;
   for (const auto& record : work_.records) durable_.replay(record);
   work_.records.clear();

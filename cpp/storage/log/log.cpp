@@ -17,6 +17,8 @@ constexpr std::string_view kSpareName = "spare.new";
 constexpr std::string_view kUnpreparedName = "segment.new";
 // A spare is written and synced in pieces of this size.
 constexpr std::uint64_t kPreparedPieceBytes = std::uint64_t{256} << 10;
+// Blocks are synced every 32 MiB, so two segments are trimmed at a time, or three.
+constexpr std::size_t kReusableMax = 3;
 // More frames than a segment holds, so that a new log never repeats a sequence.
 constexpr std::uint64_t kSequenceGap = 10'000'000;
 
@@ -40,11 +42,12 @@ Result<void> write_zeros(Disk& disk, const std::string& path, std::uint64_t offs
   return {};
 }
 
-Result<void> write_seal(File& file, std::uint64_t bytes, std::uint64_t first, std::uint64_t next) {
+Result<void> write_seal(File& file, const auto& segment, std::uint64_t next) {
   std::string payload;
-  append_le(payload, first);
+  append_le(payload, segment.first);
   const auto written =
-      file.write_at(bytes - kSectorBytes, encode_log_frame(LogFrameKind::seal, next, payload));
+      file.write_at(segment.bytes - kSectorBytes,
+                    encode_log_frame(LogFrameKind::seal, next, payload, segment.stamp));
   if (!written) return written.error();
   return file.sync();
 }
@@ -61,8 +64,7 @@ Result<void> repair_segments(Disk& disk, const LogPlace& place, const LogScan& s
     if (i + 1 < scan.segments.size() && !segment.sealed) {
       auto file = disk.open(path, Disk::Access::write);
       if (!file) return file.error();
-      const auto sealed =
-          write_seal(**file, segment.bytes, segment.first, scan.segments[i + 1].first);
+      const auto sealed = write_seal(**file, segment, scan.segments[i + 1].first);
       if (!sealed) return sealed.error();
     }
   }
@@ -95,7 +97,7 @@ Result<Log::Opened> Log::open(Disk& disk, const LogPlace& place, const LogOption
   if (!repaired) return repaired.error();
   std::unique_ptr<Log> log(new Log(disk, place, options));
   for (const ScannedSegment& segment : scan->segments) {
-    log->segments_.push_back({segment.first, segment.bytes, segment.slot_max});
+    log->segments_.push_back({segment.first, segment.bytes, segment.slot_max, segment.stamp});
   }
   log->next_sequence_ = scan->next_sequence;
   log->head_offset_ = scan->segments.back().end;
@@ -174,8 +176,8 @@ Result<void> Log::write_frame(LogFrameKind kind, std::string_view payload) {
     const auto rotated = rotate(bytes);
     if (!rotated) return rotated.error();
   }
-  const auto written =
-      head_->write_at(head_offset_, encode_log_frame(kind, next_sequence_, payload));
+  const auto written = head_->write_at(
+      head_offset_, encode_log_frame(kind, next_sequence_, payload, segments_.back().stamp));
   if (!written) return fail(written.error());
   const auto synced = head_->sync();
   if (!synced) return fail(synced.error());
@@ -196,21 +198,31 @@ Result<void> Log::rotate(std::uint64_t bytes_needed) {
     head_ = std::move(closed);
     return created.error();
   }
-  const auto sealed = write_seal(*closed, before.bytes, before.first, segments_.back().first);
+  const auto sealed = write_seal(*closed, before, segments_.back().first);
   // Not `disk_full`: the log already uses the new segment, so the call cannot be repeated.
   if (!sealed) return fail({ErrorCode::io, sealed.error().message});
   return {};
 }
 
-Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
-  std::string path = spare_path();
-  if (spare_ready_ && bytes == options_.segment_bytes) {
-    spare_ready_ = false;
-  } else {
-    path = place_.directory + "/" + std::string(kUnpreparedName);
-    const auto prepared = prepare_spare(disk_, path, bytes);
-    if (!prepared) return fail(prepared.error());
+Result<std::string> Log::take_file(SegmentHeader& header) {
+  const bool has_usual_size = header.segment_bytes == options_.segment_bytes;
+  if (has_usual_size && !reusable_.empty()) {
+    const Segment old = reusable_.back();
+    reusable_.pop_back();
+    header.format_version = kLogFormatVersion;
+    // The salt must differ from that of the old seal.
+    header.stamp = {*old.stamp.next_mark(),
+                    static_cast<std::uint32_t>(options_.secret + next_sequence_)};
+    return place_.directory + "/" + segment_name(old.first);
   }
+  if (has_usual_size && std::exchange(spare_ready_, false)) return spare_path();
+  std::string path = place_.directory + "/" + std::string(kUnpreparedName);
+  const auto prepared = prepare_spare(disk_, path, header.segment_bytes);
+  if (!prepared) return prepared.error();
+  return path;
+}
+
+Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
   SegmentHeader header;
   header.begins_log = begins_log;
   header.node = place_.node;
@@ -220,10 +232,12 @@ Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
   header.complete_above = complete_above_;
   header.blocks_through = blocks_through_;
   header.promised = promised_;
-  const std::string frame =
-      encode_log_frame(LogFrameKind::segment_header, next_sequence_, encode_segment_header(header));
+  const auto path = take_file(header);
+  if (!path) return fail(path.error());
+  const std::string frame = encode_log_frame(LogFrameKind::segment_header, next_sequence_,
+                                             encode_segment_header(header), header.stamp);
 
-  auto file = disk_.open(path, Disk::Access::write);
+  auto file = disk_.open(*path, Disk::Access::write);
   if (!file) return fail(file.error());
   const auto written = (*file)->write_at(0, frame);
   if (!written) return fail(written.error());
@@ -231,7 +245,7 @@ Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
   if (!synced) return fail(synced.error());
   file->reset();
   const std::string final_path = place_.directory + "/" + segment_name(next_sequence_);
-  const auto renamed = disk_.rename(path, final_path);
+  const auto renamed = disk_.rename(*path, final_path);
   if (!renamed) return fail(renamed.error());
   const auto settled = disk_.sync_directory(place_.directory);
   if (!settled) return fail(settled.error());
@@ -240,7 +254,7 @@ Result<void> Log::create_segment(std::uint64_t bytes, bool begins_log) {
   if (!head) return fail(head.error());
   head_ = std::move(*head);
   head_offset_ = frame.size();
-  segments_.push_back({next_sequence_, bytes, Slot(0)});
+  segments_.push_back({next_sequence_, bytes, Slot(0), header.stamp});
   ++next_sequence_;
   return {};
 }
@@ -253,6 +267,7 @@ Result<void> Log::trim(Height blocks_through) {
 Result<bool> Log::forget(Height mark) {
   if (failed_) return failure_;
   if (mark > forgets_) {
+    reusable_.clear();  // they are removed with the present segment
     if (auto rotated = rotate(0); !rotated) return rotated.error();
     forgets_ = mark;
     forgets_below_ = segments_.back().first;
@@ -276,6 +291,11 @@ Result<void> Log::remove_covered(Height blocks_through) {
   if (!written) return written.error();
   complete_above_ = complete_above;
   blocks_through_ = blocks_through;
+  for (const Segment& old : std::span(segments_).first(keep_from)) {
+    const bool is_reusable = reuses_files_ && old.first >= forgets_below_ &&
+                             old.bytes == options_.segment_bytes && old.stamp.next_mark();
+    if (is_reusable && reusable_.size() < kReusableMax) reusable_.push_back(old);
+  }
   segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(keep_from));
   return keep_from == 0 ? Result<void>() : remove_segments_before(begin);
 }
@@ -311,9 +331,10 @@ Result<void> Log::quarantine_before(std::uint64_t begin) {
 Result<std::vector<std::string>> Log::segments_on_disk_before(std::uint64_t begin) {
   auto names = disk_.list(place_.directory);
   if (!names) return names.error();
-  std::erase_if(*names, [begin](const std::string& name) {
+  std::erase_if(*names, [this, begin](const std::string& name) {
     const auto sequence = parse_segment_name(name);
-    return !sequence || *sequence >= begin;
+    return !sequence || *sequence >= begin ||
+           std::ranges::count(reusable_, *sequence, &Segment::first) > 0;
   });
   return names;
 }

@@ -19,6 +19,7 @@ namespace paxledger::storage {
 
 struct LogOptions {
   std::uint64_t segment_bytes = std::uint64_t{16} << 20;  // a multiple of kSectorBytes, >= 8 KiB
+  std::uint64_t secret = 0;                               // random; for Stamp::salt
 };
 
 // Invariants:
@@ -57,6 +58,10 @@ class Log {
   // and returns whether it is there. It starts a new segment, so that trim() can remove the others.
   Result<bool> forget(Height mark);
 
+  // From now on, trim() keeps a few files, and new segments overwrite them. That saves writing
+  // zeros. Precondition: the directory has kLogReuseVersion.
+  void reuse_files() { reuses_files_ = true; }
+
   // prepare_spare() has made the file for the next segment.
   void spare_is_ready() { spare_ready_ = true; }
   [[nodiscard]] bool wants_spare() const { return !spare_ready_; }
@@ -75,12 +80,15 @@ class Log {
     std::uint64_t first = 0;  // sequence of its header frame, and its name
     std::uint64_t bytes = 0;
     Slot slot_max;  // highest slot accepted in it
+    Stamp stamp;
   };
 
   Log(Disk& disk, LogPlace place, LogOptions options);
   Result<void> write_frame(LogFrameKind kind, std::string_view payload);
   Result<void> remove_covered(Height blocks_through);
   Result<void> rotate(std::uint64_t bytes_needed);
+  // Returns the path of a file for the next segment, and sets its stamp.
+  Result<std::string> take_file(SegmentHeader& header);
   Result<void> create_segment(std::uint64_t bytes, bool begins_log);
   Result<void> remove_segments_before(std::uint64_t begin);
   Result<void> quarantine_before(std::uint64_t begin);
@@ -94,6 +102,8 @@ class Log {
   std::unique_ptr<File> head_;  // the newest segment
   std::uint64_t head_offset_ = 0;
   std::vector<Segment> segments_;  // oldest first; the last one is the head
+  std::vector<Segment> reusable_;  // trimmed, but still on disk under their names
+  bool reuses_files_ = false;
   std::uint64_t next_sequence_ = 1;
   paxos::Ballot promised_;
   Slot complete_above_;

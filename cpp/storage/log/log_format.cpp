@@ -1,6 +1,7 @@
 #include "storage/log/log_format.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cstdio>
 
@@ -23,6 +24,13 @@ Error damaged_log(std::string message) {
 
 }  // namespace
 
+std::optional<char> Stamp::next_mark() const {
+  for (unsigned next = static_cast<unsigned char>(mark) + 1U; next <= UINT8_MAX; ++next) {
+    if (std::popcount(next) % 2 == 0) return static_cast<char>(next);
+  }
+  return std::nullopt;
+}
+
 std::string segment_name(std::uint64_t first_sequence) {
   const std::string digits = std::to_string(first_sequence);
   return std::string(kSegmentNameDigits - digits.size(), '0') + digits +
@@ -39,7 +47,8 @@ std::optional<std::uint64_t> parse_segment_name(std::string_view name) {
   return sequence;
 }
 
-std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence, std::string_view payload) {
+std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence, std::string_view payload,
+                             Stamp stamp) {
   invariant(payload.size() <= kLogFramePayloadMax, "a frame is within its limit");
   std::string header;
   header.reserve(kLogFrameHeaderBytes);
@@ -49,7 +58,7 @@ std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence, std::str
   append_le(header, static_cast<std::uint32_t>(payload.size()));
   append_le(header, sequence);
   append_le(header, crc32c(payload));
-  append_le(header, crc32c(header));
+  append_le(header, crc32c(header) ^ (kind == LogFrameKind::segment_header ? 0 : stamp.salt));
 
   const std::uint64_t sectors = sectors_for(payload.size());
   std::string out(sectors * kSectorBytes, '\0');
@@ -64,17 +73,16 @@ std::string encode_log_frame(LogFrameKind kind, std::uint64_t sequence, std::str
       std::copy_n(payload.data(), count, start);
       payload.remove_prefix(count);
     }
-    start[kSectorContentBytes] = kSectorMark;
+    start[kSectorContentBytes] = stamp.mark;
   }
   return out;
 }
 
-std::optional<LogFrameHeader> decode_log_frame_header(std::string_view content) {
+std::optional<LogFrameHeader> decode_log_frame_header(std::string_view content, Stamp stamp) {
   if (content.size() < kLogFrameHeaderBytes) return std::nullopt;
   if (read_le<std::uint32_t>(content, 0) != kLogFrameMagic) return std::nullopt;
-  if (read_le<std::uint32_t>(content, kHeaderCrcAt) != crc32c(content.substr(0, kHeaderCrcAt))) {
-    return std::nullopt;
-  }
+  const std::uint32_t crc = crc32c(content.substr(0, kHeaderCrcAt)) ^ stamp.salt;
+  if (read_le<std::uint32_t>(content, kHeaderCrcAt) != crc) return std::nullopt;
   const auto kind = read_le<std::uint8_t>(content, 4);
   if (kind < 1 || kind > 4) return std::nullopt;
   LogFrameHeader header;
@@ -127,7 +135,7 @@ std::string encode_segment_header(const SegmentHeader& header) {
   std::string payload;
   append_le(payload, header.format_version);
   append_le(payload, static_cast<std::uint8_t>(header.begins_log ? 1 : 0));
-  append_le(payload, std::uint8_t{0});
+  payload += header.stamp.is_reused() ? header.stamp.mark : '\0';
   append_le(payload, header.node.value());
   append_le(payload, header.cluster.value());
   append_le(payload, header.segment_bytes);
@@ -137,6 +145,7 @@ std::string encode_segment_header(const SegmentHeader& header) {
   append_le(payload, header.promised.epoch.value());
   append_le(payload, header.promised.round.value());
   append_le(payload, header.promised.node.value());
+  if (header.stamp.is_reused()) append_le(payload, header.stamp.salt);
   return payload;
 }
 
@@ -150,13 +159,17 @@ Result<SegmentHeader> decode_segment_header(const SharedBytes& payload) {
                                                " is newer than this program, which reads up to " +
                                                std::to_string(kLogFormatVersion)};
   }
-  if (view.size() != kSegmentHeaderBytes) {
-    return damaged_log("the segment header is not 64 bytes long");
+  const bool is_reused = header.format_version == kLogFormatVersion;
+  const std::size_t bytes = kSegmentHeaderBytes + (is_reused ? sizeof(Stamp::salt) : 0);
+  if (view.size() != bytes) {
+    return damaged_log("the segment header is not " + std::to_string(bytes) + " bytes long");
   }
   const auto begins_log = read_le<std::uint8_t>(view, 2);
-  if (begins_log > 1 || view[3] != '\0') {
-    return damaged_log("the segment header is not one of format 2");
+  if (begins_log > 1 || (view[3] != '\0') != is_reused) {
+    return damaged_log("the segment header is not one of format " +
+                       std::to_string(header.format_version));
   }
+  if (is_reused) header.stamp = {view[3], read_le<std::uint32_t>(view, kSegmentHeaderBytes)};
   header.begins_log = begins_log == 1;
   header.node = NodeId(read_le<std::uint32_t>(view, 4));
   header.cluster = ClusterId(read_le<std::uint64_t>(view, 8));

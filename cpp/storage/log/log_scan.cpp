@@ -13,8 +13,8 @@ namespace {
 std::string_view content_of(std::string_view sector) {
   return sector.substr(0, kSectorContentBytes);
 }
-bool is_marked(std::string_view sector) {
-  return sector[kSectorContentBytes] == kSectorMark;
+bool is_marked(std::string_view sector, Stamp stamp) {
+  return sector[kSectorContentBytes] == stamp.mark;
 }
 bool is_zero(std::string_view data) {
   return data.find_first_not_of('\0') == std::string_view::npos;
@@ -35,9 +35,9 @@ struct IntactFrame {
 
 // The frame at `offset`, if it is intact and ends before `limit`.
 std::optional<IntactFrame> frame_at(std::string_view data, std::uint64_t offset,
-                                    std::uint64_t limit) {
+                                    std::uint64_t limit, Stamp stamp) {
   if (offset + kSectorBytes > limit) return std::nullopt;
-  const auto header = decode_log_frame_header(content_of(data.substr(offset, kSectorBytes)));
+  const auto header = decode_log_frame_header(content_of(data.substr(offset, kSectorBytes)), stamp);
   if (!header) return std::nullopt;
   IntactFrame frame;
   frame.header = *header;
@@ -48,12 +48,23 @@ std::optional<IntactFrame> frame_at(std::string_view data, std::uint64_t offset,
   const std::size_t end = kLogFrameHeaderBytes + header->payload_length;
   frame.clean = is_zero(std::string_view(content).substr(end));
   for (std::uint64_t at = 0; at < sectors.size(); at += kSectorBytes) {
-    frame.clean = frame.clean && is_marked(sectors.substr(at, kSectorBytes));
+    frame.clean = frame.clean && is_marked(sectors.substr(at, kSectorBytes), stamp);
   }
   content.resize(end);
   frame.payload = SharedBytes(std::move(content)).slice(kLogFrameHeaderBytes);
   if (crc32c(frame.payload.view()) != header->payload_crc) return std::nullopt;
   return frame;
+}
+
+// Turns what earlier segments have left behind the intact frames into zeros.
+void hide_earlier_segments(std::string& data, const ScannedSegment& segment) {
+  if (!segment.stamp.is_reused()) return;
+  for (std::uint64_t at = segment.end; at + kSectorBytes <= data.size(); at += kSectorBytes) {
+    const std::string_view sector = std::string_view(data).substr(at, kSectorBytes);
+    if (is_marked(sector, segment.stamp) || decode_log_frame_header(sector, segment.stamp))
+      continue;
+    std::fill_n(&data[at], kSectorBytes, '\0');
+  }
 }
 
 class Scanner {
@@ -117,12 +128,14 @@ class Scanner {
     const auto data = read_file(disk_, path_of(names_.back()));
     if (!data) return data.error();
     std::uint64_t sequence = names_.back();
+    Stamp stamp;
     for (std::uint64_t offset = 0;; ++sequence) {
-      const auto frame = frame_at(*data, offset, data->size());
+      const auto frame = frame_at(*data, offset, data->size(), stamp);
       if (!frame || frame->header.sequence != sequence) return {};
       if (frame->header.kind == LogFrameKind::segment_header) {
         const auto header = decode_segment_header(frame->payload);
         if (header) begin_ = header->begin;
+        if (header) stamp = header->stamp;
       } else if (frame->header.kind == LogFrameKind::trim) {
         const auto trim = decode_trim(frame->payload.view());
         if (trim) begin_ = trim->begin;
@@ -142,7 +155,7 @@ class Scanner {
                  " to " + std::to_string(first - 1) + ", and " + segment_name(first) +
                  " follows them" + reach());
     }
-    const auto data = read_file(disk_, path);
+    auto data = read_file(disk_, path);
     if (!data) return data.error();
     const std::size_t damages = scan_.damages.size();
     const auto is_intact = [&] { return scan_.damages.size() == damages; };
@@ -153,6 +166,7 @@ class Scanner {
     const auto headed = take_header(path, *data, segment);
     if (!headed) return headed.error();
     if (is_intact()) take_frames(path, *data, segment);
+    if (is_intact()) hide_earlier_segments(*data, segment);
     if (is_intact()) judge_seal(path, *data, segment, index + 1 == names_.size());
     if (is_intact()) judge_rest(path, *data, segment, index);
     scan_.segments.push_back(segment);
@@ -161,7 +175,7 @@ class Scanner {
 
   Result<void> take_header(const std::string& path, std::string_view data,
                            ScannedSegment& segment) {
-    const auto frame = frame_at(data, 0, limit_of(data));
+    const auto frame = frame_at(data, 0, limit_of(data), {});
     if (!frame || frame->header.kind != LogFrameKind::segment_header ||
         frame->header.sequence != segment.first) {
       damage(path, 0, where(path, 0) + "the segment's header is damaged" + reach());
@@ -191,6 +205,7 @@ class Scanner {
       return {};
     }
     segment.begins_log = header->begins_log;
+    segment.stamp = header->stamp;
     scan_.report.state.replay(paxos::PromiseRecord{header->promised});
     accept_frame(data, 0, *frame, segment);
     return {};
@@ -200,7 +215,7 @@ class Scanner {
   void take_frames(const std::string& path, std::string_view data, ScannedSegment& segment) {
     const std::uint64_t limit = limit_of(data);
     for (;;) {
-      const auto frame = frame_at(data, segment.end, limit);
+      const auto frame = frame_at(data, segment.end, limit, segment.stamp);
       if (!frame || frame->header.sequence != scan_.next_sequence) return;
       const std::uint64_t offset = segment.end;
       const Result<void> taken = take_payload(*frame, segment);
@@ -247,8 +262,9 @@ class Scanner {
     scan_.next_sequence = frame.header.sequence + 1;
     last_ = data.substr(offset, bytes);
     // Wrong padding or marks are harmless, because the payload is intact.
-    if (!frame.clean) {
-      last_ = encode_log_frame(frame.header.kind, frame.header.sequence, frame.payload.view());
+    if (!frame.clean || offset == 0) {
+      last_ = encode_log_frame(frame.header.kind, frame.header.sequence, frame.payload.view(),
+                               segment.stamp);
     }
     scan_.last_frame_offset = offset;
   }
@@ -303,13 +319,13 @@ class Scanner {
   static bool is_torn(std::string_view data, const ScannedSegment& segment) {
     const std::uint64_t limit = limit_of(data);
     const std::string_view sector = data.substr(segment.end, kSectorBytes);
-    const auto header = decode_log_frame_header(content_of(sector));
+    const auto header = decode_log_frame_header(content_of(sector), segment.stamp);
     // Without a header only the first sector is known to belong to the frame.
-    if (!header) return !is_marked(sector);
+    if (!header) return !is_marked(sector, segment.stamp);
     const std::uint64_t bytes = sectors_for(header->payload_length) * kSectorBytes;
     if (bytes > limit - segment.end) return false;
     for (std::uint64_t at = segment.end; at < segment.end + bytes; at += kSectorBytes) {
-      if (!is_marked(data.substr(at, kSectorBytes))) return true;
+      if (!is_marked(data.substr(at, kSectorBytes), segment.stamp)) return true;
     }
     return false;
   }
@@ -321,7 +337,7 @@ class Scanner {
     const std::uint64_t offset = data.size() - kSectorBytes;
     const std::string_view sector = data.substr(offset);
     const std::uint64_t next = scan_.next_sequence;
-    const auto seal = frame_at(data, offset, data.size());
+    const auto seal = frame_at(data, offset, data.size(), segment.stamp);
     if (seal && seal->header.kind == LogFrameKind::seal) {
       segment.sealed = seal->header.sequence == next && seal->clean;
       if (!seal->clean) {
@@ -339,7 +355,7 @@ class Scanner {
       return;
     }
     if (is_zero(sector)) return;
-    if (newest && is_marked(sector)) {
+    if (newest && is_marked(sector, segment.stamp)) {
       damage(path, offset,
              where(path, offset) + "the segment's seal is damaged and no segment follows it");
       return;
@@ -360,12 +376,14 @@ class Scanner {
     const std::uint64_t limit = limit_of(data);
     std::uint64_t from = segment.end;
     // Skip the frame itself, because its values may contain anything.
-    const auto header = decode_log_frame_header(content_of(data.substr(from, kSectorBytes)));
+    const auto header =
+        decode_log_frame_header(content_of(data.substr(from, kSectorBytes)), segment.stamp);
     if (header && header->sequence == scan_.next_sequence) {
       from += sectors_for(header->payload_length) * kSectorBytes;
     }
     for (std::uint64_t at = from; at + kSectorBytes <= limit; at += kSectorBytes) {
-      const auto later = decode_log_frame_header(content_of(data.substr(at, kSectorBytes)));
+      const auto later =
+          decode_log_frame_header(content_of(data.substr(at, kSectorBytes)), segment.stamp);
       if (later && later->sequence > scan_.next_sequence) return later->sequence;
     }
     return std::nullopt;

@@ -10,6 +10,7 @@
 //  3. Otherwise every sector was written, and the contents are wrong: damage.
 //
 // Bytes that are not zero where nothing was ever written are harmless: reported, and overwritten.
+// In a reused file, a sector without the segment's mark counts as zeros, unless it begins a frame.
 #pragma once
 
 #include <cstdint>
@@ -58,6 +59,7 @@ struct ScannedSegment {
   std::uint64_t bytes = 0;
   std::uint64_t end = 0;  // of its last intact frame
   Slot slot_max;
+  Stamp stamp;
   bool begins_log = false;
   // Unused space that is not zero; nothing if `dirty_bytes` is 0.
   std::uint64_t dirty_offset = 0;

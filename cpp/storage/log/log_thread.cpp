@@ -87,6 +87,7 @@ void LogThread::run() {
         spare_state_ = Spare::handed_over;
       }
     }
+    if (reuses_files_) log_->reuse_files();
     const bool written = write_group(std::move(work.records), work.highest) &&
                          (!work.trim_to || write([&] { return log_->trim(*work.trim_to); }));
     if (!written || (to_forget && !try_to_forget(*to_forget))) return;

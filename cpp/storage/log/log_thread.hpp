@@ -57,6 +57,8 @@ class LogThread {
   // See Log::forget. One attempt: call it again until forgotten() has reached the mark.
   void forget(Height mark);
   [[nodiscard]] Height forgotten() const { return forgotten_; }
+  // See Log::reuse_files.
+  void reuse_files() { reuses_files_ = true; }
   // Writes all submissions, unless the disk is full, and ends the threads. Do not call submit()
   // afterwards. Idempotent.
   void stop();
@@ -85,6 +87,7 @@ class LogThread {
   SyncCounters counters_;
   std::atomic<std::uint64_t> position_ = 0;
   std::atomic<Height> forgotten_;
+  std::atomic<bool> reuses_files_ = false;
   std::atomic<bool> writer_full_ = false;
   std::atomic<bool> preparer_full_ = false;
 

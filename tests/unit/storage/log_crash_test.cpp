@@ -18,14 +18,15 @@ struct Progress {
   bool began = false;
 };
 
-// Appends, rotates and trims until something fails.
+// Appends, rotates, trims and reuses files until something fails.
 void work(Disk& disk, Progress& progress) {
   auto opened = Log::open(disk, kLogPlace, kSmallSegments);
   if (!opened) return;
   ASSERT_FALSE(opened->report.lost) << opened->report.damage;
   progress.began = true;
   Log& log = *opened->log;
-  for (std::uint64_t slot = 1; slot <= 24; ++slot) {
+  for (std::uint64_t slot = 1; slot <= 40; ++slot) {
+    if (slot == 14) log.reuse_files();
     if (slot == 6 && log.wants_spare()) {
       if (!prepare_spare(disk, log.spare_path(), log.segment_bytes())) return;
       log.spare_is_ready();
@@ -83,6 +84,8 @@ TEST(LogCrash, LosesNothingAcknowledgedWhereverItStrikes) {
   ASSERT_TRUE(whole.in_flight.empty());
   const std::uint64_t operations = rehearsal->operations();
   ASSERT_GT(operations, 60u);
+  ASSERT_TRUE(scan_log(*rehearsal, kLogPlace)->segments.back().stamp.is_reused() ||
+              scan_log(*rehearsal, kLogPlace)->segments.front().stamp.is_reused());
 
   Prng random(Seed{2024});
   for (const Mode& mode : kModes) {

@@ -306,7 +306,7 @@ TEST(Log, RefusesANewerFormatAndSaysWhich) {
   const auto opened = Log::open(*disk, kLogPlace, kSmallSegments);
   ASSERT_FALSE(opened.ok());
   EXPECT_EQ(opened.error().code, ErrorCode::configuration);
-  EXPECT_NE(opened.error().message.find("log format 3"), std::string::npos);
+  EXPECT_NE(opened.error().message.find("log format 4"), std::string::npos);
 }
 
 TEST(Log, ReportsASegmentOfAnotherNode) {
