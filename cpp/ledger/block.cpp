@@ -26,33 +26,6 @@ Error damaged(Height height, const std::string& what) {
   return {ErrorCode::damaged, "block " + std::to_string(height.value()) + ": " + what};
 }
 
-// Calls `each` with every command of an ops section, in order.
-template <class Each>
-Result<void> for_each_op(std::string_view ops, std::uint32_t op_count, Each&& each) {
-  if (op_count > ops.size() / kLengthBytes) {
-    return Error{ErrorCode::damaged, "op count " + std::to_string(op_count) + " cannot fit into " +
-                                         std::to_string(ops.size()) + " bytes of ops"};
-  }
-  std::size_t at = 0;
-  for (std::uint32_t op = 0; op < op_count; ++op) {
-    if (ops.size() - at < kLengthBytes) {
-      return Error{ErrorCode::damaged, "ops end within the length of op " + std::to_string(op)};
-    }
-    const std::size_t length = read_le<std::uint32_t>(ops, at);
-    at += kLengthBytes;
-    if (length > ops.size() - at) {
-      return Error{ErrorCode::damaged, "ops end within op " + std::to_string(op) + " of " +
-                                           std::to_string(length) + " bytes"};
-    }
-    each(ops.substr(at, length));
-    at += length;
-  }
-  if (at != ops.size()) {
-    return Error{ErrorCode::damaged, std::to_string(ops.size() - at) + " bytes follow the last op"};
-  }
-  return {};
-}
-
 int leading_zero_bits(const Digest& digest) {
   int bits = 0;
   for (const std::uint8_t byte : digest.bytes) {
@@ -121,12 +94,29 @@ ClusterId cluster_id(std::string_view name) {
 }
 
 Result<std::vector<std::string_view>> split_ops(std::string_view ops, std::uint32_t op_count) {
+  if (op_count > ops.size() / kLengthBytes) {
+    return Error{ErrorCode::damaged, "op count " + std::to_string(op_count) + " cannot fit into " +
+                                         std::to_string(ops.size()) + " bytes of ops"};
+  }
   std::vector<std::string_view> commands;
-  // Every op has a length field, so the size bounds the number.
-  if (op_count <= ops.size() / kLengthBytes) commands.reserve(op_count);
-  const auto split =
-      for_each_op(ops, op_count, [&](std::string_view command) { commands.push_back(command); });
-  if (!split) return split.error();
+  commands.reserve(op_count);
+  std::size_t at = 0;
+  for (std::uint32_t op = 0; op < op_count; ++op) {
+    if (ops.size() - at < kLengthBytes) {
+      return Error{ErrorCode::damaged, "ops end within the length of op " + std::to_string(op)};
+    }
+    const std::size_t length = read_le<std::uint32_t>(ops, at);
+    at += kLengthBytes;
+    if (length > ops.size() - at) {
+      return Error{ErrorCode::damaged, "ops end within op " + std::to_string(op) + " of " +
+                                           std::to_string(length) + " bytes"};
+    }
+    commands.push_back(ops.substr(at, length));
+    at += length;
+  }
+  if (at != ops.size()) {
+    return Error{ErrorCode::damaged, std::to_string(ops.size() - at) + " bytes follow the last op"};
+  }
   return commands;
 }
 
@@ -160,12 +150,9 @@ Result<Block> decode_block(const SharedBytes& bytes) {
                                       std::to_string(kWorkBitsMax));
   }
   block.ops = bytes.slice(kHeaderBytes);
-  MerkleFrontier tree;
-  const auto split = for_each_op(block.ops.view(), header.op_count, [&](std::string_view command) {
-    tree.append(merkle_leaf(command));
-  });
-  if (!split) return damaged(header.height, split.error().message);
-  const Digest root = tree.root();
+  const auto commands = split_ops(block.ops.view(), header.op_count);
+  if (!commands) return damaged(header.height, commands.error().message);
+  const Digest root = ops_root(*commands);
   if (root != header.ops_root) {
     return damaged(header.height,
                    "ops root " + root.hex() + ", the header says " + header.ops_root.hex());
@@ -180,9 +167,7 @@ Result<Block> decode_block(const SharedBytes& bytes) {
 }
 
 Digest ops_root(const std::vector<std::string_view>& commands) {
-  MerkleFrontier tree;
-  for (const std::string_view command : commands) tree.append(merkle_leaf(command));
-  return tree.root();
+  return merkle_root_of(commands);
 }
 
 bool has_work(const Digest& ops_root, std::uint64_t nonce, std::uint8_t work_bits) {

@@ -1,9 +1,11 @@
 #include "ledger/merkle.hpp"
 
 #include <bit>
+#include <utility>
 
 #include "base/invariant.hpp"
 #include "ledger/sha256.hpp"
+#include "ledger/sha256_lanes.hpp"
 
 namespace paxledger::ledger {
 namespace {
@@ -57,6 +59,27 @@ Digest merkle_root(std::span<const Digest> leaves) {
   MerkleFrontier frontier;
   for (const Digest& leaf : leaves) frontier.append(leaf);
   return frontier.root();
+}
+
+// Level by level, so that many hashes are computed at once. An odd node moves up as it is.
+Digest merkle_root_of(std::span<const std::string_view> entries) {
+  if (entries.size() < 2) return entries.empty() ? root_of_nothing() : merkle_leaf(entries[0]);
+  std::vector<Digest> room(entries.size() + (entries.size() + 1) / 2);
+  std::span<Digest> level = std::span(room).first(entries.size());
+  std::span<Digest> above = std::span(room).subspan(entries.size());
+  hash_each(kLeafDomain[0], entries, level);
+  std::vector<std::string_view> pairs(entries.size() / 2);
+  while (level.size() > 1) {
+    static_assert(sizeof(Digest) == 32);
+    pairs.resize(level.size() / 2);
+    for (std::size_t i = 0; i < pairs.size(); ++i) {
+      pairs[i] = {reinterpret_cast<const char*>(&level[2 * i]), 2 * sizeof(Digest)};
+    }
+    hash_each(kNodeDomain[0], pairs, above.first(pairs.size()));
+    if (is_odd(level.size())) above[pairs.size()] = level.back();
+    above = std::exchange(level, above.first((level.size() + 1) / 2));
+  }
+  return level[0];
 }
 
 MerkleProof inclusion_proof(std::span<const Digest> leaves, std::size_t index) {

@@ -43,6 +43,8 @@ class MerkleFrontier {
 
 // The root over leaves (results of merkle_leaf).
 [[nodiscard]] Digest merkle_root(std::span<const Digest> leaves);
+// The root over entries.
+[[nodiscard]] Digest merkle_root_of(std::span<const std::string_view> entries);
 
 // Proves that the tree over leaves has leaves[index]. Precondition: index < leaves.size().
 [[nodiscard]] MerkleProof inclusion_proof(std::span<const Digest> leaves, std::size_t index);
