@@ -287,6 +287,10 @@ void Client::prefer(std::size_t endpoint) {
   loop_->prefer(endpoint);
 }
 
+void Client::set_gathering(bool is_on) {
+  loop_->set_gathering(is_on);
+}
+
 void Client::catch_up(const CallOptions& call, Callback done) {
   // Hardly a key that has a value.
   get(std::string_view("\0", 1), kv::Consistency::linearizable, call,

@@ -233,6 +233,8 @@ class Client {
 
   // Later calls begin with this node, until it fails. The leader saves them a hop.
   void prefer(std::size_t endpoint);
+  // While this is on, new calls do not wake the I/O thread, so they share a packet. For a moment.
+  void set_gathering(bool is_on);
 
   [[nodiscard]] bool is_closing() const { return is_closing_; }
 

@@ -80,7 +80,7 @@ void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended
     const std::lock_guard lock(mutex_);
     if (!close_requested_) {
       submitted_.push_back(std::move(request));
-      if (std::exchange(asleep_, false)) wakeup_.wake();
+      if (!is_gathering_ && std::exchange(asleep_, false)) wakeup_.wake();
       return;
     }
   }
@@ -125,6 +125,14 @@ void IoLoop::run() {
 void IoLoop::prefer(std::size_t endpoint) {
   const std::lock_guard lock(mutex_);
   preferred_ = endpoint;
+}
+
+void IoLoop::set_gathering(bool is_on) {
+  std::unique_lock lock(mutex_);
+  is_gathering_ = is_on;
+  if (is_on || submitted_.empty() || !std::exchange(asleep_, false)) return;
+  lock.unlock();  // the thread may take this one's processor at once
+  wakeup_.wake();
 }
 
 bool IoLoop::take_submitted() {

@@ -45,6 +45,7 @@ class IoLoop {
   void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked = {});
   [[nodiscard]] bool wait_closed(Clock::time_point until);
   void prefer(std::size_t endpoint);
+  void set_gathering(bool is_on);
   [[nodiscard]] const Counters& counters() { return dispatcher_.counters(); }
 
  private:
@@ -87,6 +88,7 @@ class IoLoop {
   std::mutex mutex_;
   std::vector<Request> submitted_;  // under mutex_, as is what follows
   bool asleep_ = false;
+  bool is_gathering_ = false;
   bool close_requested_ = false;
   bool session_abandoned_ = false;
   std::vector<LeaseId> revoked_;

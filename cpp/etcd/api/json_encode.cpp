@@ -32,6 +32,8 @@ void append_value(std::string& out, const Field& field, const T& value) {
     out.append("\"").append(std::to_string(value)).append("\"");
   } else if constexpr (Is<T, std::string>) {
     (field.form == Field::text ? append_json_string : append_base64_string)(out, value);
+  } else if constexpr (Is<T, EncodedEvent>) {
+    append_object(out, value.decode());
   } else if constexpr (IsRepeated<T>) {
     out += '[';
     for (const auto& element : value) {

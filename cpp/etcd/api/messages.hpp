@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/bytes.hpp"
 #include "etcd/api/auth_messages.hpp"
 
 namespace paxledger::etcd {
@@ -30,9 +31,20 @@ struct Event {
   std::optional<KeyValue> prev_kv;
 };
 
+// An event in protobuf form. Its copies share the bytes, so many responses need one encoding.
+class EncodedEvent {
+ public:
+  explicit EncodedEvent(const Event& event);
+
+  [[nodiscard]] std::string_view bytes() const { return bytes_.view(); }
+  [[nodiscard]] Event decode() const;
+
+ private:
+  SharedBytes bytes_;
+};
+
 // The size in protobuf form, without the tag and length that an enclosing message adds.
 [[nodiscard]] std::size_t encoded_size(const KeyValue& message);
-[[nodiscard]] std::size_t encoded_size(const Event& message);
 
 // KV
 
@@ -159,7 +171,7 @@ struct WatchResponse {
   std::int64_t compact_revision = 0;
   std::string cancel_reason;
   bool fragment = false;
-  std::vector<Event> events;
+  std::vector<EncodedEvent> events;
 };
 
 // Lease

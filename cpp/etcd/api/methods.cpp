@@ -24,6 +24,8 @@ std::string describe_type(Descriptions& all, const Field& field) {
     return (std::is_signed_v<T> ? "int" : "uint") + std::to_string(8 * sizeof(T));
   } else if constexpr (Is<T, std::string>) {
     return field.form == Field::text ? "string" : "bytes";
+  } else if constexpr (Is<T, EncodedEvent>) {
+    return describe_type<Event>(all, field);
   } else if constexpr (IsRepeated<T>) {
     return describe_type<typename T::value_type>(all, field) + " repeated";
   } else if constexpr (IsOptional<T>) {

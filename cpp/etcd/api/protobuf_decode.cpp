@@ -97,6 +97,12 @@ Decoded unmarshalling_error(std::string_view reason) {
 
 }  // namespace
 
+Event EncodedEvent::decode() const {
+  Event event;
+  ProtobufDecoder().read_message({bytes().data(), bytes().size()}, event);
+  return event;
+}
+
 Decoded decode_protobuf(std::string_view bytes, Request& request) {
   ProtobufDecoder decoder;
   try {

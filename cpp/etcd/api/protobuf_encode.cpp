@@ -26,6 +26,8 @@ void emit(Sink& sink, const Field& field, const T& value, bool even_default = fa
     if (even_default || value != T{}) sink.number(field.number, as_varint(value));
   } else if constexpr (Is<T, std::string>) {
     if (even_default || !value.empty()) sink.bytes(field.number, value);
+  } else if constexpr (Is<T, EncodedEvent>) {
+    sink.bytes(field.number, value.bytes());
   } else if constexpr (IsRepeated<T>) {
     for (const auto& element : value) emit(sink, field, element, true);
   } else if constexpr (IsOptional<T>) {
@@ -51,7 +53,7 @@ struct SizeSink {
   void number(std::uint32_t tag, std::uint64_t value) {
     total += varint_size(tag << 3U) + varint_size(value);
   }
-  void bytes(std::uint32_t tag, const std::string& value) { message(tag, value, value.size()); }
+  void bytes(std::uint32_t tag, std::string_view value) { message(tag, value, value.size()); }
   void message(std::uint32_t tag, const auto&, std::size_t size) {
     number(tag, size);
     total += size;
@@ -63,7 +65,9 @@ struct WireSink {
   protozero::pbf_writer writer{out};
 
   void number(std::uint32_t tag, std::uint64_t value) { writer.add_uint64(tag, value); }
-  void bytes(std::uint32_t tag, const std::string& value) { writer.add_bytes(tag, value); }
+  void bytes(std::uint32_t tag, std::string_view value) {
+    writer.add_bytes(tag, value.data(), value.size());
+  }
   // Not with a nested writer: that drops an empty message, and one of a known size leaves its
   // parent in a state that fails protozero's assertions.
   void message(std::uint32_t tag, const auto& value, std::size_t size) {
@@ -93,10 +97,15 @@ void append_variant(std::string& out, const auto& variant) {
 
 }  // namespace
 
-std::size_t encoded_size(const KeyValue& message) {
-  return message_size(message);
+EncodedEvent::EncodedEvent(const Event& event) {
+  std::string out;
+  out.reserve(message_size(event));
+  WireSink sink{out};
+  emit_fields(sink, event);
+  bytes_ = SharedBytes(std::move(out));
 }
-std::size_t encoded_size(const Event& message) {
+
+std::size_t encoded_size(const KeyValue& message) {
   return message_size(message);
 }
 std::size_t protobuf_size(const Request& request) {

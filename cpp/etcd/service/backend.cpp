@@ -58,6 +58,13 @@ ResponseHeader Backend::header(Revision revision) const {
   return header;
 }
 
+client::Client& Backend::gathering() {
+  if (std::exchange(is_gathering_, true)) return *client_;
+  client_->set_gathering(true);
+  loop_->at_flush([this] { client_->set_gathering(is_gathering_ = false); });
+  return *client_;
+}
+
 ErrorCode Backend::abandon_if_pruned(ErrorCode code) {
   if (code != ErrorCode::pruned) return code;
   abandon();
@@ -122,7 +129,7 @@ void Backend::end_write(const client::Outcome& outcome) {
 Async<client::Outcome> Backend::execute(const kv::Operation& operation, std::string_view via) {
   Callback<client::Outcome> answer(*loop_);
   ++pending_writes;
-  client_->execute(operation, tied_, answer.function(), via);
+  gathering().execute(operation, tied_, answer.function(), via);
   client::Outcome outcome = co_await answer.result();
   outcome.code = abandon_if_pruned(outcome.code);
   end_write(outcome);
@@ -133,7 +140,7 @@ Async<client::Outcome> Backend::commit(std::string_view transaction, std::string
   for (int attempts = 1;; ++attempts) {
     Callback<client::Outcome> answer(*loop_);
     ++pending_writes;
-    client_->commit(transaction, tied_, answer.function(), via);
+    gathering().commit(transaction, tied_, answer.function(), via);
     client::Outcome outcome = co_await answer.result();
     end_write(outcome);
     // It ran, but its reads are lost. To the client, its outcome is unknown.
@@ -151,7 +158,7 @@ Async<client::Outcome> Backend::read(const wire::ViewRequest& request) {
   constexpr std::size_t kSmallBytes = std::size_t{16} << 10;
   for (;;) {
     Callback<std::optional<client::Outcome>> answer(*loop_);
-    client_->view(request, tied_, [this, done = answer.function()](client::Outcome arrived) {
+    gathering().view(request, tied_, [this, done = answer.function()](client::Outcome arrived) {
       if (arrived.value.size() > kSmallBytes && arrived_bytes_ > kArrivedBytesMax)
         return done(std::nullopt);
       arrived_bytes_ += arrived.value.size();
@@ -213,7 +220,7 @@ Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys)
 
 Async<Result<kv::ChangePage>> Backend::changes(const kv::ChangeQuery& query, Duration wait) {
   Callback<Result<wire::ChangesReply>> answer(*loop_);
-  client_->changes(query, wait, tied_, answer.function());
+  gathering().changes(query, wait, tied_, answer.function());
   auto reply = co_await answer.result();
   if (!reply) co_return reply.error();
   const kv::PastPlace& next = reply->page.next;
@@ -223,7 +230,7 @@ Async<Result<kv::ChangePage>> Backend::changes(const kv::ChangeQuery& query, Dur
 
 Async<Result<kv::LeasePage>> Backend::leases(const kv::LeaseQuery& query) {
   Callback<Result<kv::LeasePage>> answer(*loop_);
-  client_->leases(query, tied_, answer.function());
+  gathering().leases(query, tied_, answer.function());
   auto page = co_await answer.result();
   if (!page) co_return Error{abandon_if_pruned(page.error().code), page.error().message};
   newest_ = std::max(newest_, page->revision);

@@ -87,6 +87,8 @@ class Backend {
   std::uint64_t failed_writes = 0;
 
  private:
+  // The client, which sends the requests of this turn of the loop together.
+  client::Client& gathering();
   Async<Result<void>> load_rules(bool is_local);
   void end_write(const client::Outcome& outcome);
   Async<client::Outcome> read(const wire::ViewRequest& request);
@@ -102,6 +104,7 @@ class Backend {
   Memory memory_;
   std::atomic<std::size_t> arrived_bytes_ = 0;  // of reads that wait for the loop
   Revision newest_;
+  bool is_gathering_ = false;
 };
 
 }  // namespace paxledger::etcd

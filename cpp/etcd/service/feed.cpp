@@ -63,7 +63,7 @@ Async<Result<void>> Feed::ask(Duration wait) {
   const auto page = co_await backend_->changes(query, wait);
   if (!page) co_return page.error();
   if (generation != generation_ || !(*place_ < page->next)) co_return {};
-  const auto changes = kv::decode_changes(page->changes.view());
+  const auto changes = Change::all_of(*page);
   if (!changes) co_return changes.error();
   hand_out(*changes, page->next);
   place_ = page->next;
@@ -74,9 +74,9 @@ void Feed::mark_due(Handle handle) {
   if (!std::exchange(members_[handle].is_due, true)) due_.push_back(handle);
 }
 
-void Feed::hand_out(const std::vector<kv::WatchedChange>& changes, const kv::PastPlace& next) {
+void Feed::hand_out(const std::vector<Change>& changes, const kv::PastPlace& next) {
   std::vector<Handle> found;
-  for (const kv::WatchedChange& change : changes) {
+  for (const Change& change : changes) {
     if (is_before(change, *place_)) continue;  // another answer had it
     found.clear();
     index_.find(change.entry.key, change.entry.key, found);

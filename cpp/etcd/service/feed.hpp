@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "etcd/service/backend.hpp"
+#include "etcd/service/change.hpp"
 #include "kv/changes/range_index.hpp"
 
 namespace paxledger::etcd {
@@ -27,7 +28,7 @@ namespace paxledger::etcd {
 class Feed {
  public:
   using Handle = kv::RangeIndex::Handle;
-  using Changes = std::span<const kv::WatchedChange* const>;
+  using Changes = std::span<const Change* const>;
 
   // Its functions may call leave() for itself, and nothing else of the feed.
   class Follower {
@@ -55,14 +56,14 @@ class Feed {
  private:
   struct Member {
     Follower* follower = nullptr;
-    std::vector<const kv::WatchedChange*> changes;
+    std::vector<const Change*> changes;
     bool is_due = false;
   };
 
   Detached poll(std::uint64_t generation);
   Async<Result<void>> ask(Duration wait);
   void mark_due(Handle handle);
-  void hand_out(const std::vector<kv::WatchedChange>& changes, const kv::PastPlace& next);
+  void hand_out(const std::vector<Change>& changes, const kv::PastPlace& next);
 
   Backend* backend_;
   std::optional<kv::PastPlace> place_;

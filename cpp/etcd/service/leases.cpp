@@ -1,12 +1,12 @@
 #include "etcd/service/leases.hpp"
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 #include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
+#include "etcd/service/parts.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -14,55 +14,14 @@ namespace {
 constexpr std::int64_t kTtlMin = 2;
 constexpr std::int64_t kTtlAskedMax = 9'000'000'000;
 
-// A time to live of 0 would say that the lease has ended.
-std::int64_t ttl_of(const kv::LeaseInfo& lease) {
-  return static_cast<std::int64_t>(std::max<std::uint64_t>(lease.ttl_ms / 1000, 1));
-}
-
-// Nodes tell a user only the times of another user's lease.
-bool is_usable(const Backend& backend, const kv::LeaseInfo& lease) {
-  return !backend.has_keys() || !lease.owner.empty();
-}
-
-using Ttls = std::map<LeaseId, std::int64_t>;
-
-// Of those that exist, and that the user may renew.
-Async<Result<Ttls>> find_ttls(Backend& backend, const std::set<LeaseId>& ids) {
-  Ttls ttls;
-  for (auto next = ids.begin(); next != ids.end();) {
-    const kv::LeaseQuery query{*next, static_cast<std::uint32_t>(std::distance(next, ids.end())),
-                               0};
-    const auto page = co_await backend.leases(query);
-    if (!page) co_return page.error();
-    for (const kv::LeaseInfo& lease : page->leases) {
-      if (ids.contains(lease.id) && is_usable(backend, lease)) ttls[lease.id] = ttl_of(lease);
-    }
-    next = page->next == kNoLease ? ids.end() : ids.lower_bound(page->next);
-  }
-  co_return ttls;
-}
-
-// Returns the times to live of those that it renewed.
-Async<Result<Ttls>> renew(Context& context, std::set<LeaseId>& ids) {
+Async<Result<Renewals::Ttls>> renew(Context& context, const std::set<LeaseId>& ids) {
   const Request kind = LeaseKeepAliveRequest{};
   auto admitted = admit(context, kind);
   if (!admitted) co_return admitted.error();
   const auto allowed = co_await check_leases(context, ids);
   if (!allowed) co_return allowed.error();
-  for (bool is_first = true; !ids.empty(); is_first = false) {
-    const std::string encoded = kv::encode_lease_ids(std::vector(ids.begin(), ids.end()));
-    const kv::Operation renewal = kv::RenewLeases(encoded);
-    const client::Outcome outcome = co_await context.execute(renewal);
-    if (!outcome.ok() && (!is_first || outcome.code != ErrorCode::unauthorized))
-      co_return outcome.error();
-    for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : ""))
-      ids.erase(id);
-    auto ttls = co_await find_ttls(context.backend, ids);
-    if (!ttls || outcome.ok()) co_return ttls;
-    // Another user has the id of one.
-    std::erase_if(ids, [&ttls](LeaseId id) { return !ttls->contains(id); });
-  }
-  co_return Ttls();
+  context.is_confirmed = true;
+  co_return co_await context.front.renewals.renew(ids, context.via);
 }
 
 }  // namespace
@@ -140,7 +99,7 @@ Async<Result<void>> serve_keep_alives(Context& context, Stream& stream) {
     while (stream.has_request() && ids.size() < kv::kLeasesPerCommandMax) {
       ids.push_back(lease_of(stream.take<LeaseKeepAliveRequest>().id));
     }
-    std::set<LeaseId> distinct(ids.begin(), ids.end());
+    const std::set<LeaseId> distinct(ids.begin(), ids.end());
     const auto attempt = [&context, &distinct] { return renew(context, distinct); };
     auto ttls = co_await under_rules(context, false, attempt);
     if (!ttls) co_return ttls.error();

@@ -10,7 +10,6 @@ Async<Result<LeaseRevokeResponse>> serve(Context& context, const LeaseRevokeRequ
 Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
                                              const LeaseTimeToLiveRequest& request);
 Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequest& request);
-// The requests that wait on the stream share one command.
 Async<Result<void>> serve_keep_alives(Context& context, Stream& stream);
 
 }  // namespace paxledger::etcd

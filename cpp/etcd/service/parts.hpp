@@ -9,6 +9,7 @@
 #include "etcd/auth/tokens.hpp"
 #include "etcd/service/feed.hpp"
 #include "etcd/service/monitor.hpp"
+#include "etcd/service/renewals.hpp"
 
 namespace paxledger::etcd {
 
@@ -45,6 +46,7 @@ struct Parts {
   Backend backend;
   Monitor monitor;
   Feed feed{backend};
+  Renewals renewals{backend};
   Tokens tokens{backend.options().secret_key, options.token_ttl};
   Passwords passwords{backend.loop(), options.bcrypt_cost};
   client::FileThread snapshot_thread{"snapshots"};

@@ -7,6 +7,10 @@
 namespace paxledger::etcd {
 namespace {
 
+// What an unsent event takes beside its bytes, in a vector that may be half empty and in a
+// response.
+constexpr std::size_t kUnsentBytes = 256;
+
 bool is_filtered(const WatchCreateRequest& request, WatchCreateRequest::FilterType filter) {
   return std::ranges::find(request.filters, filter) != request.filters.end();
 }
@@ -55,21 +59,16 @@ void Watcher::take(Feed::Changes changes, const kv::PastPlace& next) {
 void Watcher::take_own(Feed::Changes changes, const kv::PastPlace& next) {
   if (!(next_ < next)) return;
   const bool is_whole = next.key.empty();
-  for (const kv::WatchedChange* const change : changes) {
+  for (const Change* const change : changes) {
     if (is_before(*change, next_) || !(change->deleted ? wants_deletes_ : wants_puts_)) continue;
-    Event event{change->deleted ? Event::EventType::delete_ : Event::EventType::put,
-                key_value_of(change->entry)};
-    if (prev_kv_ && change->previous && change->entry.revision > compacted_) {
-      event.prev_kv = key_value_of(*change->previous);
-    }
-    if (!is_whole && !share_.grow(bytes_of(event.kv) + sizeof(Event) +
-                                  (event.prev_kv ? bytes_of(*event.prev_kv) : 0))) {
+    const EncodedEvent& event = change->event(prev_kv_ && change->entry.revision > compacted_);
+    if (!is_whole && !share_.grow(kUnsentBytes + event.bytes().size())) {
       has_overflowed_ = true;
       unsent_.clear();
       unsent_.shrink_to_fit();
       return share_.shrink_to(0);
     }
-    unsent_.emplace_back(change->order, std::move(event));
+    unsent_.push_back({{change->entry.revision, change->order}, event});
   }
   next_ = next;
   if (is_whole && !unsent_.empty()) send(Revision(next.revision.value() - 1));
@@ -79,17 +78,15 @@ void Watcher::send(Revision through) {
   auto events = std::exchange(unsent_, {});
   share_.shrink_to(0);
   is_silent_ = false;
-  const auto position = [](const auto& each) {
-    return std::pair(each.second.kv.mod_revision, each.first);
-  };
-  if (!std::ranges::is_sorted(events, {}, position)) std::ranges::stable_sort(events, {}, position);
+  if (!std::ranges::is_sorted(events, {}, &Unsent::position))
+    std::ranges::stable_sort(events, {}, &Unsent::position);
 
   Response message = WatchResponse{home_->backend.header(through), id_};
   auto& response = std::get<WatchResponse>(message);
   response.events.reserve(events.size());
   std::size_t bytes = 0;
-  for (auto& [order, event] : events) {
-    const std::size_t size = fragments_ ? encoded_size(event) + 8 : 0;
+  for (auto& [position, event] : events) {
+    const std::size_t size = fragments_ ? event.bytes().size() + 8 : 0;
     if (!response.events.empty() && bytes + size > home_->fragment_bytes) {
       response.fragment = true;
       home_->call.send(message);

@@ -48,6 +48,10 @@ class Watcher final : public Feed::Follower {
   void fall_behind() override;
 
  private:
+  struct Unsent {
+    std::pair<Revision, std::uint16_t> position;  // with kv::WatchedChange::order
+    EncodedEvent event;
+  };
   void send(Revision through);
 
   const Home* home_;
@@ -63,8 +67,8 @@ class Watcher final : public Feed::Follower {
 
   kv::PastPlace next_;  // while it follows, the feed's place if that is later
   std::optional<Feed::Handle> handle_;
-  std::vector<std::pair<std::uint16_t, Event>> unsent_;  // with kv::WatchedChange::order
-  Memory::Share share_;                                  // for those
+  std::vector<Unsent> unsent_;
+  Memory::Share share_;  // for those
   bool has_overflowed_ = false;
   bool is_silent_ = true;
 };

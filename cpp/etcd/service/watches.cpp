@@ -184,16 +184,16 @@ class Watches : public std::enable_shared_from_this<Watches> {
     const bool may_be_future = query.from->revision > known.next();
     if (may_be_future) query.from.reset();
     const auto page = co_await backend.changes(query, Duration::zero());
-    const auto changes = page ? kv::decode_changes(page->changes.view()) : page.error();
+    const auto changes = page ? Change::all_of(*page) : page.error();
     // The cluster may have been replaced, which a read finds out.
     if (!page && !client::is_passing(page.error().code)) (void)co_await backend.present();
     if (weak.expired()) co_return false;
     if (!changes && !client::is_passing(changes.error().code))
       co_return give_up(id, changes.error());
     if (!changes) co_return co_await pause_for(backend.loop(), kRetryPause);
-    std::vector<const kv::WatchedChange*> all;
+    std::vector<const Change*> all;
     all.reserve(changes->size());
-    for (const kv::WatchedChange& change : *changes) all.push_back(&change);
+    for (const Change& change : *changes) all.push_back(&change);
     Watcher& watcher = *weak.lock()->watcher;
     if (!may_be_future) watcher.take_own(all, page->next);
     co_return !watcher.try_to_follow(

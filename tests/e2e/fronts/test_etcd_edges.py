@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 
 import grpc
 import pytest
+from aetcd.rpc import rpc_pb2
 
 from etcd_grpc import error_text
 from fronts.test_etcd_database import credentials_of
+from fronts.test_etcd_limits import Rude
 from recovery.test_backup import back_up
-from waiting import scaled
+from waiting import scaled, wait_until
 
 COMPACTED = "OUT_OF_RANGE: etcdserver: mvcc: required revision has been compacted"
 NO_LEADER = "UNAVAILABLE: etcdserver: no leader"
@@ -126,6 +129,34 @@ def test_a_renewal_tells_the_time_of_the_lease_that_has_the_id_now(front, connec
         renewals.send(ID=77)
         assert ttl == next(renewals).TTL
         etcd.call("Lease/LeaseRevoke", ID=77)
+
+
+def test_streams_that_renew_at_once_share_a_command(make_cluster, make_front):
+    cluster = make_cluster(1).start()
+    front = make_front(cluster)
+    ids = [int(front.call("lease/grant", TTL=600)["ID"]) for _ in range(20)]
+    rude = Rude(front)
+    requests = (rpc_pb2.LeaseKeepAliveRequest(ID=lease) for lease in ids)
+    with rude.socket:
+        rude.socket.sendall(b"".join(rude.call("Lease/LeaseKeepAlive", each) for each in requests))
+        (command,) = wait_until(
+            "they are renewed", lambda: re.findall("renew lease.*", cluster.command("log").stdout)
+        )
+    assert command.startswith(f"renew leases {ids[0]} {ids[1]} ")
+
+
+def test_renewals_of_scattered_leases_get_their_own_answers(front, connect):
+    etcd = connect(front)
+    ids = [etcd.call("Lease/LeaseGrant", TTL=600 + number).ID for number in range(150)]
+    ttls = {lease: 600 + number for number, lease in enumerate(ids) if number % 3 == 0}
+    etcd.call("Lease/LeaseRevoke", ID=ids[3])
+    ttls[ids[3]] = 0
+    streams = dict(
+        zip(ttls, [etcd.open("Lease/LeaseKeepAlive") for _ in range(5)] * 10, strict=True)
+    )
+    for lease, stream in streams.items():
+        stream.send(ID=lease)
+    assert {lease: next(stream).TTL for lease, stream in streams.items()} == ttls
 
 
 def test_a_user_who_takes_the_id_of_an_ended_lease_stops_no_renewals(connect_as):

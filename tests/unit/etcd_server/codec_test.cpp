@@ -42,8 +42,9 @@ TEST(EtcdProtobuf, EncodesVectors) {
   EXPECT_EQ(hex_of(TxnResponse{.responses = {{TxnResponse{}}}}), "0a001a0422020a00");
   EXPECT_EQ(hex_of(RangeStreamResponse{{.kvs = {{.key = "a"}}}}), "0a0512030a0161");
   const Event event{Event::EventType::delete_, {.key = "a", .mod_revision = 4}, KeyValue{}};
-  EXPECT_EQ(hex_of(WatchResponse{.events = {event}}), "0a005a0b080112050a016118041a00");
-  EXPECT_EQ(encoded_size(event), 11U);
+  EXPECT_EQ(hex_of(WatchResponse{.events = {EncodedEvent(event)}}),
+            "0a005a0b080112050a016118041a00");
+  EXPECT_EQ(EncodedEvent(event).bytes().size(), 11U);
 }
 
 TEST(EtcdProtobuf, DecodesAsTheStandardSays) {
@@ -113,7 +114,8 @@ TEST(EtcdJson, SaysWhatIsWrongAndWhere) {
 
 TEST(EtcdJson, LeavesOutDefaultsAndEscapesText) {
   std::string json;
-  append_json(json, WatchResponse{.cancel_reason = "\"\n\xff", .events = {{.kv = {.key = "a"}}}});
+  append_json(json, WatchResponse{.cancel_reason = "\"\n\xff",
+                                  .events = {EncodedEvent({.kv = {.key = "a"}})}});
   EXPECT_EQ(json, R"({"header":{},"cancel_reason":"\"\n�","events":[{"kv":{"key":"YQ=="}}]})");
 }
 
