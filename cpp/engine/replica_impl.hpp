@@ -116,6 +116,7 @@ class Replica::Impl {
   // The chains of `from` and this node were compared.
   void on_compared(NodeId from, Height at, bool is_new_conflict);
   void catch_up(bool urgent);
+  void fetch_blocks(NodeId peer);
   // Whether the value of the next slot may be on its way from the leader.
   [[nodiscard]] bool awaits_accept() const;
   // Returns whether all blocks were valid, and some were new.

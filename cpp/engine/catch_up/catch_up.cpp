@@ -4,6 +4,18 @@
 #include <vector>
 
 namespace paxledger::engine {
+namespace {
+
+std::vector<NodeId> peers_ahead(const paxos::Election& election, Height own, Instant now) {
+  std::vector<NodeId> ahead;
+  for (const auto& [node, peer] : election.peers()) {
+    if (election.is_closed(node)) continue;
+    if (election.hears(node, now) && peer.last.head.height > own) ahead.push_back(node);
+  }
+  return ahead;
+}
+
+}  // namespace
 
 bool CatchUp::may_begin(const paxos::Election& election, Instant now) const {
   if (now - started_at_ >= answer_timeout_) return true;
@@ -24,11 +36,7 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
   }
   if (!urgent && now - progressed_at_ < retry_interval_) return std::nullopt;
   if (!may_begin(election, now)) return std::nullopt;
-  std::vector<NodeId> ahead;
-  for (const auto& [node, peer] : election.peers()) {
-    if (election.is_closed(node)) continue;
-    if (election.hears(node, now) && peer.last.head.height > own) ahead.push_back(node);
-  }
+  std::vector<NodeId> ahead = peers_ahead(election, own, now);
   if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);
   if (ahead.empty()) return std::nullopt;
   const NodeId peer = ahead[prng_.below(ahead.size())];
@@ -37,10 +45,22 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
   return peer;
 }
 
+std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Election& election,
+                                               Height own, Instant now) {
+  tried_.insert(pruned);
+  for (const NodeId peer : peers_ahead(election, own, now)) {
+    if (!tried_.insert(peer).second) continue;
+    fetch_ = Fetch{peer, own.next(), now};
+    return last_asked_ = peer;
+  }
+  return std::nullopt;
+}
+
 void CatchUp::hash_into(StateHasher& hasher) const {
-  // Skipped slots matter only on busy links, which no exploration has.
+  // Skipped slots matter only on busy links, and tried peers after pruning. No exploration has
+  // those.
   const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, last_asked,
-               skipped] = *this;
+               skipped, tried] = *this;
   hasher.add(retry_interval.count(), answer_timeout.count(), prng, started_at, progressed_at,
              last_asked);
   hasher.add(fetch.has_value());

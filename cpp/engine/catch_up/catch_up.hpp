@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "base/ids.hpp"
 #include "base/prng.hpp"
@@ -46,6 +47,9 @@ class CatchUp {
   // `urgent`: without waiting.
   std::optional<NodeId> pick(const paxos::Election& election, const Links& links, Height own,
                              Instant now, bool urgent);
+  // `pruned` lacks the next block. Returns another peer to ask at once, but none of them twice.
+  std::optional<NodeId> pick_instead_of(NodeId pruned, const paxos::Election& election, Height own,
+                                        Instant now);
   // Blocks from `first` on came from `from`, and the node is at height `own` now. Returns whether
   // the fetch has ended, so that the next one may start. Old answers and copies do not end it, and
   // a useless answer only after a while: otherwise each copy would cause a new fetch, without end.
@@ -70,6 +74,7 @@ class CatchUp {
   std::optional<Fetch> fetch_;
   std::optional<NodeId> last_asked_;  // the next fetch goes to another peer, if there is one
   Slot skipped_;
+  std::set<NodeId> tried_;  // by pick_instead_of()
 };
 
 }  // namespace paxledger::engine

@@ -93,11 +93,15 @@ void Replica::Impl::catch_up(bool urgent) {
   if (fetch_snapshot()) return;
   if (!urgent && awaits_accept()) return;
   if (const auto peer = catch_up_.pick(election_, links_, applied_.height(), now_, urgent)) {
-    // One block shows whether this node's own blocks belong to the peer's history.
-    const bool is_test = history_votes_.fits_both_versions(election_.peers().at(*peer).last);
-    const std::size_t bytes = is_test ? 0 : settings_.limits.catch_up_bytes;
-    send(*peer, paxos::FetchBlocks{applied_.height().next(), static_cast<std::uint32_t>(bytes)});
+    fetch_blocks(*peer);
   }
+}
+
+void Replica::Impl::fetch_blocks(NodeId peer) {
+  // One block shows whether this node's own blocks belong to the peer's history.
+  const bool is_test = history_votes_.fits_both_versions(election_.peers().at(peer).last);
+  const std::size_t bytes = is_test ? 0 : settings_.limits.catch_up_bytes;
+  send(peer, paxos::FetchBlocks{applied_.height().next(), static_cast<std::uint32_t>(bytes)});
 }
 
 // Heartbeats overtake Accepts, which arrive in order: only a later one shows that one is missing,
