@@ -30,7 +30,7 @@ class Pruning : public Serving {
   void leave_behind() {
     const Height had = world().status(kThree).head.height;
     world().crash(kThree, nullptr);
-    write(40);
+    write(80);
     run(seconds(1));
     EXPECT_GT(world().disk(kOne).first_block(), had.next());
     world().restart(kThree);
@@ -149,7 +149,7 @@ TEST(SnapshotTransfer, EndsAlthoughThePeerWritesNewerSnapshots) {
   };
   play.on_event = [&](const Event& event) { installs += event.name == "install" ? 1 : 0; };
   play.leave_behind();
-  play.write(200);
+  play.write(400);
   EXPECT_FALSE(play.world().status(kThree).repairing);
   EXPECT_EQ(installs, 1);
 }

@@ -21,12 +21,15 @@ class SnapshotSchedule {
   [[nodiscard]] Height newest() const { return newest_; }
   [[nodiscard]] bool is_writing() const { return is_writing_; }
 
-  // A shorter interval would shorten a start. With this one, snapshots write at most three times as
-  // many bytes as blocks do.
+  // The blocks between two snapshots are twice as large as one, so that snapshots add little to
+  // what the disk writes. A start applies those blocks, which limits them to eight checkpoints.
+  // Beyond that limit, snapshots write at most three times as many bytes as blocks do.
   [[nodiscard]] bool is_due(const StateCopy& verified, const AppliedState& applied) const {
     if (wanted_above_ && verified.height() > std::max(*wanted_above_, newest_)) return true;
+    const std::uint64_t size = applied.store().tree().encoded_bytes();
+    const std::uint64_t wanted = history_bytes_ == 0 ? 0 : 2 * size;  // none, or one was lost
     const std::uint64_t interval =
-        std::max(interval_bytes_min_, applied.store().tree().encoded_bytes() / 3);
+        std::max(std::clamp(wanted, interval_bytes_min_, 8 * interval_bytes_min_), size / 3);
     return verified.height() > newest_ && verified.history_bytes >= history_bytes_ + interval;
   }
 

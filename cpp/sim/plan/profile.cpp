@@ -120,7 +120,7 @@ void draw_long_pauses(Prng& prng, Profile& profile) {
 // Runs with a checkpoint every few blocks. Most prune, so that nodes need snapshots of
 // peers.
 void draw_checkpoints(Prng& prng, std::uint64_t heartbeat_us, Profile& profile) {
-  profile.options.limits.checkpoint_bytes = prng.between(1, 4000);
+  profile.options.limits.checkpoint_bytes = prng.between(1, 1200);
   DiskOptions& disk = profile.options.disk;
   disk.block_file_bytes = prng.between(500, 5000);
   disk.snapshot_piece_bytes = prng.between(100, 3000);
