@@ -62,7 +62,7 @@ void RandomFaults::pause_leader() {
 // A bare majority decides. Some of it lose their disks and return, and the rest of it goes down.
 // The nodes that returned must not help the others, which know nothing, to decide something else.
 void RandomFaults::lose_disks_after_decision() {
-  const auto nodes = world_.nodes();
+  const auto& nodes = world_.nodes();
   std::vector<NodeId> majority{choose_node()};
   if (!is_healthy(majority.front()) || nodes.size() < 3) return;
   std::vector<NodeId> ignorant;
@@ -103,7 +103,7 @@ void RandomFaults::lose_disks_after_decision() {
 // voter again with the help of nodes that know nothing of the vote. Then the leader reaches just
 // enough of those nodes for a majority together with the lost vote. That vote must not count.
 void RandomFaults::forget_a_vote() {
-  const auto nodes = world_.nodes();
+  const auto& nodes = world_.nodes();
   const NodeId leads = leader();
   if (leads == kNobody || nodes.size() < 4) return;
   std::vector<NodeId> rest;

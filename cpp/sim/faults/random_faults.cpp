@@ -68,7 +68,7 @@ NodeId RandomFaults::leader() const {
 
 // Half of all faults hit a leader, if there is one, because that finds the most.
 NodeId RandomFaults::choose_node() {
-  const auto nodes = world_.nodes();
+  const auto& nodes = world_.nodes();
   if (prng_.chance(1, 2)) {
     if (const NodeId leads = leader(); leads != kNobody) return leads;
   }
@@ -205,7 +205,7 @@ void RandomFaults::disturb(std::vector<Link> links, const LinkEffect& effect) {
 }
 
 void RandomFaults::disturb_link() {
-  const auto nodes = world_.nodes();
+  const auto& nodes = world_.nodes();
   const NodeId a = choose_node();
   const NodeId b = nodes[prng_.below(nodes.size())];
   if (a == b) return;
@@ -252,7 +252,7 @@ void RandomFaults::cut(std::vector<Link> links, std::string label) {
 }
 
 void RandomFaults::cut_links() {
-  const auto nodes = world_.nodes();
+  const auto& nodes = world_.nodes();
   std::vector<Link> links;
   switch (prng_.below(5)) {
     case 0: {  // one link, one way

@@ -37,7 +37,7 @@ void Bank::wake(World& world) {
 }
 
 void Bank::ask(Teller& teller, World& world) {
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (!world.running(node)) return;
   const Duration timeout = std::chrono::milliseconds(prng_.between(5, work_.timeout_ms_max));

@@ -77,7 +77,7 @@ Duration Clients::timeout() {
 
 NodeId Clients::choose_node(Client& client, const World& world) {
   if (world.running(client.favourite) && prng_.chance(2, 3)) return client.favourite;
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (!world.running(node)) return kNobody;
   return client.favourite = node;
@@ -167,7 +167,7 @@ void Clients::send_late_copies(const Client& client, World& world) {
 }
 
 void Clients::send_copy(const kv::Command& command, World& world) {
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (world.running(node)) (void)world.propose(node, command, timeout());
 }

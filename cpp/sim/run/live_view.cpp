@@ -201,7 +201,7 @@ void LiveView::set_links(const Json& command) {
 // An operator asks the leader.
 void LiveView::set_vote(NodeId node, bool votes) {
   const World& world = simulation_.world();
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   if (std::ranges::find(nodes, node) == nodes.end()) throw std::invalid_argument("unknown node");
   const auto leader = std::ranges::find_if(nodes, [&](NodeId each) {
     return world.running(each) && world.status(each).role == engine::Role::leader;

@@ -48,7 +48,7 @@ void Queue::check_starvation(Actor& actor, const World& world) {
 }
 
 void Queue::ask(Actor& actor, World& world) {
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (!world.running(node)) return;
   if (actor.session != SessionId(0) && actor.command.empty()) {

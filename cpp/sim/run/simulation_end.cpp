@@ -108,7 +108,7 @@ void Simulation::probe_all(bool with_proof) {
 
 void Simulation::restore_voters() {
   if (world_->now() < restores_from_) return;
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   for (const NodeId node : nodes) {
     if (!world_->running(node) || world_->replica(node).role() != engine::Role::leader) continue;
     if (world_->replica(node).membership().voters().size() == nodes.size()) continue;
@@ -119,7 +119,7 @@ void Simulation::restore_voters() {
 // Whether the cluster serves: one leader, all nodes complete and at one height, and all answer
 // reads.
 bool Simulation::serves(std::string* why) const {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   for (const NodeId node : nodes) {
     if (world_->running(node)) continue;
     *why = "node " + name(node) + " is down";
@@ -205,7 +205,7 @@ void Simulation::await_checkpoint() {
 
 // What pruning and installing have left must verify.
 void Simulation::verify_files() {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   const NodeId node = nodes[timing_.below(nodes.size())];
   if (world_->disk(node).has_flipped_bits()) return;
   const std::string damage = world_->disk(node).find_damage();
@@ -217,7 +217,7 @@ void Simulation::verify_files() {
 // The state of one node changes, in memory or in its snapshot. It must find out by the next
 // checkpoint.
 void Simulation::await_rebuild() {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   const NodeId wrong = nodes[timing_.below(nodes.size())];
   const NodeDisk& disk = world_->disk(wrong);
   if (disk.snapshot() > Height(0) && !disk.has_flipped_bits() && timing_.chance(1, 2)) {
@@ -270,7 +270,7 @@ void Simulation::await_rest() {
 // One node is down, or has lost its disk, while the others write. It has to fetch what it lacks
 // when there are two histories.
 NodeId Simulation::leave_one_behind() {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   const NodeId behind = nodes[timing_.below(nodes.size())];
   hosts_[behind].held.clear();
   if (nodes.size() >= 5 && timing_.chance(1, 2)) {
@@ -303,7 +303,7 @@ NodeId Simulation::leave_one_behind() {
 }
 
 void Simulation::await_exposure(NodeId behind) {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   const Height height = world_->history().height();
   if (height == Height(0)) return;
   std::uint64_t from = timing_.between(1, height.value());
@@ -348,7 +348,7 @@ void Simulation::await_exposure(NodeId behind) {
 // An honest node loses its newest blocks, and must not take forged ones for them. If the forged
 // node has not noticed yet that histories differ, nothing contradicts it.
 void Simulation::crash_honest_node(NodeId forged, NodeId behind, Duration within) {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   const NodeId honest = *std::find_if(
       nodes.begin(), nodes.end(), [&](NodeId each) { return each != forged && each != behind; });
   after(Duration(timing_.below(static_cast<std::uint64_t>(within.count()))),

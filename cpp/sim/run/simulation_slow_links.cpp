@@ -17,7 +17,7 @@ constexpr Duration kSlowLinksLimit = std::chrono::seconds(60);
 }  // namespace
 
 void Simulation::await_slow_links() {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   // Such a node may find its damage only now.
   const auto is_damaged = [this](NodeId node) { return world_->disk(node).has_flipped_bits(); };
   if (nodes.size() == 1 || std::any_of(nodes.begin(), nodes.end(), is_damaged)) return;

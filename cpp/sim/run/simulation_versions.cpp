@@ -46,7 +46,7 @@ bool Simulation::write_large(NodeId node) {
 }
 
 void Simulation::await_upgrade() {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   for (const NodeId node : nodes) {
     if (world_->program(node) == kv::kVersionMax) continue;
     if (!plan_.profile.faults.versions) return;
@@ -96,7 +96,7 @@ void Simulation::await_sighting(NodeId seen) {
 }
 
 void Simulation::await_restore() {
-  const auto nodes = world_->nodes();
+  const auto& nodes = world_->nodes();
   const auto is_damaged = [this](NodeId node) { return world_->disk(node).has_flipped_bits(); };
   if (nodes.size() < 3 || std::ranges::any_of(nodes, is_damaged)) return;
   if (world_->versions().newest() == kFirstVersion) return;

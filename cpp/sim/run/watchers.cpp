@@ -21,7 +21,7 @@ Watchers::Watchers(const WorkProfile& work, Prng prng)
 
 void Watchers::wake(World& world, bool finishing) {
   if (finishing && !last_) last_ = Revision(world.history().model().revision());
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   for (Watcher& watcher : watchers_) {
     if (is_done(watcher) || (watcher.request != RequestKey() && world.now() <= watcher.asked_until))
       continue;

@@ -66,7 +66,7 @@ void Workers::begin(Worker& worker) {
 
 void Workers::ask(Worker& worker, World& world) {
   using enum Job::Kind;
-  const auto nodes = world.nodes();
+  const auto& nodes = world.nodes();
   const NodeId node = nodes[prng_.below(nodes.size())];
   if (!world.running(node)) return;
   const Duration ttl = std::chrono::milliseconds(worker.ttl_ms);

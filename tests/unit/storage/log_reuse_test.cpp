@@ -1,6 +1,7 @@
 // Segments in files that earlier segments have filled.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
 
 #include "unit/storage/log_fixture.hpp"
