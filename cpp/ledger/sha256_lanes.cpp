@@ -47,8 +47,9 @@ template <int kBits>
 // FIPS 180-4 §6.2.2. The schedule overwrites the block.
 [[gnu::target("avx512vl")]] void compress(Lanes& lanes) {
   Words* const w = lanes.block;
-  Words v[8];
-  std::memcpy(v, lanes.hash, sizeof v);
+  // Not with memcpy: that takes vectors of 512 bits, which slow the whole processor for a while.
+  const Words* const h = lanes.hash;
+  Words v[8] = {h[0], h[1], h[2], h[3], h[4], h[5], h[6], h[7]};
 #pragma GCC unroll 64
   for (std::size_t t = 0; t < 64; ++t) {
     if (t >= 16) {
@@ -65,6 +66,7 @@ template <int kBits>
     v[at(3)] += t1;
     v[at(7)] = t1 + (rotated<2>(a) ^ rotated<13>(a) ^ rotated<22>(a)) + ((a & b) | (c & (a | b)));
   }
+#pragma GCC unroll 8
   for (std::size_t i = 0; i < 8; ++i) lanes.hash[i] += v[i];
 }
 // NOLINTEND(*-avoid-c-arrays)
