@@ -7,6 +7,7 @@
 #include "engine/state/replay.hpp"
 #include "ledger/chain.hpp"
 #include "storage/blocks/block_file.hpp"
+#include "storage/blocks/unwritten_blocks.hpp"
 #include "storage/recovery/verify.hpp"
 #include "storage/sightings_file.hpp"
 
@@ -266,6 +267,8 @@ void NodeDisk::trim_log() {
 
 Result<std::vector<SharedBytes>> NodeDisk::load(Height first, std::size_t bytes_max) {
   if (!flush_blocks()) return *failure_;
+  if (first > storage_->blocks->height())
+    return storage::read_unwritten(unwritten_, first, bytes_max);
   auto blocks = storage_->blocks->read(first, bytes_max);
   if (!blocks && blocks.error().code == ErrorCode::damaged) suspect_old_blocks();
   return blocks;

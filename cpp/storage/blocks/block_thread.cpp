@@ -7,6 +7,8 @@
 #include <span>
 #include <utility>
 
+#include "storage/blocks/unwritten_blocks.hpp"
+
 namespace paxledger::storage {
 
 namespace {
@@ -85,8 +87,14 @@ bool BlockThread::is_urgent() const {
 }
 
 void BlockThread::load(Height first, std::size_t bytes_max, Loaded loaded) {
-  call([first, bytes_max, loaded = std::move(loaded)](BlockStore& store) -> Result<void> {
-    loaded(store.read(first, bytes_max));
+  call([this, first, bytes_max, loaded = std::move(loaded)](BlockStore& store) -> Result<void> {
+    auto blocks = store.read(first, bytes_max);
+    for (const Task& task : tasks_) {
+      if (!blocks || !blocks->empty()) break;
+      if (const auto* const waiting = std::get_if<Append>(&task))
+        blocks = read_unwritten(waiting->blocks, first, bytes_max);
+    }
+    loaded(std::move(blocks));
     return {};
   });
 }

@@ -60,7 +60,7 @@ class BlockThread {
 
   // Precondition: the heights continue without a gap.
   void append(std::vector<ledger::Block> blocks);
-  // See BlockStore::read.
+  // See BlockStore::read. Also gives blocks that wait for room.
   void load(Height first, std::size_t bytes_max, Loaded loaded);
   // Verifies all blocks in a separate thread. Requests that wait share the next run.
   void verify(Verified verified);

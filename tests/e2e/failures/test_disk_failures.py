@@ -280,8 +280,11 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     wait_until("a write is refused because the disks are full", refused)
     cluster.wait_serving()
     cluster.kill()
-    for node in cluster.nodes:
+    *majority, late = cluster.nodes
+    for node in majority:
         node.start(wrapper=small_disk.inside)
+    cluster.wait_serving(majority)
+    late.start(wrapper=small_disk.inside)  # it needs blocks that no peer could write to a file
     cluster.wait_serving()
     wait_until("writes are refused after a restart, too", refused)
     assert client.get(b"k").value == b"v"

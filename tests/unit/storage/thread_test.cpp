@@ -302,5 +302,26 @@ TEST(BlockThread, ServesWhatItHasWhileTheDiskIsFullAndWritesTheRestOnceThereIsRo
   EXPECT_EQ(thread.queued_bytes(), 0u);
 }
 
+TEST(BlockThread, ServesTheBlocksThatWaitForRoom) {
+  const auto chain = make_chain(30);
+  auto disk = new_block_disk();
+  BlockThread thread(*disk, open_blocks(*disk).store, {}, [](Height) {});
+  disk->limit_bytes(0);
+  thread.append({chain.begin(), chain.begin() + 28});
+  while (!thread.is_disk_full()) std::this_thread::yield();
+  thread.append({chain.begin() + 28, chain.end()});
+  const auto load = [&](std::uint64_t first, std::size_t bytes_max) {
+    Awaited<std::vector<SharedBytes>> loaded;
+    thread.load(Height(first), bytes_max, [&](const auto& blocks) { loaded.set(*blocks); });
+    return loaded.wait();
+  };
+  const auto block = [&](std::size_t height) {
+    return SharedBytes(ledger::encode_block(chain[height - 1]));
+  };
+  EXPECT_EQ(load(27, 0), std::vector{block(27)});
+  EXPECT_EQ(load(29, SIZE_MAX), (std::vector{block(29), block(30)}));
+  EXPECT_TRUE(load(31, SIZE_MAX).empty());
+}
+
 }  // namespace
 }  // namespace paxledger::storage
