@@ -133,7 +133,7 @@ class Worker:
         self._unread = b""
         self._armed: tuple[ClientFault, str, float] | None = None
         self._undo: tuple[Strike, Future[int], Callable[[], None]] | None = None
-        self._expects_end = False
+        self._expects_end = self._loses_first_reply = False
         self._leases: Future[int] | None = None  # being ended
 
     @property
@@ -165,6 +165,14 @@ class Worker:
         finally:
             theirs.close()
             os.close(output)
+        if self._loses_first_reply:
+            self._loses_first_reply = False
+            self.arm(ClientFault("lose_reply"), "lose_reply")
+
+    def lose_first_reply(self) -> None:
+        """Kill it, and lose the reply to its first write after that. Precondition: `is_healthy`."""
+        self._loses_first_reply = True
+        self.arm(ClientFault("kill_client"), "kill_client")
 
     def arm(self, fault: ClientFault, request: str) -> None:
         """Let a fault strike. Precondition: `is_healthy`."""

@@ -29,6 +29,7 @@ from paxledger.lab.threads import in_thread
 _TICK_S = 0.005
 _START_S = 60.0
 _AFTERMATH_S = 2.0  # for which a fault still explains an error
+_OVERDUE_S = 1.0
 _STALE_S = 1.0  # after which a fault no longer waits for its worker
 _QUIET_S = 2.0  # longer than a member of a group may wait with a message at hand
 _DRAIN_S = 30.0
@@ -264,6 +265,10 @@ class Trial:
         retries = [(fault, each) for each in missing if (fault := self._retries.get(each))]
         if is_calm:
             self._waiting += [(fault, request, self.now()) for fault, request in retries]
+            # Some programs write only when they start.
+            is_overdue = self.now() > self.setup.duration + _OVERDUE_S
+            if is_overdue and "lose_reply" in missing and "kill_client" in self.requests:
+                self._random.choice(self.workers).lose_first_reply()
         nodes_are_due = any(each.request in missing for each in self._of_nodes)
         return not retries and not nodes_are_due and self.oracle.count > 0
 

@@ -192,6 +192,15 @@ def test_a_fault_does_not_excuse_a_mistake_in_its_handler() -> None:
     assert report.cause == "AttributeError" and "Timeout" in report.traceback
 
 
+def test_a_program_that_writes_only_at_its_start_loses_a_reply() -> None:
+    def register(db):
+        db.put("here", 1)
+        next(db.watch("never"))
+
+    report = check(register, duration=0.1, faults=["kill_client", "lose_reply"])
+    assert report.ok, report
+
+
 def test_a_run_without_progress_or_without_a_requested_fault_is_inconclusive() -> None:
     idle = check(lambda db: db.get("k"), duration=0.1, patience=0.5, at_end=lambda *_: True)
     assert not idle.ok and idle.verdict == "inconclusive" and "nothing was written" in idle.reason
