@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "kv/commands/operations.hpp"
-#include "kv/state_keys.hpp"
+#include "kv/leases/lease_key.hpp"
 
 namespace paxledger::kv {
 namespace {
@@ -11,10 +11,12 @@ namespace {
 constexpr std::size_t kPrefetchedLeases = 32;
 
 void prefetch_leases(const Tree& tree, std::span<const LeaseId> ids) {
-  std::vector<std::string> keys(std::min(ids.size(), kPrefetchedLeases));
-  for (std::size_t i = 0; i < keys.size(); ++i)
-    keys[i] = numbered_key(kLeasePrefix, ids[i].value());
-  tree.prefetch(std::vector<std::string_view>(keys.begin(), keys.end()));
+  if (ids.size() == 1) return;
+  ids = ids.first(std::min(ids.size(), kPrefetchedLeases));
+  const std::vector<LeaseKey> keys(ids.begin(), ids.end());
+  std::vector<std::string_view> views(keys.size());
+  std::ranges::transform(keys, views.begin(), &LeaseKey::view);
+  tree.prefetch(views);
 }
 
 std::string ids_text(std::string_view encoded, const TextContext& context) {
@@ -71,6 +73,7 @@ CommandResult RenewLeases::run(WriteTransaction& transaction) const {
   std::vector<std::pair<LeaseId, Lease>> found;
   std::vector<LeaseId> missing;
   const std::vector<LeaseId> all = decode_lease_ids(ids);
+  found.reserve(all.size());
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (i % kPrefetchedLeases == 0) prefetch_leases(transaction.tree(), std::span(all).subspan(i));
     const LeaseId id = all[i];
@@ -80,7 +83,7 @@ CommandResult RenewLeases::run(WriteTransaction& transaction) const {
     }
     lease ? void(found.emplace_back(id, std::move(*lease))) : missing.push_back(id);
   }
-  std::ranges::sort(found, {}, &std::pair<LeaseId, Lease>::first);
+  if (!std::ranges::is_sorted(all)) std::ranges::sort(found, {}, &std::pair<LeaseId, Lease>::first);
   for (std::size_t i = 0; i < found.size(); ++i) {
     if (i == 0 || found[i].first != found[i - 1].first) {
       transaction.renew(found[i].first, std::move(found[i].second));

@@ -4,6 +4,7 @@
 
 #include "base/byte_reader.hpp"
 #include "kv/commands/refusal.hpp"
+#include "kv/leases/lease_key.hpp"
 #include "kv/state_keys.hpp"
 
 namespace paxledger::kv {
@@ -16,12 +17,13 @@ constexpr std::uint64_t kAttachedKeyBytes = 96;
 constexpr std::size_t kEndedPerBlockMax = 2048;  // leases and keys
 
 void put_lease(Tree& tree, LeaseId id, const Lease& lease) {
-  std::string bytes;
+  thread_local std::string bytes;  // saves an allocation
+  bytes.clear();
   append_le(bytes, lease.ttl_ms);
   append_le(bytes, lease.deadline.value());
   bytes += static_cast<char>(lease.is_of_one_key);
   bytes += lease.owner;
-  tree.put({numbered_key(kLeasePrefix, id.value()), bytes});
+  tree.put({LeaseKey(id).view(), bytes});
 }
 
 bool is_attached(const Tree& tree, std::string_view key, LeaseId id) {
@@ -62,7 +64,7 @@ std::vector<LeaseId> decode_lease_ids(std::string_view bytes) {
 }
 
 std::optional<Lease> Leases::find(const Tree& tree, LeaseId id) {
-  const auto entry = tree.find(numbered_key(kLeasePrefix, id.value()));
+  const auto entry = tree.find(LeaseKey(id).view());
   return entry ? parse_lease(entry->value) : std::nullopt;
 }
 
@@ -98,7 +100,7 @@ void Leases::renew(Tree& tree, LeaseId id, Lease lease, ClusterTime now) {
 void Leases::end(Tree& tree, LeaseId id, const Lease& lease) {
   expiry_.erase({lease.deadline, id});
   orphans_.erase(id);
-  tree.remove(numbered_key(kLeasePrefix, id.value()));
+  tree.remove(LeaseKey(id).view());
   const auto ended = attached_.extract(id);
   if (ended.empty()) return;
   for (const std::string& key : ended.mapped().keys) {
@@ -226,8 +228,7 @@ bool Leases::load(const Tree& tree) {
        const auto entry = cursor.next();) {
     const LeaseId id(number_of(entry->key));
     const auto lease = parse_lease(entry->value);
-    if (!lease || id == kNoLease || entry->key != numbered_key(kLeasePrefix, id.value()))
-      return false;
+    if (!lease || id == kNoLease || entry->key != LeaseKey(id).view()) return false;
     expiry_.emplace(lease->deadline, id);
   }
   if (empty()) return true;
