@@ -17,6 +17,7 @@ constexpr std::uint32_t kScanItemsMax = 4096;
 constexpr std::size_t kReplyBytes = 128;   // about, without the value
 constexpr std::size_t kProofBytes = 2048;  // the same with a proof
 constexpr std::size_t kStepBytes = 128;    // a step through the tree counts as so many bytes
+constexpr std::size_t kPrefetchedKeysMax = 64;
 
 constexpr const char* kUnread = "the client does not read its replies";
 
@@ -120,6 +121,7 @@ void ClientService::take(const Call& call, wire::GetRequest& request) {
     return refuse(call.connection, call.id,
                   {ErrorCode::bad_request, "invalid key: must not be empty"});
   }
+  if (new_keys_.size() < kPrefetchedKeysMax) new_keys_.push_back(request.key);
   add_read(call, kReplyBytes, request.consistency, engine::Lookup{std::move(request.key)});
 }
 
@@ -187,6 +189,13 @@ std::optional<RequestKey> ClientService::add_read(const Call& call, std::size_t 
 
 std::vector<engine::ClientRead> ClientService::take_reads(Instant now) {
   std::vector<engine::ClientRead> reads = std::exchange(new_polls_, {});
+  if (new_keys_.size() > 1) {
+    std::vector<std::string_view> keys(new_keys_.size());
+    std::ranges::transform(new_keys_, keys.begin(), &SharedBytes::view);
+    replica_->applied().store().tree().prefetch(keys);
+    reads.reserve(reads.size() + keys.size());
+  }
+  new_keys_.clear();
   begin_reads(local_reads_, now, reads);
   begin_reads(linearizable_reads_, now, reads);
   return reads;

@@ -160,6 +160,7 @@ class ClientService {
   std::map<RequestKey, PendingPoll> polls_;
   std::size_t poll_bytes_ = 0;
   std::vector<engine::ClientRead> new_polls_;
+  std::vector<SharedBytes> new_keys_;  // of gets, to load their paths together
   ReadQueue local_reads_{kLocalReadBytes};
   ReadQueue linearizable_reads_{kLinearizableReadBytes};
 };
