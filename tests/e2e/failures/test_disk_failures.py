@@ -280,11 +280,8 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     wait_until("a write is refused because the disks are full", refused)
     cluster.wait_serving()
     cluster.kill()
-    *majority, late = cluster.nodes
-    for node in majority:
+    for node in cluster.nodes:
         node.start(wrapper=small_disk.inside)
-    cluster.wait_serving(majority)
-    late.start(wrapper=small_disk.inside)  # it needs blocks that no peer could write to a file
     cluster.wait_serving()
     wait_until("writes are refused after a restart, too", refused)
     assert client.get(b"k").value == b"v"
@@ -297,6 +294,33 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     front.wait_healthy()
     cluster.wait_same_heads()
     cluster.stop()
+
+
+def test_a_lagging_node_gets_blocks_that_no_peer_has_room_for(
+    make_cluster: MakeCluster, small_disk: SmallDisk
+) -> None:
+    cluster = make_cluster()
+    *majority, late = cluster.nodes
+    for node in majority:
+        small_disk.hold(node)
+        node.start("--initialise", wrapper=small_disk.inside)
+    late.start("--initialise")
+    cluster.wait_serving()
+    for node in majority:
+        wait_log(node, "the cluster has version")
+    late.kill()
+    cluster.wait_serving(majority)
+    client = cluster.client(majority[0])
+    assert client.put(b"k", b"old").ok
+
+    small_disk.fill()
+    value = os.urandom(100_000)
+    assert client.put(b"k", value).ok, "the log has its space already"
+    for node in majority:
+        wait_log(node, "disk full: ")
+    late.start()
+    cluster.wait_serving([late])
+    assert cluster.client(late).get(b"k").value == value
 
 
 def test_a_second_process_on_the_same_directory_is_refused(
