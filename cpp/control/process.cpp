@@ -317,8 +317,10 @@ std::string quote_log(const std::filesystem::path& log, std::uintmax_t from) {
 }
 
 std::string read_all(const std::filesystem::path& file) {
-  std::ifstream in(file, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
+  // A file of /proc fails when its process ends. An iterator over the buffer would throw then.
+  std::ostringstream text;
+  text << std::ifstream(file, std::ios::binary).rdbuf();
+  return text ? text.str() : std::string();
 }
 
 Result<ControlLock> ControlLock::acquire(const std::filesystem::path& file, bool wait) {

@@ -81,9 +81,9 @@ Result<config::Configuration> publish_moves(client::Client& client,
 
 Result<void> store_nodes(const config::Configuration& replicated) {
   const auto file = replicated.nodes_file();
-  std::ifstream in(file, std::ios::binary);
-  const auto stored =
-      config::parse_configuration(std::string(std::istreambuf_iterator<char>(in), {}), file);
+  std::string text;
+  std::getline(std::ifstream(file, std::ios::binary), text, '\0');
+  const auto stored = config::parse_configuration(text, file);
   if (stored && stored->cluster == replicated.cluster &&
       stored->nodes_version >= replicated.nodes_version) {
     return {};

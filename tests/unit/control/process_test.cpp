@@ -101,5 +101,9 @@ TEST_F(ProcessTest, TheControlLockIsReleasedThoughANewProcessHasTheFileOpen) {
   EXPECT_EQ(::waitpid(child, nullptr, 0), child);
 }
 
+TEST(ReadAll, GivesNothingIfAReadFails) {
+  EXPECT_EQ(read_all("/"), "");  // it opens, as the file of a process that then ends
+}
+
 }  // namespace
 }  // namespace paxledger::control
