@@ -10,6 +10,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -48,6 +49,13 @@ inline std::string check_real_number(std::string& text) {
   const auto [end, error] = std::from_chars(first, last, number);
   if (error == std::errc() && end == last && std::isfinite(number)) return {};
   return "found '" + text + "', expected a number such as 0.5, with a point";
+}
+
+// For a text that may be empty. CLI11 2.7 would store that as std::nullopt.
+inline CLI::Option* add_optional_text(CLI::App& app, const std::string& name,
+                                      std::optional<std::string>& text, const std::string& help) {
+  return app.add_option_function<std::string>(
+      name, [&text](const std::string& given) { text = given; }, help);
 }
 
 // Applies the rules to `app` and all its commands, but for the options that `may_be_empty` names.

@@ -8,6 +8,7 @@
 #include "cli/terminal.hpp"
 #include "client/coordination/locks.hpp"
 #include "client/coordination/overview.hpp"
+#include "config/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -143,7 +144,8 @@ void add_lock_commands(CommandLine& line) {
   auto* elect_app = line.add(line.app, "elect", "Become the leader, and publish a value", take);
   for (CLI::App* app : {lock_app, elect_app}) {
     app->add_option("name", lock->name)->required();
-    if (app == elect_app) app->add_option("value", lock->value, "What `leader` shows")->required();
+    if (app == elect_app)
+      config::add_optional_text(*app, "value", lock->value, "What `leader` shows")->required();
     app->add_option("command", lock->command, "After --; without one, hold it until Ctrl-C");
     add_ttl(*app, "--ttl", lock->ttl_ms, "Others get it so long after this process has died");
     add_duration(*app, "--wait", lock->wait, "Give up after this time [never]")->default_str("");

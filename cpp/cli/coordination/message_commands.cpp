@@ -8,6 +8,7 @@
 #include "cli/coordination/topic_arguments.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
+#include "config/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -143,7 +144,8 @@ void add_message_commands(CommandLine& line) {
   const auto topic = std::make_shared<MessageArguments>();
   CLI::App* app = line.add(line.app, "publish", "Add a message to a topic", publish, topic);
   app->add_option("topic", topic->name)->required();
-  auto* value = app->add_option("value", topic->value, "The message; - reads standard input");
+  auto* value =
+      config::add_optional_text(*app, "value", topic->value, "The message; - reads standard input");
   line.inputs.push_back(value);
   add_duration(*app, "--delay", topic->delay, "Deliver it only after this time");
   auto* id =

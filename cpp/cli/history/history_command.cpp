@@ -13,6 +13,7 @@
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
+#include "config/argument_checks.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::cli {
@@ -228,8 +229,9 @@ void add_history_command(CommandLine& line) {
   const auto history = std::make_shared<HistoryArguments>();
   auto* app = line.add(line.app, "history", "Show who changed a key, when, and to what",
                        show_history, history);
-  auto* key = app->add_option("key", history->key, "It need not exist any more");
-  app->add_option("--prefix", history->prefix, "All keys that start with this")->excludes(key);
+  auto* key = config::add_optional_text(*app, "key", history->key, "It need not exist any more");
+  config::add_optional_text(*app, "--prefix", history->prefix, "All keys that start with this")
+      ->excludes(key);
   app->add_option("--revision", history->revision, "Only changes up to this revision");
   app->add_option("--after", history->after, "Only changes above this revision");
   app->add_option("--limit", history->limit, "At most so many changes")

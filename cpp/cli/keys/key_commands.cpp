@@ -8,6 +8,7 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
+#include "config/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -190,9 +191,9 @@ void add_key_commands(CommandLine& line) {
       delete_app
           ->add_option("--if-revision", keys->if_revision, "Only if the key has this revision")
           ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX));
-  auto* prefix =
-      delete_app->add_option("--prefix", keys->prefix, "All keys that start with this, atomically")
-          ->excludes(key, if_revision);
+  auto* prefix = config::add_optional_text(*delete_app, "--prefix", keys->prefix,
+                                           "All keys that start with this, atomically")
+                     ->excludes(key, if_revision);
   delete_app->add_flag("--all", keys->all, "All keys")->excludes(key, if_revision, prefix);
   add_guard_option(*delete_app, keys->guard);
 
