@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import signal
 import subprocess
@@ -208,7 +209,7 @@ def test_a_simulating_process_that_dies_is_a_crash_of_its_seed_alone() -> None:
         wait_until("a process simulates", lambda: children.read_text().split() != [])
         (worker,) = children.read_text().split()
         # Not SIGSEGV: a sanitizer would take it for a finding and end the process in its own way.
-        subprocess.run(["kill", "-KILL", worker], check=True)
+        os.kill(int(worker), signal.SIGKILL)
         out, _ = running.communicate(timeout=scaled(60))
         assert running.returncode == 10
     result = json.loads(out)

@@ -157,7 +157,8 @@ def test_a_restored_directory_cannot_outvote_an_acknowledged_write(cluster, all_
     for node in cluster.nodes:
         if not node.running:
             node.start()
-    wait_log(restored, "older than what node 1 has seen of it")
+    # A leader that stops hands over, and sees the restored node vote in that election.
+    wait_log(restored, "older than what node [12] has seen of it")
     cluster.wait_serving()
     cluster.wait_same_heads()
     assert identity(restored)["incarnation"] != before
