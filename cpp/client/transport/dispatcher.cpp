@@ -18,6 +18,13 @@ constexpr auto kUnreachableBackoff = milliseconds(50);
 constexpr auto kBackoffMin = milliseconds(20);
 constexpr auto kBackoffMax = milliseconds(500);
 
+// Its machine answers, so another try to connect ends quickly.
+bool may_be_restarting(const std::optional<net::DialEvent>& obstacle) {
+  using Kind = net::DialEvent::Kind;
+  return obstacle && (obstacle->kind == Kind::closed || obstacle->kind == Kind::refused ||
+                      obstacle->kind == Kind::accepted);
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed)
@@ -95,6 +102,13 @@ std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
         continue;
       if (suspects_too || now >= link.suspect_until) return endpoint;
     }
+  }
+  if (!request.inability || request.is_write()) return std::nullopt;
+  // Before the read fails: a node that was down may be back, and able to answer.
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
+    const Link& link = links_[endpoint];
+    if (may_be_restarting(link.obstacle) && !request.unable[endpoint] && now >= link.suspect_until)
+      return endpoint;
   }
   return std::nullopt;
 }

@@ -186,5 +186,24 @@ TEST_F(DispatcherTest, ANodeThatLacksANewCommandStillGetsViews) {
   EXPECT_FALSE(submit(wire::ViewRequest{}, milliseconds(5000), std::nullopt)->end);
 }
 
+TEST_F(DispatcherTest, AReadThatNoConnectedNodeCanAnswerDialsThoseThatWereDown) {
+  using Kind = net::DialEvent::Kind;
+  dispatcher_->dialled(1, {Kind::timed_out}, now_);
+  dispatcher_->dialled(2, {Kind::refused}, now_);
+  const auto pruned = submit(wire::LeasesRequest{}, milliseconds(5000), std::nullopt);
+  reply(0, ids(0).at(0), ErrorCode::pruned, "gone");
+  ASSERT_FALSE(pruned->end);
+  EXPECT_TRUE(dispatcher_->take_dial_wish(2));
+  dispatcher_->dialled(2, {Kind::refused}, now_);
+  ASSERT_TRUE(pruned->end) << "it waits for one try, and not for a silent machine";
+  EXPECT_EQ(pruned->end->code, ErrorCode::pruned);
+
+  const auto too_new = submit(wire::LeasesRequest{}, milliseconds(5000), std::nullopt);
+  reply(0, ids(0).at(0), ErrorCode::bad_request, "expected a known kind of request");
+  dispatcher_->connected(2, now_);
+  EXPECT_FALSE(too_new->end);
+  EXPECT_EQ(ids(2).size(), 1U);
+}
+
 }  // namespace
 }  // namespace paxledger::client
