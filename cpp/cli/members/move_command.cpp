@@ -87,7 +87,10 @@ struct Census {
 // At the new addresses and at the old ones. A cluster that elects a leader is not down, so this
 // waits while a majority answers and none serves.
 std::pair<Census, Census> take_census(Connection& before, Connection& after) {
-  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  const Duration elections =
+      std::clamp<Duration>(10 * before.configuration->timing.election_timeout,
+                           std::chrono::seconds(5), std::chrono::minutes(1));
+  const auto until = std::chrono::steady_clock::now() + elections;
   for (;;) {
     Census there(after);
     Census serving = there.voters.empty() ? Census(before) : there;

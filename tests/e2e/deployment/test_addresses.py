@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from machines import Machines, finish, joins
-from waiting import wait_until
+from waiting import scaled, wait_until
 
 THREE = ("m1", "m2", "m3")
 
@@ -115,10 +115,10 @@ def test_a_cluster_that_elects_a_leader_is_not_taken_for_down(machines):
     found(machines)
     machines.run("m3", "paxledger down")
     for name in THREE[:2]:
-        machines.run(name, "echo 'timing: {election_timeout: 1500ms}' >>cluster.yaml")
+        machines.run(name, "echo 'timing: {election_timeout: 8s}' >>cluster.yaml")
     # Until the election timeout has passed, both nodes answer and neither serves.
     at_once(machines, THREE[:2], "paxledger down")
-    at_once(machines, THREE[:2], "paxledger up --wait 500ms || true")
+    at_once(machines, THREE[:2], f"paxledger up --wait {scaled(1):.0f}s || true")
     move = "paxledger member move 1=10.0.1.1 2=10.0.1.2 3=10.0.1.3"
     assert "not a majority" in machines.fail("m1", move)
 
