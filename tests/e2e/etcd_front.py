@@ -282,4 +282,5 @@ def make_front(request: pytest.FixtureRequest, make_cluster: MakeCluster) -> Ite
 @pytest.fixture
 def front(make_cluster: MakeCluster, make_front: MakeFront) -> Front:
     """A front of an empty cluster of one node."""
-    return make_front(make_cluster(1).start())
+    patience = ["--timeout", f"{scaled(7):.0f}s"] if scaled(7) > 7 else []
+    return make_front(make_cluster(1).start(), *patience)

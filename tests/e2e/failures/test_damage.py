@@ -99,7 +99,18 @@ def test_a_damaged_identity_is_told_quarantined_and_repaired(cluster: Cluster) -
 
 def test_a_flipped_byte_in_the_log_is_told_quarantined_and_repaired(cluster: Cluster) -> None:
     promise = fill(cluster, large=0)
-    node = cluster.others(cluster.leader())[0]
+    leader = cluster.leader()
+    node, other = cluster.others(leader)
+    # A follower with a slow disk puts many writes into one record, unless each needs its vote.
+    client = leader.client()
+    other.pause()
+    for number in range(12):
+        key = b"in step/%d" % number
+        assert client.put(key, b"v").ok
+        promise.values[key] = b"v"
+        promise.changes += 1
+    other.resume()
+    cluster.wait_same_heads()
     assert node.stop() == 0
     segment = node.files("log/*.log")[0]
     records = [frame for frame in log_frames(segment) if frame.kind == 2]
