@@ -12,6 +12,7 @@ import sys
 import pytest
 
 from cluster import COMMAND, ROOT
+from etcd_front import require_front
 from typed_input import all_options, environment, shell
 
 AUDIT = f"PYTHONPATH={ROOT}/python/paxledger python -c 'import audit, sys; sys.exit(audit.main())'"
@@ -47,11 +48,6 @@ PIPES = [
         {"txn --receipt", "txn --keys"},
         "cat pub | paxledger txn txn --receipt - --keys - | paxledger verify - --keys pub",
         "valid receipt",
-    ),
-    (
-        {"etcd --file"},  # it reads the certificate after the credentials
-        "cat app | paxledger etcd -f - --cert-file none.crt --key-file none.key 2>&1 | cat; true",
-        "none.crt",
     ),
     (
         {"history --backup", "diff --backup"},
@@ -96,7 +92,7 @@ def kept(make_cluster):
 
 
 def test_every_file_can_be_a_pipe(kept):
-    files = {str(each) for each in all_options() if each.kind == "FILE"}
+    files = {str(each) for each in all_options() if each.kind == "FILE"} - {"etcd --file"}
     tested = {"restore backup", "restore --keys"}.union(*(each[0] for each in PIPES))
     if "delete --file" in files:  # from CLI11 2.6 on, each command's help repeats the common one
         files -= {each for each in files - tested if each.endswith(" --file")}
@@ -108,6 +104,13 @@ def test_every_file_can_be_a_pipe(kept):
     for line in ("backup -", "export -", "put k v --receipt -", "scan", "log -o json"):
         said = shell(kept.root, f"paxledger {line} >/dev/full", 8).stderr
         assert said.count("No space left") == 1, said
+
+
+def test_the_credentials_of_a_front_can_be_a_pipe(kept):
+    require_front()
+    # It reads the certificate after the credentials.
+    line = "cat app | paxledger etcd -f - --cert-file none.crt --key-file none.key 2>&1 | cat; true"
+    assert "none.crt" in shell(kept.root, line).stdout
 
 
 def test_a_restore_from_a_pipe_checks_all_before_it_changes_anything(kept, make_cluster):

@@ -200,7 +200,7 @@ def test_what_is_pruned_is_never_left_out_silently(make_cluster):
         cluster.node(1).kill()
         cluster.node(1).wipe()
         cluster.node(1).start().wait_ready()  # from a snapshot, so it has less than the others
-        writer.write(3)
+        writer.write(7)  # the snapshot may be of the newest block
         (own, is_whole), (all_kept, is_all_whole) = writer.history(1), writer.history()
         assert not is_whole and not is_all_whole and own
         assert all(len(all_kept) >= len(writer.history(node)[0]) for node in (1, 2, 3))
