@@ -62,6 +62,14 @@ class _LazyFuture(Future[T]):
             return result
         return super().result(timeout)
 
+    def set_result(self, result: T) -> None:
+        with self._lock:
+            if not self.watched and self._state is RUNNING:
+                self._result = result
+                self._state = FINISHED
+                return
+        super().set_result(result)
+
 
 class PendingFutures(Operations):
     """The operations of a client as futures: `db.futures.put(...)` returns at once.

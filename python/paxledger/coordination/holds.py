@@ -37,7 +37,7 @@ class Claim(NamedTuple):
 def ttl_ms(ttl: Ttl, what: str = "ttl", least: float = _TTL_MIN_S) -> int:
     """Return a time to live in milliseconds. Raises TypeError, BadRequest."""
     number = ttl.total_seconds() if isinstance(ttl, timedelta) else ttl
-    if isinstance(number, bool) or not isinstance(number, Real):
+    if isinstance(number, bool) or not isinstance(number, (float, int, Real)):  # Real is slow
         raise TypeError(f"{what} must be a number of seconds, not {type(ttl).__qualname__}")
     if not least <= number <= _TTL_MAX_S:
         raise BadRequest(f"{what} must be {least} seconds to 365 days, not {number!s:.30} seconds")
@@ -138,6 +138,8 @@ def guard_of(guard: Held) -> tuple[bytes, int, int, bytes]:
 
 def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int, bytes]]:
     """The same for any number of them."""
+    if guard is None:
+        return []
     if isinstance(guard, Iterable) and not isinstance(guard, (str, bytes)):
         return list(map(guard_of, guard))
-    return [] if guard is None else [guard_of(guard)]
+    return [guard_of(guard)]
