@@ -182,11 +182,13 @@ def test_more_futures_than_may_be_pending_wait_for_their_turn(db: paxledger.Clie
 
 
 @pytest.mark.parametrize("is_done", [False, True])
-def test_a_future_behaves_alike_whenever_it_is_first_looked_at(db, is_done) -> None:
-    puts = [db.futures.put(f"k{number}", "v") for number in range(500)]
+@pytest.mark.parametrize("ttl", [None, 3600])
+def test_a_future_behaves_alike_whenever_it_is_first_looked_at(db, ttl, is_done) -> None:
+    puts = [db.futures.put(f"k{number}", "v", ttl=ttl) for number in range(500)]
     refused = db.futures.put("k", "v", if_revision=1 << 40)
     if is_done:
         wait_until("all are done", lambda: all(each.done() for each in (*puts, refused)))
+        assert not any(put.watched for put in puts), "a condition variable was made for nobody"
     called = []
     for put in puts[::2]:
         put.add_done_callback(called.append)
