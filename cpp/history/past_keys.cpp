@@ -88,14 +88,15 @@ Result<bool> PastKeys::find(Reader& reader) {
   return true;
 }
 
-Result<kv::Entry> PastKeys::entry(Reader& reader, const Found::value_type& key) {
-  const auto present = present_.tree.find(key.first);
-  if (present && present->revision <= at_) return *present;
+Result<kv::Entry> past_entry(Reader& reader, const State& present,
+                             const PastKeys::Found::value_type& key, kv::PastChange& read) {
+  const auto entry = present.tree.find(key.first);
+  if (entry && entry->revision == key.second.previous) return *entry;
   KeyChange change = key.second;
   change.key = key.first;
   auto replaced = reader.describe_previous(change);
   if (!replaced) return replaced.error();
-  return entry_of(last_read_ = std::move(*replaced));
+  return entry_of(read = std::move(*replaced));
 }
 
 // Each later creation added a key to the present ones, and each delete took one away.

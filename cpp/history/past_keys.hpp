@@ -35,8 +35,7 @@ class PastKeys {
 
   Result<bool> find(Reader& reader);
   [[nodiscard]] const Found& found() const { return found_; }
-  // Of a key that was found. It is valid until the next call.
-  Result<kv::Entry> entry(Reader& reader, const Found::value_type& key);
+  [[nodiscard]] const State& present() const { return present_; }
 
   // Of the whole range.
   Result<bool> find_count(Reader& reader);
@@ -51,7 +50,6 @@ class PastKeys {
   std::size_t wanted_;
   bool reverse_ = false;
   Found found_;
-  kv::PastChange last_read_;
 
   // The search goes through one window of keys after the other.
   std::vector<kv::KeyRange> rest_;  // after the window; the next part is the last
@@ -64,5 +62,9 @@ class PastKeys {
   std::optional<std::uint64_t> count_;  // as far as the changes up to counted_through_ tell
   Revision counted_through_;
 };
+
+// Of a key that was found, in this state or an earlier one. It refers to `present` or to `read`.
+Result<kv::Entry> past_entry(Reader& reader, const State& present,
+                             const PastKeys::Found::value_type& key, kv::PastChange& read);
 
 }  // namespace paxledger::history

@@ -53,7 +53,8 @@ Result<void> PastView::get(Reader& reader, const kv::Step& step, Got& got) {
   for (; first != end && got.count < step.limit; ++got.count) {
     if (got.count == most && page_bytes_ == 0) return too_much(Reason::too_many_keys_read);
     if (got.count == most || is_full(reader)) break;
-    auto entry = keys_.entry(reader, step.reverse ? *--end : *first++);
+    kv::PastChange read;
+    auto entry = past_entry(reader, keys_.present(), step.reverse ? *--end : *first++, read);
     if (!entry) return entry.error();
     if (step.keys_only) entry->value = {};
     kv::append_entry(got.entries, *entry);
@@ -83,31 +84,6 @@ Result<std::optional<std::string>> PastView::advance(Reader& reader) {
     append_sized(results, got.entries);
   }
   return std::optional(std::move(results));
-}
-
-Result<std::optional<std::string>> BaseSource::next(Reader& reader, const State& present) {
-  if (!rest_) return std::optional<std::string>();
-  if (!keys_) {
-    const auto at = reader.revision_after(height_);
-    if (!at) return at.error();
-    keys_.emplace(present, *at, *rest_, kPageKeysMax + 1, false);
-  }
-  const auto is_ready = keys_->find(reader);
-  if (!is_ready) return is_ready.error();
-  std::string entries;
-  if (!*is_ready) return std::optional(entries);
-  rest_.reset();
-  for (std::size_t passed = 0; const auto& key : keys_->found()) {
-    if (passed++ == kPageKeysMax || entries.size() >= Reader::kPageBytesMax || reader.is_full()) {
-      rest_ = {key.first, {}};
-      break;
-    }
-    const auto entry = keys_->entry(reader, key);
-    if (!entry && entry.error().code != ErrorCode::pruned) return entry.error();
-    if (entry) kv::append_entry(entries, *entry);
-  }
-  keys_.reset();
-  return std::optional(std::move(entries));
 }
 
 }  // namespace paxledger::history

@@ -44,18 +44,4 @@ class PastView {
   std::size_t bytes_ = 0;  // of the entries so far
 };
 
-// All entries after a block, for write_base(). It leaves out those whose values are lost.
-class BaseSource {
- public:
-  explicit BaseSource(Height height) : height_(height) {}
-
-  // As BaseEntries. `present` may be a newer state with each call.
-  Result<std::optional<std::string>> next(Reader& reader, const State& present);
-
- private:
-  Height height_;
-  std::optional<kv::KeyRange> rest_ = kv::KeyRange();
-  std::optional<PastKeys> keys_;
-};
-
 }  // namespace paxledger::history

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "history/past_view.hpp"
+#include "history/base_source.hpp"
 #include "node/clock.hpp"
 #include "node/storage/history_keeper.hpp"
 #include "storage/disk/height_files.hpp"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "history/past_view.hpp"
+#include "history/base_source.hpp"
 #include "history/reader.hpp"
 #include "sim/checks/model_changes.hpp"
 #include "sim/disk/simulated_disk.hpp"
@@ -62,7 +62,7 @@ class HistoryNode {
   void prune(Height first) {
     if (first <= first_block) return;
     const Height height(first.value() - 1);
-    BaseSource source(height);
+    BaseSource source(height, height.value() % 5 * 500);  // down to batches of one key
     const auto next = [&] {
       Reader each = reader();
       return source.next(each, state());
@@ -77,6 +77,7 @@ class HistoryNode {
   Reader reader() {
     const auto read = [this](Height height) -> Result<SharedBytes> {
       EXPECT_GE(height, first_block);
+      ++blocks_read;
       return SharedBytes(ledger::encode_block(ledger.blocks.at(height.value() - 1)));
     };
     return {*store, {first_block, read}};
@@ -195,6 +196,7 @@ class HistoryNode {
   std::optional<Store> store;
   Height snapshot;
   Height first_block{1};
+  std::size_t blocks_read = 0;
 
  private:
   std::size_t table_changes_;

@@ -1,0 +1,81 @@
+#include "history/base_source.hpp"
+
+#include <algorithm>
+
+namespace paxledger::history {
+namespace {
+
+constexpr std::size_t kKeysPerTurn = 4096;
+constexpr std::size_t kBatchesPerState = 16;
+
+}  // namespace
+
+Result<std::optional<std::string>> BaseSource::next(Reader& reader, const State& present) {
+  if (batch_.empty() && !rest_) return std::optional<std::string>();
+  if (!wants_keys_ && unread_.empty()) return std::optional(take_entries());
+  const std::size_t bytes_max =
+      std::max<std::size_t>(batch_bytes_min_, present.tree.memory_bytes() / kBatchesPerState);
+  const auto done =
+      wants_keys_ ? find_keys(reader, present, bytes_max) : read_values(reader, present, bytes_max);
+  if (!done) return done.error();
+  return std::optional(std::string());
+}
+
+Result<void> BaseSource::find_keys(Reader& reader, const State& present, std::size_t bytes_max) {
+  if (!page_) {
+    const auto at = reader.revision_after(height_);
+    if (!at) return at.error();
+    page_keys_ = std::clamp<std::size_t>(bytes_max / item_bytes_, 1, kKeysPerTurn);
+    page_.emplace(present, *at, rest_.value_or(kv::KeyRange()), page_keys_, false);
+  }
+  const auto is_found = page_->find(reader);
+  if (!is_found) return is_found.error();
+  if (!*is_found) return {};
+  // The values up to here are in the base before, which is best read by keys.
+  const auto floor = reader.revision_after(Height(reader.first_block().value() - 1));
+  if (!floor) return floor.error();
+  for (const auto& key : page_->found()) {
+    unread_.emplace(std::max(key.second.previous, *floor), batch_.size());
+    bytes_ += batch_.emplace_back(Item{key, {}}).memory_bytes();
+  }
+  rest_.reset();
+  if (page_->found().size() == page_keys_) rest_ = {batch_.back().key.first + '\0', {}};
+  page_.reset();
+  wants_keys_ = rest_ && bytes_ < bytes_max && batch_.size() < bytes_max / item_bytes_;
+  return {};
+}
+
+Result<void> BaseSource::read_values(Reader& reader, const State& present, std::size_t bytes_max) {
+  std::size_t bytes = 0;
+  for (std::size_t keys = 0; keys < kKeysPerTurn && !unread_.empty(); ++keys, unread_.pop()) {
+    if (bytes >= Reader::kPageBytesMax || reader.is_full()) break;
+    if (unread_.top().second >= batch_.size()) continue;
+    Item& item = batch_[unread_.top().second];
+    kv::PastChange read;
+    const auto entry = past_entry(reader, present, item.key, read);
+    if (!entry && entry.error().code != ErrorCode::pruned) return entry.error();
+    if (!entry) continue;
+    item.entry.reserve(entry->encoded_size());
+    kv::append_entry(item.entry, *entry);
+    bytes += item.entry.size();
+    // The size of a value is known only now. The keys that do not fit begin the next batch.
+    for (bytes_ += item.entry.size(); bytes_ > bytes_max && batch_.size() > 1; batch_.pop_back()) {
+      bytes_ -= batch_.back().memory_bytes();
+      rest_ = {batch_.back().key.first, {}};
+    }
+  }
+  item_bytes_ = bytes_ / batch_.size();
+  return {};
+}
+
+std::string BaseSource::take_entries() {
+  std::string entries;
+  for (; !batch_.empty() && entries.size() < Reader::kPageBytesMax; batch_.pop_front()) {
+    entries += batch_.front().entry;
+    bytes_ -= batch_.front().memory_bytes();
+  }
+  wants_keys_ = batch_.empty();
+  return entries;
+}
+
+}  // namespace paxledger::history
