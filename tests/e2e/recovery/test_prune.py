@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import secrets
 import subprocess
 import sys
@@ -22,6 +23,12 @@ from recovery.test_snapshots import LIMITS, fill, wait_compressed
 from waiting import scaled, wait_until
 
 USAGE, REFUSED, OTHER = 2, 6, 8
+
+
+def newest_snapshot(node: Node) -> int:
+    """From the log, because a small disk is visible only to its nodes."""
+    heights = re.findall(r"wrote the snapshot of height (\d+)", node.log_text())
+    return max(map(int, heights), default=0)
 
 
 def files_with(node: Node, text: str) -> list[str]:
@@ -162,9 +169,16 @@ def test_full_disks_are_freed(
         node.start("--initialise", wrapper=small_disk.inside)
     cluster.wait_serving()
     client, value = cluster.client(), b""
-    for _ in range(120):
-        value = os.urandom(100_000)
-        assert client.put(b"key", value).ok
+    # Only blocks that two snapshots cover can go, so the writes must not outrun the snapshots.
+    for _ in range(4):
+        before = max(node.status()["height"] for node in cluster.nodes)
+        for _ in range(30):
+            value = os.urandom(100_000)
+            assert client.put(b"key", value).ok
+        wait_until(
+            "each node has a new snapshot",
+            lambda old=before: all(newest_snapshot(node) > old for node in cluster.nodes),
+        )
     wait_until(
         "the status warns",
         lambda: "disk_fills" in [each["kind"] for each in cluster.json("status")["attention"]],
