@@ -32,7 +32,7 @@ Result<void> BaseSource::find_keys(Reader& reader, const State& present, std::si
   if (!is_found) return is_found.error();
   if (!*is_found) return {};
   // The values up to here are in the base before, which is best read by keys.
-  const auto floor = reader.revision_after(Height(reader.first_block().value() - 1));
+  const auto floor = reader.find_floor();
   if (!floor) return floor.error();
   for (const auto& key : page_->found()) {
     unread_.emplace(std::max(key.second.previous, *floor), batch_.size());

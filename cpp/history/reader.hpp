@@ -75,6 +75,8 @@ class Reader {
   Result<Revision> revision_of(const kv::Moment& moment, Revision newest);
   // Precondition: the store has this block, or begins with the next.
   Result<Revision> revision_after(Height height);
+  // The changes up to this revision are missing.
+  Result<Revision> find_floor();
   // Errors: pruned, unless the node has all changes above this revision.
   Result<void> check_kept(Revision revision);
   // Visits the changes above `after` that one segment has, but none above `until`; those of a key
@@ -140,8 +142,6 @@ class Reader {
                                                  const std::function<bool(const Span&)>& has);
   // The part that has this change; one past the newest change gives the table.
   [[nodiscard]] std::size_t part_of(Revision revision) const;
-  // The changes up to this revision are missing.
-  Result<Revision> find_floor();
   Result<Revision> revision_at(Timestamp time, Revision floor);
   // The first `count` changes of a part.
   Result<std::vector<Found>> search(std::size_t part, const kv::KeyRange& range,
