@@ -36,7 +36,14 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
         node.stop()
         node.start().wait_ready()
     for node in cluster.nodes:
-        refused = node.client().put(b"large", LARGE)
+        client = node.client()
+        wait_until(
+            "it has heard from the others since their restarts",
+            lambda client=client: client.put(b"large", LARGE).message.endswith(
+                "1: node 3 holds it back with cluster_version"
+            ),
+        )
+        refused = client.put(b"large", LARGE)
         assert (refused.code, refused.message) == (
             TOO_LARGE,
             "a value of more than 1 MiB needs cluster version 2, and the cluster has 1: "
