@@ -28,6 +28,17 @@ def identity(node):
     return dict(line.split(" ", 1) for line in lines)
 
 
+def put_large_once_peers_are_heard(client):
+    """Right after nodes 1 and 2 restart, a node may know no versions of its peers, or old ones."""
+    early = ("has not reached yet", "node 1 holds it back", "node 2 holds it back")
+
+    def attempt():
+        reply = client.put(b"large", LARGE)
+        return [reply] if reply.ok or not any(text in reply.message for text in early) else []
+
+    return wait_until("the node has heard its peers", attempt)[0]
+
+
 def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_cluster):
     cluster = make_cluster(settings=SMALL_FILES + "cluster_version: 1\n").start()
     one, two, three = cluster.nodes
@@ -36,14 +47,7 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
         node.stop()
         node.start().wait_ready()
     for node in cluster.nodes:
-        client = node.client()
-        wait_until(
-            "it has heard from the others since their restarts",
-            lambda client=client: client.put(b"large", LARGE).message.endswith(
-                "1: node 3 holds it back with cluster_version"
-            ),
-        )
-        refused = client.put(b"large", LARGE)
+        refused = put_large_once_peers_are_heard(node.client())
         assert (refused.code, refused.message) == (
             TOO_LARGE,
             "a value of more than 1 MiB needs cluster version 2, and the cluster has 1: "
