@@ -136,6 +136,8 @@ def test_the_menu_of_a_node(cluster: Cluster, page: Page) -> None:
     ):
         choose(page, "Node 2", item)
         wait_faults(cluster, **faults)
+        # A menu offers what fits the picture. "No leader" may be left from the node's start.
+        expect(page.locator(".link.cut")).to_have_count(2 if item == "Isolate" else 0)
         expect(node(page, 2)).to_contain_text(re.compile(shown))
     before = cluster.daemons()
     choose(page, "Node 2", "Restart")
