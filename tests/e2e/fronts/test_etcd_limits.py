@@ -105,7 +105,9 @@ def test_large_and_deep_requests_are_refused(front, connect):
     assert_peak_below(front, 128 * MIB)
 
 
-def test_a_client_that_asks_for_gigabytes_and_reads_nothing(make_cluster, make_front, connect, keep):
+def test_a_client_that_asks_for_gigabytes_and_reads_nothing(
+    make_cluster, make_front, connect, keep
+):
     # Calls that time out leave nothing to read, so a slow front would never reach its limit.
     front = make_front(make_cluster(1).start(), "--timeout", f"{scaled(60):.0f}s")
     front.call("kv/put", key=b"large", value=bytes(MIB))
