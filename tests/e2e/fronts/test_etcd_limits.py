@@ -113,7 +113,9 @@ def test_a_client_that_asks_for_gigabytes_and_reads_nothing(
     front.call("kv/put", key=b"large", value=bytes(MIB))
     rude = Rude(front)
     request = rpc_pb2.RangeRequest(key=b"large")
-    keep(rude.socket).sendall(b"".join(rude.call("KV/Range", request) for _ in range(2000)))
+    # The limit is 512 MiB. The reads beyond it still run, which takes minutes under a sanitizer.
+    calls = 2000 if TIME_SCALE == 1 else 600
+    keep(rude.socket).sendall(b"".join(rude.call("KV/Range", request) for _ in range(calls)))
     assert_serves(front, connect)
     wait_until("it is dropped", lambda: "has not read" in front.log_text(), 60)
     assert not rude.is_kept()
