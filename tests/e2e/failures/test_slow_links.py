@@ -89,9 +89,7 @@ def test_a_large_value_crosses_each_link_once_and_causes_no_election(machines, t
     for name in cluster.follower, cluster.last:
         assert cluster.received(name) < 1.5 * VALUE_BYTES, name
         assert cluster.metric(name, 'bytes_total{direction="sent"}') < 0.5 * VALUE_BYTES, name
-    # Under a sanitizer, the value can keep the leader silent for a client's attempt of 500 ms.
-    # The client, which is on the leader's machine, is then right to send it again.
-    assert TIME_SCALE > 1 or cluster.received(cluster.leader) < 1.5 * VALUE_BYTES
+    assert cluster.received(cluster.leader) < 1.5 * VALUE_BYTES
 
     machines.run(cluster.last, "paxledger down")
     cluster.put_large("second")
