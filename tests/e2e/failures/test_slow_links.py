@@ -4,15 +4,26 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
+import sys
 
 import pytest
 
 from machines import Machines, finish
-from waiting import TIME_SCALE, wait_until
+from waiting import TIME_SCALE, scaled, wait_until
 
 NAMES = ("m1", "m2", "m3")
 VALUE_BYTES = 1_000_000
 SETTINGS = "history: 1MiB\nlimits: {block_file: 1MiB, checkpoint_bytes: 4KiB}\n"
+
+# The command sends again after 500 ms of silence, which a sanitizer can cause, and has no flag
+# to wait longer.
+PATIENT_PUT = f"""
+import paxledger, sys
+with paxledger.connect("cluster.yaml", timeout=60, attempt_timeout={scaled(0.5)}) as db:
+    db.put("small", "finds the leader")
+    db.put(sys.argv[1], sys.stdin.read())
+"""
 
 
 class SlowCluster:
@@ -58,8 +69,11 @@ class SlowCluster:
             self.machines.limit_rate(name, "5mbit")
 
     def put_large(self, key):
-        leader = f"-f cluster.yaml --endpoint 10.0.0.{NAMES.index(self.leader) + 1}:7101"
-        self.machines.run(self.leader, f"paxledger put {key} - {leader} --timeout 60s <value")
+        leader = f"10.0.0.{NAMES.index(self.leader) + 1}:7101"
+        put = f"paxledger put {key} - -f cluster.yaml --endpoint {leader} --timeout 60s"
+        if TIME_SCALE > 1:
+            put = shlex.join([sys.executable, "-c", PATIENT_PUT, key])
+        self.machines.run(self.leader, f"{put} <value")
 
     def wait_in_sync(self):
         height = self.status(self.leader)["height"]
