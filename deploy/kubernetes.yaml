@@ -20,7 +20,7 @@ spec:
         {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: paxledger
-          image: paxledger:0.3.0
+          image: paxledger:0.4.0
           command: [sh, -euc]
           args:
             - |
@@ -107,7 +107,7 @@ spec:
         {runAsNonRoot: true, runAsUser: 900, runAsGroup: 900, fsGroup: 900, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: front
-          image: paxledger:0.3.0
+          image: paxledger:0.4.0
           workingDir: /var/tmp
           command: [sh, -euc]
           args:

@@ -46,7 +46,7 @@
 namespace paxledger::storage {
 
 // The highest cluster version whose directories this program opens.
-inline constexpr Version kDirectoryVersionMax{3};
+inline constexpr Version kDirectoryVersionMax{4};
 
 [[nodiscard]] constexpr unsigned directory_format_of(Version version) {
   return version.value() + 2;
