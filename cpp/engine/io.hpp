@@ -105,7 +105,14 @@ struct BlocksLoaded {
   NodeId to;
   Height first;
   std::vector<SharedBytes> blocks;
-  bool pruned = false;  // block `first` is no longer on disk
+  bool pruned = false;  // block `first` is no longer on disk, or is damaged
+};
+
+// The node's own disk has these encoded blocks, behind damage (storage/blocks/detached_blocks.hpp).
+// They spare a repairing replica the fetch, if they link to its chain.
+struct OwnBlocksFound {
+  Height first;
+  std::vector<SharedBytes> blocks;
 };
 
 // The answer to Output::sync_blocks: the blocks up to this height are durable.
@@ -183,10 +190,11 @@ struct DirectoryRaised {
   Version version;
 };
 
-using Input = std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired,
-                           BlocksLoaded, BlocksSynced, DiskChanged, VotersWanted, NodesChanged,
-                           HandOver, StateHashed, SnapshotsChanged, SnapshotLoaded, SnapshotStored,
-                           ConnectionClosed, LinkBusy, DirectoryRaised, SnapshotWanted>;
+using Input =
+    std::variant<Received, CommandsReceived, ReadsRequested, Persisted, TimerFired, BlocksLoaded,
+                 BlocksSynced, DiskChanged, VotersWanted, NodesChanged, HandOver, StateHashed,
+                 SnapshotsChanged, SnapshotLoaded, SnapshotStored, ConnectionClosed, LinkBusy,
+                 DirectoryRaised, SnapshotWanted, OwnBlocksFound>;
 
 // --- outputs --------------------------------------------------------------------------------
 

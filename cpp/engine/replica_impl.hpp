@@ -105,6 +105,8 @@ class Replica::Impl {
 
   // --- history (replica_history.cpp) ---
   void on(BlocksLoaded& input);
+  void on(OwnBlocksFound& input);
+  void on(NodeId /*from*/, const paxos::UpkeepMessage& /*message*/) {}
   void on(BlocksSynced& input) { blocks_.on_synced(input.through, applied_.height()); }
   void on(NodeId from, const paxos::FetchBlocks& message);
   void on(NodeId from, const paxos::Blocks& message);

@@ -198,19 +198,30 @@ struct SnapshotPiece {
   bool last = false;
 };
 
-using Message = std::variant<Heartbeat, PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted,
-                             Nack, Forward, ForwardReply, ReadIndexRequest, ReadIndexReply,
-                             ReadProbe, ReadProbeAck, FetchBlocks, Blocks, TakeOver,
-                             CheckpointWanted, CheckpointVote, FetchSnapshot, SnapshotPiece>;
+// A question or an answer about old blocks and their index (upkeep/peers/messages.hpp). A replica
+// ignores it. It goes only to peers whose heartbeats show a program of this version or later.
+struct UpkeepMessage {
+  static constexpr Version kProgramMin{4};
+
+  std::uint64_t id = 0;  // chosen by the node that asks
+  bool is_answer = false;
+  SharedBytes bytes;
+};
+
+using Message =
+    std::variant<Heartbeat, PreVote, PreVoteReply, Prepare, Promise, Accept, Accepted, Nack,
+                 Forward, ForwardReply, ReadIndexRequest, ReadIndexReply, ReadProbe, ReadProbeAck,
+                 FetchBlocks, Blocks, TakeOver, CheckpointWanted, CheckpointVote, FetchSnapshot,
+                 SnapshotPiece, UpkeepMessage>;
 
 // The names of the types of Message, in their order.
 inline constexpr std::array<const char*, std::variant_size_v<Message>> kMessageNames = {
-    "Heartbeat",    "PreVote",          "PreVoteReply",     "Prepare",
-    "Promise",      "Accept",           "Accepted",         "Nack",
-    "Forward",      "ForwardReply",     "ReadIndexRequest", "ReadIndexReply",
-    "ReadProbe",    "ReadProbeAck",     "FetchBlocks",      "Blocks",
-    "TakeOver",     "CheckpointWanted", "CheckpointVote",   "FetchSnapshot",
-    "SnapshotPiece"};
+    "Heartbeat",     "PreVote",          "PreVoteReply",     "Prepare",
+    "Promise",       "Accept",           "Accepted",         "Nack",
+    "Forward",       "ForwardReply",     "ReadIndexRequest", "ReadIndexReply",
+    "ReadProbe",     "ReadProbeAck",     "FetchBlocks",      "Blocks",
+    "TakeOver",      "CheckpointWanted", "CheckpointVote",   "FetchSnapshot",
+    "SnapshotPiece", "UpkeepMessage"};
 
 [[nodiscard]] inline const char* name_of(const Message& message) {
   return kMessageNames[message.index()];

@@ -35,7 +35,7 @@ std::optional<NodeId> CatchUp::pick(const paxos::Election& election, const Links
     fetch_.reset();
   }
   if (!urgent && now - progressed_at_ < retry_interval_) return std::nullopt;
-  if (!may_begin(election, now)) return std::nullopt;
+  if (now < rests_until_ || !may_begin(election, now)) return std::nullopt;
   std::vector<NodeId> ahead = peers_ahead(election, own, now);
   if (ahead.size() > 1 && last_asked_) std::erase(ahead, *last_asked_);
   if (ahead.empty()) return std::nullopt;
@@ -57,10 +57,10 @@ std::optional<NodeId> CatchUp::pick_instead_of(NodeId pruned, const paxos::Elect
 }
 
 void CatchUp::hash_into(StateHasher& hasher) const {
-  // Skipped slots matter only on busy links, and tried peers after pruning. No exploration has
-  // those.
+  // Skipped slots matter only on busy links, tried peers after pruning, and the rest after
+  // damage. No exploration has those.
   const auto& [retry_interval, answer_timeout, prng, started_at, progressed_at, fetch, last_asked,
-               skipped, tried] = *this;
+               skipped, tried, rests_until] = *this;
   hasher.add(retry_interval.count(), answer_timeout.count(), prng, started_at, progressed_at,
              last_asked);
   hasher.add(fetch.has_value());

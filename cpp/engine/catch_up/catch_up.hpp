@@ -27,6 +27,8 @@ class CatchUp {
   // The node's own height moved.
   void on_progress(Instant now) { progressed_at_ = now; }
 
+  // The node's own disk supplied blocks, and may have more: fetch nothing for a while.
+  void on_own_blocks(Instant now) { rests_until_ = now + answer_timeout_; }
   // An Accept for this slot has arrived, and the node did not take it.
   void on_skipped(Slot slot) { skipped_ = std::max(skipped_, slot); }
   [[nodiscard]] Slot skipped() const { return skipped_; }
@@ -75,6 +77,7 @@ class CatchUp {
   std::optional<NodeId> last_asked_;  // the next fetch goes to another peer, if there is one
   Slot skipped_;
   std::set<NodeId> tried_;  // by pick_instead_of()
+  Instant rests_until_;
 };
 
 }  // namespace paxledger::engine

@@ -129,6 +129,22 @@ void Replica::Impl::on(BlocksLoaded& input) {
   send(input.to, paxos::Blocks{input.first, std::move(input.blocks), applied_.head(), is_in_doubt});
 }
 
+// Without the damage, the start would have applied these blocks. They count as copied all the same,
+// so that they make this node no second witness of the peer that filled the gap.
+void Replica::Impl::on(OwnBlocksFound& input) {
+  if (leader_ || log_.disk().backlogged || !blocks_.is_repairing()) return;
+  for (std::size_t i = 0; i < input.blocks.size(); ++i) {
+    if (input.first.plus(i) <= applied_.height()) continue;
+    const auto block = ledger::decode_block(input.blocks[i]);
+    if (!block) break;
+    auto applied = applied_.apply_block(*block);
+    if (!applied) break;
+    history_votes_.on_copied(applied_.height());
+    on_applied(std::move(*applied));
+    catch_up_.on_own_blocks(now_);
+  }
+}
+
 void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {
   if (log_.disk().backlogged || !catch_up_.may_begin(election_, now_)) return;
   // A leader applies only values that were chosen under its own ballot.

@@ -109,6 +109,9 @@ struct DescribeMessage {
   std::string operator()(const paxos::SnapshotPiece& m) const {
     return (*this)(paxos::FetchSnapshot{m.height, m.offset}) + (m.last ? " last" : "");
   }
+  std::string operator()(const paxos::UpkeepMessage& m) const {
+    return (m.is_answer ? " answer bytes=" : " question bytes=") + number(m.bytes.size());
+  }
 
   static std::string ballot(const paxos::Ballot& b) { return " ballot=" + to_string(b); }
   static std::string slot(Slot s) { return " slot=" + number(s.value()); }

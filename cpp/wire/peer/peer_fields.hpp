@@ -69,6 +69,7 @@ inline constexpr FieldTable kPeerFields{
     [](Is<paxos::SnapshotPiece> auto& m) {
       return fields<21>(m.height, m.offset, m.bytes, m.last);
     },
+    [](Is<paxos::UpkeepMessage> auto& m) { return fields<22>(m.id, m.is_answer, m.bytes); },
 };
 
 // The newer fields of a heartbeat follow it as a forward_reply with this id, which answers no

@@ -21,7 +21,8 @@ bool carries_data(const paxos::Message& message) {
   return std::holds_alternative<paxos::Accept>(message) ||
          std::holds_alternative<paxos::Forward>(message) ||
          std::holds_alternative<paxos::Blocks>(message) ||
-         std::holds_alternative<paxos::SnapshotPiece>(message);
+         std::holds_alternative<paxos::SnapshotPiece>(message) ||
+         std::holds_alternative<paxos::UpkeepMessage>(message);
 }
 
 }  // namespace

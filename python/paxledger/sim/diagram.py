@@ -41,6 +41,7 @@ _COLOURS = {
     "Blocks": "#7A6A00",
     "FetchSnapshot": "#7A6A00",
     "SnapshotPiece": "#7A6A00",
+    "UpkeepMessage": "#7A6A00",
     "TakeOver": "#56707A",
     "CheckpointWanted": "#4B4BA0",
     "CheckpointVote": "#4B4BA0",

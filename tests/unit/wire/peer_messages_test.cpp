@@ -70,6 +70,7 @@ TEST(PeerMessages, HaveTheDocumentedForm) {
   EXPECT_EQ(message_of(CheckpointVote{bytes("v")}), "[19,'v']");
   EXPECT_EQ(message_of(FetchSnapshot{Height(20), 64}), "[20,20,64]");
   EXPECT_EQ(message_of(SnapshotPiece{Height(20), 64, bytes("v"), true}), "[21,20,64,'v',true]");
+  EXPECT_EQ(message_of(UpkeepMessage{7, true, bytes("v")}), "[22,7,true,'v']");
 }
 
 Heartbeat heartbeat_with_tail() {

@@ -77,8 +77,10 @@ class RandomMessages {
         return CheckpointVote{bytes()};
       case 19:
         return FetchSnapshot{Height(position()), prng_.next()};
-      default:
+      case 20:
         return SnapshotPiece{Height(position()), prng_.next(), bytes(), flag()};
+      default:
+        return UpkeepMessage{prng_.next(), flag(), bytes()};
     }
   }
   paxos::Message peer_message() { return peer_message(prng_.below(kKinds)); }
