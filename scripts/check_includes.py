@@ -30,6 +30,7 @@ ROWS = {
     "wire/client": f"{PACK} kv ledger",
     "storage": "base ledger wire/log paxos/records.hpp",
     "history": "base ledger kv storage",
+    "upkeep": "base ledger paxos/messages.hpp kv engine storage history",
     "net": "base wire paxos/messages.hpp",
     "net/sockets": f"{PACK} {NET}",
     "config": f"base ledger {NET} kv/user.hpp kv/changes/moment.hpp",
@@ -41,13 +42,13 @@ ROWS = {
     "members": "base kv client config",
     "terminal": f"base {NET} client config members",
     "readable": "base terminal/escape.hpp terminal/format.hpp",
-    "node": "base ledger paxos kv engine wire storage history net config members "
+    "node": "base ledger paxos kv engine wire storage history upkeep net config members "
     "compat/old_node.hpp",
     "control": "base client net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
     "paxledger": "base kv client ledger config members",
     "console": "base client control ledger kv recipes net/addresses config members readable",
-    "sim": "base ledger paxos kv recipes engine wire storage",
+    "sim": "base ledger paxos kv recipes engine wire storage history upkeep",
     "compat": "base ledger kv engine wire storage net/clients/translator.hpp",
     "etcd": f"base {NET} kv ledger client config terminal",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",

@@ -74,6 +74,7 @@ enum class Reason : std::uint8_t {
   // Of a node.
   data_limit = 64,
   results_lost = 65,  // the transaction has run, but what it read is no longer kept
+  bad_sector = 66,    // the drive cannot read these bytes; never leaves a process
 
   // Of a client. These never leave a process.
   node_too_old = 128,  // no node that could be asked knows requests of this kind

@@ -31,6 +31,8 @@ struct HistorySettings {
   std::optional<Duration> age_max;
   std::optional<std::uint64_t> bytes_max;
   std::filesystem::path archive_dir;  // absolute; empty: pruned files are deleted
+  // How often the node reads and checks all its files; empty: never.
+  std::optional<Duration> scrub_interval = std::chrono::days(7);
 };
 
 // Invariants of a value that read_configuration gave:

@@ -283,6 +283,26 @@ void read_history(YamlDocument& document, const YamlSection& top, Configuration&
   }
 }
 
+void read_scrub(YamlDocument& document, const YamlSection& top, Configuration& target) {
+  if (!top.at("scrub")) return;
+  std::string text;
+  top.read("scrub", text);
+  // A program that rewrites YAML 1.1 turns `off` into `false`.
+  const std::string lower = lower_ascii(trimmed(text));
+  if (lower == "off" || lower == "false") {
+    target.history.scrub_interval.reset();
+    return;
+  }
+  const std::string expected = " for scrub, expected off, or an interval of 1s or more, such as 7d";
+  const auto interval = parse_duration(text, expected);
+  const bool has_unit = lower.find_first_not_of("0123456789.") != std::string::npos;
+  if (!interval || !has_unit || *interval < std::chrono::seconds(1)) {
+    document.fail(top.mark_of("scrub"), "found \"" + printable(text) + "\"" + expected);
+    return;
+  }
+  target.history.scrub_interval = *interval;
+}
+
 void read_listen(YamlDocument& document, const YamlSection& top, Configuration& target) {
   std::string text;
   top.read("listen", text);
@@ -303,15 +323,16 @@ void read_document(YamlDocument& document, const YAML::Node& root, Configuration
     document.fail_at_line_one("found an empty file, expected at least the keys cluster and nodes");
     return;
   }
-  const YamlSection top(
-      document, root, "the configuration",
-      {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version", "timing",
-       "limits", "ledger", "fault_injection", "secret", "listen", "cluster_version", "etcd"},
-      kOldTopKey);
+  const YamlSection top(document, root, "the configuration",
+                        {"cluster", "data_dir", "history", "archive_dir", "nodes", "nodes_version",
+                         "timing", "limits", "ledger", "fault_injection", "secret", "listen",
+                         "cluster_version", "etcd", "scrub"},
+                        kOldTopKey);
   if (document.failed()) return;
   read_cluster_name(document, top, configuration);
   read_folders(document, top, configuration);
   read_history(document, top, configuration);
+  read_scrub(document, top, configuration);
   read_etcd_section(document, top, configuration);
   std::size_t version = 0;
   top.read_count("nodes_version", version, 0, UINT32_MAX);

@@ -7,6 +7,7 @@
 //   <dir>/snapshots/   the state at recent checkpoints (storage/snapshots/snapshot_file.hpp)
 //   <dir>/history/     outcomes, and an index of the changes of keys (history/segment.hpp)
 //   <dir>/quarantine/  damaged or diverged files, never read again
+//   <dir>/detached/    blocks behind damage, during a repair (storage/blocks/detached_blocks.hpp)
 //   <dir>/lost/        blocks that the majority lacks (storage/recovery/lost_blocks.hpp)
 //   <dir>/sightings    from format 4 on: what it has seen of peers (storage/sightings_file.hpp)
 //   <dir>/N.pruned     empty; the node has carried out the `prune` of block N
@@ -67,6 +68,7 @@ struct DirectoryPaths {
   [[nodiscard]] std::string snapshots() const { return root + "/snapshots"; }
   [[nodiscard]] std::string history() const { return root + "/history"; }
   [[nodiscard]] std::string quarantine() const { return root + "/quarantine"; }
+  [[nodiscard]] std::string detached() const { return root + "/detached"; }
   [[nodiscard]] std::string lost() const { return root + "/lost"; }
   [[nodiscard]] std::string sightings() const { return root + "/sightings"; }
   [[nodiscard]] std::string never_started() const { return root + ".never-started"; }

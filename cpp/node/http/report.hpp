@@ -15,6 +15,7 @@
 #include "node/counters.hpp"
 #include "node/resources.hpp"
 #include "node/storage/disk_growth.hpp"
+#include "upkeep/status.hpp"
 
 namespace paxledger::node {
 
@@ -52,6 +53,7 @@ struct Report {
   std::string damage;  // found on disk and not repaired yet
   LostWrites lost_writes;
   bool derives_history = false;
+  upkeep::Status upkeep;
   Counters counters;
   LogReport log;
   Height first_block;   // on disk; 0 while the directory is read again

@@ -28,6 +28,13 @@ Error io_error(const std::string& operation, const std::string& path, int reason
               std::to_string(reason) + ")"};
 }
 
+// Drives report lost data with EIO, and file systems with checksums also with the other two.
+Error read_error(const std::string& operation, const std::string& path, int reason) {
+  Error error = io_error(operation, path, reason);
+  if (reason == EIO || reason == EBADMSG || reason == EUCLEAN) error.reason = Reason::bad_sector;
+  return error;
+}
+
 // A sync that fails for lack of space has lost data, so it cannot be repeated.
 Error sync_error(const std::string& operation, const std::string& path, int reason) {
   return {ErrorCode::io, io_error(operation, path, reason).message};
@@ -82,7 +89,7 @@ class PosixFile final : public File {
         return ::pread(descriptor_.number(), into.data() + done, into.size() - done,
                        static_cast<off_t>(offset + done));
       });
-      if (count < 0) return io_error("read of", path_, errno);
+      if (count < 0) return read_error("read of", path_, errno);
       if (count == 0) break;
       done += static_cast<std::size_t>(count);
     }
@@ -120,6 +127,11 @@ class PosixFile final : public File {
 
   void drop_cache() override {
     (void)::posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED);
+  }
+
+  bool has_name() override {
+    struct stat status {};
+    return ::fstat(descriptor_.number(), &status) != 0 || status.st_nlink != 0;
   }
 
   bool is_abandoned() override {
@@ -193,6 +205,7 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, Access ac
                                               : O_RDWR | O_CREAT | O_EXCL;
   Descriptor descriptor = open_descriptor(path, flags);
   if (descriptor.number() < 0) {
+    if (access == Access::read) return read_error("opening of", path, errno);
     return io_error(access == Access::create ? "creation of" : "opening of", path, errno);
   }
   return std::unique_ptr<File>(std::make_unique<PosixFile>(path, std::move(descriptor)));
