@@ -1,6 +1,7 @@
 #include "console/watcher.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "control/health.hpp"
@@ -206,13 +207,19 @@ void Watcher::add_health() {
     }
   }
   const control::Health health = control::assess(reports.dump());
+  // These kinds do not replace the page's own headline.
+  static constexpr auto kNotShown =
+      std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",
+                                       "unreachable", "unheard", "old_version"});
   const bool is_unseen = std::ranges::any_of(health.attention, [](const auto& problem) {
-    return problem.kind == "lost_writes" || problem.kind == "history_differs" ||
-           problem.kind == "front_down" || problem.kind.starts_with("disk_") ||
-           problem.kind.starts_with("data_");
+    return std::ranges::count(kNotShown, problem.kind) == 0;
   });
   Json event{{"survives", health.takes_writes == true ? Json(health.survives) : Json(nullptr)},
              {"warning", is_unseen ? Json::array({health.verdict, health.advice}) : Json(nullptr)}};
+  event["upkeep"] = Json::array();
+  for (const auto& [topic, text] : health.upkeep.lines) {
+    event["upkeep"].push_back({{"topic", topic}, {"text", text}});
+  }
   if (event == health_) return;
   health_ = event;
   events_.add("health", std::move(event), Keep::latest, "health");

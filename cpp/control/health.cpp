@@ -4,11 +4,15 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <tuple>
 #include <utility>
+
+#include "base/invariant.hpp"
+#include "control/node_report.hpp"
+#include "control/problem_kinds.hpp"
+#include "control/upkeep_health.hpp"
 
 namespace paxledger::control {
 namespace {
@@ -20,31 +24,9 @@ constexpr std::uint64_t kHearsayLagMax = 1000;
 constexpr double kDataNearLimit = 0.8;
 constexpr std::uint64_t kDiskWarningDays = 7;
 
-// The worst first.
-constexpr std::array<std::string_view, 16> kProblemKinds = {
-    "lost_writes", "history_differs", "disk_full", "disk_stalled", "data_full", "down",
-    "front_down",  "cut_off",         "repairing", "non_voting",   "behind",    "data_near_limit",
-    "disk_fills",  "unreachable",     "unheard",   "old_version"};
-
 template <class Value>
-std::optional<Value> reported(const Json& json, const char* name) {
-  try {
-    return json.contains(name) ? std::optional(json.at(name).get<Value>()) : std::nullopt;
-  } catch (const Json::exception&) {
-    return std::nullopt;
-  }
-}
-
-bool says(const Json& json, const char* name) {
-  return reported<bool>(json, name).value_or(false);
-}
-
-std::uint64_t number_in(const Json& json, const char* name) {
-  return reported<std::uint64_t>(json, name).value_or(0);
-}
-
-std::uint32_t id_in(const Json& json, const char* name) {
-  return reported<std::uint32_t>(json, name).value_or(0);
+Json value_or_null(const std::optional<Value>& value) {
+  return value ? Json(*value) : Json(nullptr);
 }
 
 std::string node_list(const std::vector<std::uint32_t>& nodes) {
@@ -68,27 +50,26 @@ class Assessment {
       if (front != "running") add("front_down", node, "etcd front " + front);
       if (!report.contains("height")) continue;
       answers_[node] = report;
-      for (const Json& peer : reported<std::vector<Json>>(report, "peers").value_or(kNoPeers)) {
+      for (const Json& peer : list_in(report, "peers")) {
         if (peer.is_object()) views_[{node, id_in(peer, "node")}] = peer;
       }
     }
   }
 
-  Health run() {
+  Health run(WallTime now) {
     if (answers_.empty()) return without_answers();
     choose_witness();
     for (const auto& [node, answer] : answers_) check_answer(node, answer);
     for (const std::uint32_t voter : health_.voters) check_voter(voter);
     check_data();
     check_versions();
+    health_.upkeep = summarize_upkeep(answers_, now);
     judge();
     advise();
     return std::move(health_);
   }
 
  private:
-  static inline const std::vector<Json> kNoPeers;
-
   [[nodiscard]] const Json& answer_of(std::uint32_t node) const {
     const auto found = answers_.find(node);
     return found == answers_.end() ? nothing_ : found->second;
@@ -169,6 +150,12 @@ class Assessment {
     if (const auto others = contradicted_by(node); !others.empty()) {
       add("history_differs", node, "another history than " + node_list(others));
     }
+    if (says(answer, "directory_deleted")) {
+      // All else that the node says about its disk follows from this.
+      return add("directory_deleted", node,
+                 "data directory or log deleted, run `paxledger backup` before any restart");
+    }
+    std::ranges::move(upkeep_problems(node, answer), std::back_inserter(health_.attention));
     if (says(answer, "disk_full")) add("disk_full", node, "disk full");
     const std::uint64_t growth = number_in(answer, "growth_bytes_per_day");
     const std::uint64_t days =
@@ -240,6 +227,7 @@ class Assessment {
     voting_ += votes ? 1 : 0;
     stalled_ += votes && stalls ? 1 : 0;
     full_ += full == true ? 1 : 0;
+    deleted_ += says(best, "directory_deleted") ? 1 : 0;
     with_room_ += votes && full != true ? 1 : 0;
     with_known_room_ += votes && full == false ? 1 : 0;
     working_ += works ? 1 : 0;
@@ -247,8 +235,7 @@ class Assessment {
 
   // A program that reports no versions has the first.
   [[nodiscard]] static std::uint32_t version_in(const Json& node, const char* name) {
-    const Json versions = reported<Json>(node, "versions").value_or(Json::object());
-    return std::max(id_in(versions, name), std::uint32_t{1});
+    return std::max(id_in(object_in(node, "versions"), name), std::uint32_t{1});
   }
 
   void check_versions() {
@@ -307,6 +294,9 @@ class Assessment {
       return refuse(
           fmt::format("{} of {} voters can vote, and it needs {}", voting_, voters, quorum));
     }
+    if (deleted_ > 0 && with_room_ < quorum) {
+      return refuse(fmt::format("the files of {} of {} voters were deleted", deleted_, voters));
+    }
     if (full_ > 0 && voters - full_ < quorum) {
       return refuse(fmt::format("the disks of {} of {} voters are full", full_, voters));
     }
@@ -342,6 +332,7 @@ class Assessment {
     });
     std::vector<std::pair<std::string, std::vector<std::uint32_t>>> groups;
     for (const Health::Problem& problem : health_.attention) {
+      invariant(std::ranges::count(kProblemKinds, problem.kind) == 1, "each kind is listed");
       auto group = std::ranges::find(groups, problem.text, [](auto& each) { return each.first; });
       if (group == groups.end()) group = groups.insert(group, {problem.text, {}});
       group->second.push_back(problem.node);
@@ -362,7 +353,7 @@ class Assessment {
 
   const Json nothing_ = Json::object();
   std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
-  std::map<std::uint32_t, Json> answers_;
+  NodeReports answers_;
   std::map<std::pair<std::uint32_t, std::uint32_t>, Json> views_;  // of a node on a peer
   bool all_are_stopped_ = true;
   std::uint32_t witness_ = 0;
@@ -371,6 +362,7 @@ class Assessment {
   std::size_t voting_ = 0;
   std::size_t stalled_ = 0;  // of the voting ones
   std::size_t full_ = 0;
+  std::size_t deleted_ = 0;          // of the full ones
   std::size_t with_room_ = 0;        // voting, and not known to be full
   std::size_t with_known_room_ = 0;  // voting, and known not to be
   std::size_t working_ = 0;          // could be part of the majority at once
@@ -379,24 +371,31 @@ class Assessment {
 
 }  // namespace
 
-Health assess(std::string_view reports) {
+Health assess(std::string_view reports, WallTime now) {
   const Json parsed = Json::parse(reports, nullptr, false);
-  return Assessment(parsed.is_array() ? parsed : Json::array()).run();
+  return Assessment(parsed.is_array() ? parsed : Json::array()).run(now);
 }
 
 std::string to_json(const Health& health) {
   Json json;
-  json["takes_writes"] = health.takes_writes ? Json(*health.takes_writes) : Json(nullptr);
+  json["takes_writes"] = value_or_null(health.takes_writes);
   json["survives"] = health.survives;
   json["voters"] = health.voters;
   json["cluster_version"] =
       health.cluster_version > 0 ? Json(health.cluster_version) : Json(nullptr);
+  json["history_copies"] = value_or_null(health.upkeep.history_copies);
+  json["history_since"] = value_or_null(health.upkeep.history_since);
+  json["last_backup"] = value_or_null(health.upkeep.last_backup);
+  json["upkeep"] = Json::array();
+  for (const auto& [topic, text] : health.upkeep.lines) {
+    json["upkeep"].push_back({{"topic", topic}, {"text", text}});
+  }
   json["attention"] = Json::array();
   for (const auto& [kind, node, text] : health.attention) {
     json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});
   }
   json["summary"] = health.summary();
-  return json.dump();
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 }  // namespace paxledger::control

@@ -2,6 +2,7 @@
 // the console all show this one.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -11,9 +12,11 @@
 
 namespace paxledger::control {
 
+using WallTime = std::chrono::system_clock::time_point;
+
 struct Health {
   struct Problem {
-    std::string kind;  // docs/guide/command-line.md lists them
+    std::string kind;  // one of control/problem_kinds.hpp
     std::uint32_t node = 0;
     std::string text;
   };
@@ -25,6 +28,17 @@ struct Health {
     std::uint64_t height = 0;
     std::string head;
   };
+  // All of it is empty if only nodes of earlier releases answered.
+  struct Upkeep {
+    struct Line {
+      std::string topic;  // "history", "lost", "scrub" or "backup"
+      std::string text;
+    };
+    std::optional<std::uint32_t> history_copies;  // the lowest that a node reports
+    std::optional<std::string> history_since;     // the earliest
+    std::optional<std::string> last_backup;       // the latest
+    std::vector<Line> lines;
+  };
 
   std::optional<bool> takes_writes;  // nothing: the reports do not tell
   std::size_t survives = 0;          // further failures of voters
@@ -35,6 +49,7 @@ struct Health {
   std::string version_text;           // one sentence on it, or empty
   std::string verdict;                // one sentence on writes and failures
   std::string advice;                 // one sentence on `attention`
+  Upkeep upkeep;
 
   [[nodiscard]] std::string summary() const { return verdict + " " + advice; }
 };
@@ -42,10 +57,11 @@ struct Health {
 // `reports` is a JSON array with an object for each node that was asked: its answer to `status`
 // (docs/reference/http.md), or else only "node", if that is known. "process" may say that the node
 // is "stopped" or "paused", and "etcd_front" the same of its front. Fields that are missing or have
-// another type count as unknown.
-[[nodiscard]] Health assess(std::string_view reports);
+// another type count as unknown. `now` only serves to tell ages.
+[[nodiscard]] Health assess(std::string_view reports,
+                            WallTime now = std::chrono::system_clock::now());
 
-// An object with takes_writes, survives, voters, cluster_version, attention and summary.
+// Returns an object with the fields that docs/guide/command-line.md lists for `status`.
 [[nodiscard]] std::string to_json(const Health& health);
 
 }  // namespace paxledger::control

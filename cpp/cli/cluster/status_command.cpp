@@ -38,7 +38,12 @@ std::string state_text(const Json& node) {
   }
   std::string text = is_ready(node) ? "ready" : get_or(node, "not_ready_reason", std::string("?"));
   if (get_or(node, "non_voting", false)) text += ", non-voting";
-  if (get_or(node, "disk_full", false)) text += ", disk full";
+  if (get_or(node, "directory_deleted", false)) {
+    text += ", directory deleted";
+  } else if (get_or(node, "disk_full", false)) {
+    text += ", disk full";
+  }
+  if (!node.value("holes", Json()).empty()) text += ", history incomplete";
   if (get_or(node, "disk_stalled", false)) {
     text += fmt::format(", disk stalled for {} s",
                         get_or(node, "disk_wait_ms", std::uint64_t{0}) / 1000);
@@ -108,6 +113,12 @@ std::string disk_text(const std::vector<Json>& nodes) {
                      format_size(bytes(*first, "disk_free_bytes")));
 }
 
+std::string upkeep_text(const control::Health::Upkeep& upkeep) {
+  std::string lines;
+  for (const auto& [topic, text] : upkeep.lines) lines += fmt::format("{:<10}{}\n", topic, text);
+  return lines.empty() ? "" : escape_message(lines) + "\n";
+}
+
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
   const auto nodes = node_status(connection);
   for (const Json& node : nodes) {
@@ -128,8 +139,8 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   json.update(parse(control::to_json(health)));
   const std::string version = health.version_text.empty() ? "" : health.version_text + "\n";
   print(options, json,
-        status_table(connection, nodes, health) + "\n" + disk_text(nodes) + version +
-            health.summary());
+        status_table(connection, nodes, health) + "\n" + upkeep_text(health.upkeep) +
+            disk_text(nodes) + version + escape_message(health.summary()));
   return std::any_of(nodes.begin(), nodes.end(), is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 

@@ -241,6 +241,12 @@ class Cluster {
       : this.voters.find(({role, node}) => role === "leader" && group.includes(node));
   }
 
+  // The lines of `paxledger status` on history, scrub and backup. Lost ranges are in the warning.
+  describeUpkeep() {
+    const lines = (this.#health.upkeep ?? []).filter(({topic}) => topic !== "lost");
+    return lines.map(({topic, text}) => `${topic[0].toUpperCase()}${topic.slice(1)}: ${text}`).join(" · ");
+  }
+
   // What is going on, in two plain sentences.
   describe() {
     if (this.#health.warning) return this.#health.warning;
@@ -272,6 +278,7 @@ class Cluster {
 class StatusPanel {
   #headline = h("h1", {"aria-live": "polite"});
   #detail = h("p");
+  #upkeep = h("small");
   #error = h("p", {class: "error", role: "alert"});
   #heal = h("button", {class: "heal", hidden: true, onclick: () => this.#healAll()}, "Heal everything");
   #workload = h("input", {type: "checkbox", role: "switch", onchange: () => this.#switch()});
@@ -283,6 +290,7 @@ class StatusPanel {
     this.cluster = cluster;
     this.send = send;
     this.view = h("header", {class: "status"}, h("div", {}, this.#headline, this.#detail, this.#error));
+    if (!cluster.plan) this.#detail.after(this.#upkeep);
     if (cluster.canChange)
       this.view.append(this.#heal, h("label", {class: "switch"}, this.#workload, "Demo workload"));
   }
@@ -303,6 +311,9 @@ class StatusPanel {
     const [headline, detail] = this.cluster.describe();
     setText(this.#headline, headline);
     setText(this.#detail, detail);
+    const upkeep = this.cluster.describeUpkeep();
+    setText(this.#upkeep, upkeep);
+    if (this.#upkeep.title !== upkeep) this.#upkeep.title = upkeep;
     if (this.#heal.hidden === this.cluster.isBroken) this.#heal.hidden = !this.cluster.isBroken;
   }
 

@@ -1,10 +1,13 @@
 // The metrics of a node in the Prometheus text exposition format.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "node/http/hole_names.hpp"
 #include "node/http/report.hpp"
 
 namespace paxledger::node {
@@ -32,6 +35,12 @@ class MetricsText {
   void gauge(std::string_view name, std::string_view help, Number value) {
     family(name, help, "gauge");
     sample(name, "", value);
+  }
+  // An unknown value has no sample.
+  template <class Number>
+  void gauge(std::string_view name, std::string_view help, std::optional<Number> value) {
+    family(name, help, "gauge");
+    if (value) sample(name, "", *value);
   }
   void counter(std::string_view name, std::string_view help, std::uint64_t value) {
     family(name, help, "counter");
@@ -88,6 +97,8 @@ void write_consensus(MetricsText& text, const engine::Status& status, bool ready
   text.gauge("hears_quorum", "1 if the node hears a majority.", status.hears_quorum);
   text.gauge("voters", "Number of nodes that vote.", status.voters.size());
   text.gauge("non_voting", "1 if the node does not vote.", status.non_voting);
+  text.gauge("is_voter", "1 if the node is one of the voters, whether it votes yet or not.",
+             std::ranges::count(status.voters, status.self));
   text.gauge("repairing", "1 if the node restores its history from peers.", status.repairing);
   text.counter("elections_total", "Elections that this node started.", status.elections_started);
   text.counter("leader_changes_total", "Changes of the leader that this node saw.",
@@ -207,6 +218,8 @@ void write_storage(MetricsText& text, const Report& report) {
   text.counter("log_bytes_total", "Bytes written to the log.", log.bytes);
   text.counter("block_bytes_total", "Bytes written to the block files.", report.block_bytes);
   text.gauge("disk_full", "1 if the node has no room for writes.", report.status.disk_full);
+  text.gauge("directory_deleted", "1 if the data directory or the log was deleted or moved.",
+             report.directory_deleted);
   text.gauge("disk_stalled", "1 if a write or sync has not finished for 5 seconds.",
              log.is_disk_stalled());
   text.gauge("disk_wait_seconds", "Age of the oldest unfinished write or sync.",
@@ -245,6 +258,54 @@ void write_storage(MetricsText& text, const Report& report) {
   text.sample("log_sync_seconds_count", "", log.syncs);
 }
 
+std::uint64_t unix_seconds(std::optional<Timestamp> time) {
+  return time ? time->microseconds() / 1'000'000 : 0;
+}
+
+std::optional<double> ratio_of(std::optional<std::uint32_t> percent) {
+  if (!percent) return std::nullopt;
+  return *percent / 100.0;
+}
+
+void write_copies(MetricsText& text, const upkeep::Status& status) {
+  using State = upkeep::Hole::State;
+  text.family("history_holes", "Ranges of the history that the node lacks or doubts.", "gauge");
+  for (const State state : {State::filling, State::waiting, State::lost, State::unconfirmed}) {
+    text.sample("history_holes", fmt::format("state=\"{}\"", hole_state_name(state)),
+                std::ranges::count(status.holes, state, &upkeep::Hole::state));
+  }
+  text.gauge("history_copies", "Lowest number of nodes that hold a part of the history.",
+             status.copies);
+  text.gauge("history_copied_ratio", "Progress of a new node's copy of the history.",
+             ratio_of(status.copied_percent));
+  text.gauge("has_last_copy", "1 if no peer is known to hold a part of this node's history.",
+             status.has_last_copy);
+  text.family("peer_wrong", "1 if the peer sent history that this node refused.", "gauge");
+  for (const NodeId peer : status.wrong_peers) {
+    text.sample("peer_wrong", fmt::format("peer=\"{}\"", peer.value()), 1);
+  }
+  text.counter("files_repaired_total", "Files repaired in place.", status.counters.files_repaired);
+  text.counter("repair_fetched_bytes_total", "Bytes fetched from peers to fill holes.",
+               status.counters.bytes_fetched);
+}
+
+void write_chores(MetricsText& text, const upkeep::Status& status) {
+  text.family("upkeep_failing", "1 if the last attempt at this work failed.", "gauge");
+  text.sample("upkeep_failing", "work=\"snapshot\"", !status.snapshot_error.empty());
+  text.sample("upkeep_failing", "work=\"pruning\"", !status.pruning_error.empty());
+  text.sample("upkeep_failing", "work=\"repair\"", !status.repair_error.empty());
+  text.sample("upkeep_failing", "work=\"scrub\"", !status.scrub_error.empty());
+  text.gauge("scrub_interval_seconds", "Time between two scrubs; 0 if the scrub is off.",
+             seconds_of(status.scrub_interval.value_or(Duration::zero())));
+  text.gauge("scrub_completed_timestamp_seconds", "End of the last scrub; 0 if there was none.",
+             unix_seconds(status.scrub_completed));
+  text.gauge("scrub_progress_ratio", "Progress of the scrub that runs.",
+             ratio_of(status.scrub_percent));
+  text.counter("scrub_bytes_total", "Bytes that scrubs have read.", status.counters.bytes_scrubbed);
+  text.gauge("last_backup_timestamp_seconds", "Time of the last backup; 0 if there was none.",
+             unix_seconds(status.last_backup));
+}
+
 void write_resources(MetricsText& text, const Resources& resources) {
   text.gauge("open_descriptors", "Open file descriptors.", resources.open_descriptors);
   text.gauge("descriptors_max", "Limit of open file descriptors.", resources.descriptors_max);
@@ -264,6 +325,8 @@ std::string metrics_text(const Report& report) {
   write_topics(text, report.topics);
   write_traffic(text, report);
   write_storage(text, report);
+  write_copies(text, report.upkeep);
+  write_chores(text, report.upkeep);
   write_resources(text, report.resources);
   return text.take();
 }

@@ -1,9 +1,13 @@
 #include "node/http/report.hpp"
 
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "node/http/hole_names.hpp"
 #include "wire/peer/peer_messages.hpp"
 
 namespace paxledger::node {
@@ -67,6 +71,56 @@ Json checkpoint_json(const ledger::SignedCheckpoint& record) {
   return json;
 }
 
+Json time_json(std::optional<Timestamp> time) {
+  if (!time) return nullptr;
+  // Times come from the clocks of other nodes too. The limit keeps the year at four digits.
+  constexpr std::uint64_t kLastSecond = 253'402'300'799;
+  const std::uint64_t whole = std::min(time->microseconds() / 1'000'000, kLastSecond);
+  return fmt::format("{:%FT%T}.{:06}Z", fmt::gmtime(static_cast<std::time_t>(whole)),
+                     time->microseconds() % 1'000'000);
+}
+
+Json number_json(std::optional<std::uint32_t> number) {
+  return number ? Json(*number) : Json(nullptr);
+}
+
+Json hole_json(const upkeep::Hole& hole) {
+  Json json;
+  json["part"] = hole_part_name(hole.part);
+  json["state"] = hole_state_name(hole.state);
+  json["first"] = hole.first.value();
+  json["last"] = hole.last.value();
+  json["after"] = time_json(hole.after);
+  json["before"] = time_json(hole.before);
+  return json;
+}
+
+Json scrub_json(const upkeep::Status& status) {
+  Json json;
+  json["interval_s"] = nullptr;
+  if (status.scrub_interval) json["interval_s"] = seconds_of(*status.scrub_interval);
+  json["completed"] = time_json(status.scrub_completed);
+  json["percent"] = number_json(status.scrub_percent);
+  json["error"] = status.scrub_error;
+  return json;
+}
+
+void add_upkeep(Json& json, const upkeep::Status& status) {
+  json["holes"] = Json::array();
+  for (const upkeep::Hole& hole : status.holes) json["holes"].push_back(hole_json(hole));
+  json["history_copies"] = number_json(status.copies);
+  json["history_since"] = time_json(status.since);
+  json["copied_percent"] = number_json(status.copied_percent);
+  json["has_last_copy"] = status.has_last_copy;
+  json["wrong_peers"] = Json::array();
+  for (const NodeId peer : status.wrong_peers) json["wrong_peers"].push_back(peer.value());
+  json["snapshot_error"] = status.snapshot_error;
+  json["pruning_error"] = status.pruning_error;
+  json["repair_error"] = status.repair_error;
+  json["scrub"] = scrub_json(status);
+  json["last_backup"] = time_json(status.last_backup);
+}
+
 Json counters_json(const Report& report) {
   const Counters& counters = report.counters;
   Json json;
@@ -85,6 +139,9 @@ Json counters_json(const Report& report) {
   json["client_messages_in"] = counters.client_messages_in;
   json["client_messages_out"] = counters.client_messages_out;
   json["repairs"] = counters.repairs;
+  json["files_repaired"] = report.upkeep.counters.files_repaired;
+  json["repair_bytes_fetched"] = report.upkeep.counters.bytes_fetched;
+  json["scrub_bytes"] = report.upkeep.counters.bytes_scrubbed;
   json["wake_ups"] = counters.wake_ups;
   json["elections"] = report.status.elections_started;
   json["leader_changes"] = report.status.leader_changes;
@@ -166,6 +223,8 @@ std::string status_json(const Report& report) {
   json["repair_reason"] = status.repair_reason;
   json["damage"] = report.damage;
   json["derives_history"] = report.derives_history;
+  add_upkeep(json, report.upkeep);
+  json["directory_deleted"] = report.directory_deleted;
   json["disk_full"] = status.disk_full;
   json["disk_stalled"] = report.log.is_disk_stalled();
   json["disk_wait_ms"] = milliseconds_in(report.log.disk_wait);

@@ -53,6 +53,7 @@ struct Report {
   std::string damage;  // found on disk and not repaired yet
   LostWrites lost_writes;
   bool derives_history = false;
+  bool directory_deleted = false;  // `status.disk_full` is then set too
   upkeep::Status upkeep;
   Counters counters;
   LogReport log;

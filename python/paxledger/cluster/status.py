@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from functools import cached_property
 from typing import Any
 
@@ -151,6 +152,40 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         return version
 
     @property
+    def history_copies(self) -> int | None:
+        """The lowest number of nodes that hold a part of the history; None if it is unknown."""
+        copies: int | None = self._verdict["history_copies"]
+        return copies
+
+    @property
+    def history_since(self) -> datetime | None:
+        """How far back the history reaches; None if no node tells."""
+        return _time_of(self._verdict["history_since"])
+
+    @property
+    def last_backup(self) -> datetime | None:
+        """When the last backup was made; None if no node knows of one."""
+        return _time_of(self._verdict["last_backup"])
+
+    @property
+    def holes(self) -> tuple[dict[str, Any], ...]:
+        """The ranges of the history that a node lacks or cannot vouch for.
+
+        Each has `node`, `part`, `state`, the heights `first` and `last`, and the times `after`
+        and `before`, which may be None (docs/reference/http.md).
+        """
+        return tuple(
+            {
+                "node": report["id"],
+                **hole,
+                "after": _time_of(hole["after"]),
+                "before": _time_of(hole["before"]),
+            }
+            for report in self._reports
+            for hole in report.get("holes", ())
+        )
+
+    @property
     def voters(self) -> tuple[int, ...]:
         """The nodes whose majority decides."""
         return tuple(node.id for node in self if node.votes)
@@ -175,14 +210,21 @@ class ClusterStatus(tuple[NodeStatus, ...]):
         return list(_COLUMNS), [[cell(node) for cell in _COLUMNS.values()] for node in self]
 
     def __repr__(self) -> str:
-        return f"{display.text_table(*self._table())}\n{self.summary}"
+        upkeep = [f"{line['topic']:<10}{line['text']}" for line in self._verdict["upkeep"]]
+        return "\n".join([display.text_table(*self._table()), *upkeep, self.summary])
 
     def _repr_html_(self) -> str:
         return display.page("", self.to_html())
 
     def to_html(self) -> str:
         """Return an HTML table, and the verdict."""
-        return f"{display.html_table(*self._table())}<p>{display.text(self.summary)}</p>"
+        upkeep = [f"{line['topic']}: {line['text']}" for line in self._verdict["upkeep"]]
+        lines = "<br>".join(display.text(line) for line in [*upkeep, self.summary])
+        return f"{display.html_table(*self._table())}<p>{lines}</p>"
+
+
+def _time_of(text: str | None) -> datetime | None:
+    return datetime.strptime(text, "%Y-%m-%dT%H:%M:%S.%f%z") if text else None
 
 
 def _unlisted_voters(
@@ -203,6 +245,8 @@ def _problem_of(report: Mapping[str, Any], voters: Sequence[int] | None) -> str:
     if report["state"] in ("stopped", "paused"):
         return ""
     conflicting = [str(peer["node"]) for peer in report.get("peers", ()) if peer["conflicting"]]
+    if report.get("directory_deleted"):
+        return "directory deleted"
     if report.get("damage"):
         return "damaged files"
     if conflicting:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import datetime, timezone
+
 from cluster_fixtures import MakeCluster
 from paxledger import sim
 from paxledger.cluster.local import Cluster
@@ -44,3 +46,14 @@ def test_a_voter_that_was_not_asked_has_a_row() -> None:
         (3, "elsewhere", None),
     ]
     assert status.voters == (1, 2, 3)
+
+
+def test_holes_copies_and_backups_have_python_values() -> None:
+    time, parsed = "2026-01-02T09:00:00.000005Z", datetime(2026, 1, 2, 9, 0, 0, 5, timezone.utc)
+    hole = {"part": "blocks", "state": "lost", "first": 2, "last": 3, "after": time, "before": None}
+    old = {"id": 1, "state": "running", "height": 5}
+    status = ClusterStatus.of([{**old, "holes": [hole], "history_copies": 0, "last_backup": time}])
+    assert status.holes == ({**hole, "node": 1, "after": parsed},)
+    assert (status.history_copies, status.history_since, status.last_backup) == (0, None, parsed)
+    assert "lost      blocks 2 to 3 (from 2026-01-02T09:00:00Z)" in repr(status).splitlines()
+    assert (ClusterStatus.of([old]).holes, ClusterStatus.of([old]).history_copies) == ((), None)

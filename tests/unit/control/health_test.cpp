@@ -161,6 +161,27 @@ TEST_F(HealthTest, ADisputeStopsWritesAndAnOutvotedNodeDoesNot) {
   EXPECT_THAT(health().verdict, HasSubstr("NO writes: no majority confirms one history"));
 }
 
+TEST_F(HealthTest, ADeletedDirectoryIsNamedInPlaceOfItsEffects) {
+  const json deleted = {{"directory_deleted", true}, {"disk_full", true}, {"pruning_error", "x"}};
+  node(3).update(deleted);
+  EXPECT_EQ(health().takes_writes, true);
+  EXPECT_EQ(health().survives, 0U);
+  EXPECT_THAT(problems(), ElementsAre("directory_deleted 3"));
+  stop(2);  // Unlike on a full disk, the log of node 3 has no room left.
+  EXPECT_EQ(health().takes_writes, false);
+}
+
+TEST_F(HealthTest, HolesAndFailedChoresNeedAttentionButCostNoReserve) {
+  node(2).update(json::parse(R"({"wrong_peers": [3], "scrub": {"error": "a"}, "repair_error": "b",
+      "snapshot_error": "c", "pruning_error": "d", "holes": [{"state": "filling"},
+      {"state": "waiting"}, {"state": "lost"}, {"state": "lost"}, {"state": "unconfirmed"}]})"));
+  EXPECT_EQ(health().survives, 1U);
+  EXPECT_THAT(problems(),
+              ElementsAre("history_lost 2", "wrong_peer 3", "history_waiting 2",
+                          "history_unconfirmed 2", "repair_failed 2", "snapshot_failed 2",
+                          "pruning_failed 2", "scrub_failed 2", "history_filling 2"));
+}
+
 TEST_F(HealthTest, KnowsNothingWithoutAnswersUnlessAllNodesAreStopped) {
   for (const char* reports : {"", "[]", "[1, null]", R"([{"node": 1}])", R"([{"node": "x"}])"}) {
     EXPECT_EQ(assess(reports).takes_writes, std::nullopt) << reports;

@@ -191,6 +191,23 @@ TEST(Metrics, EverySampleFollowsItsHelpAndTypeAndNoFamilyStandsTwice) {
   EXPECT_GT(families.size(), 30u);
 }
 
+TEST(Metrics, AnUnknownNumberOfCopiesHasNoSample) {
+  Report report = serving_report();
+  EXPECT_EQ(metrics_text(report).find("\npaxledger_history_copies "), std::string::npos);
+  report.upkeep.copies = 0;
+  EXPECT_TRUE(has_line(metrics_text(report), "paxledger_history_copies 0"));
+}
+
+TEST(StatusJson, TellsAHoleWithItsHeightsAndTimes) {
+  Report report = serving_report();
+  report.upkeep.holes = {{upkeep::Hole::Part::index, upkeep::Hole::State::lost, Height(3),
+                          Height(9), Timestamp(1'000'002), std::nullopt}};
+  EXPECT_EQ(json::parse(status_json(report))["holes"][0],
+            json::parse(R"({"part": "index", "state": "lost", "first": 3, "last": 9,
+                            "after": "1970-01-01T00:00:01.000002Z", "before": null})"));
+  EXPECT_TRUE(has_line(metrics_text(report), R"(paxledger_history_holes{state="lost"} 1)"));
+}
+
 TEST(Metrics, LabelsAreEscaped) {
   Report report = serving_report();
   report.dropped = {{"a\"b\\c\nd", 1}};

@@ -1,0 +1,39 @@
+// The kinds of problems that need attention.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+namespace paxledger::control {
+
+// The worst comes first. Each kind has a section in docs/guide/alerts.md, which names its alert.
+inline constexpr auto kProblemKinds = std::to_array<std::string_view>({
+    "directory_deleted",
+    "lost_writes",
+    "history_differs",
+    "disk_full",
+    "disk_stalled",
+    "data_full",
+    "history_lost",
+    "down",
+    "front_down",
+    "cut_off",
+    "repairing",
+    "non_voting",
+    "behind",
+    "wrong_peer",
+    "history_waiting",
+    "history_unconfirmed",
+    "repair_failed",
+    "snapshot_failed",
+    "pruning_failed",
+    "scrub_failed",
+    "history_filling",
+    "data_near_limit",
+    "disk_fills",
+    "unreachable",
+    "unheard",
+    "old_version",
+});
+
+}  // namespace paxledger::control
