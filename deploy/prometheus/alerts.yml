@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. Each cluster is a job whose name begins with "paxledger".
+# docs/guide/alerts.md says what to do about each alert.
 groups:
   - name: paxledger
     rules:
@@ -14,7 +15,8 @@ groups:
 
       - alert: PaxledgerOneFailureFromStop
         expr: |
-          sum by (job) (paxledger_ready * (1 - paxledger_non_voting) unless paxledger_disk_stalled == 1)
+          sum by (job) (paxledger_ready * (1 - paxledger_non_voting)
+              unless paxledger_disk_stalled == 1 unless paxledger_directory_deleted == 1)
             <= floor(max by (job) (paxledger_voters) / 2) + 1
         for: 5m
         labels: {severity: critical}
@@ -55,7 +57,7 @@ groups:
           description: "`paxledger lost show` on its machine lists them, and `paxledger lost dismiss` ends this alert."
 
       - alert: PaxledgerDiskFull
-        expr: paxledger_disk_full == 1
+        expr: paxledger_disk_full == 1 unless paxledger_directory_deleted == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -102,7 +104,7 @@ groups:
           description: At half of the limit a node refuses further clients. Raise LimitNOFILE, up to 32768, or use fewer connections.
 
       - alert: PaxledgerLittleDiskSpace
-        expr: paxledger_disk_free_bytes < 10e9
+        expr: paxledger_disk_free_bytes < 10e9 unless paxledger_directory_deleted == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -110,7 +112,7 @@ groups:
           description: Without space a node accepts no writes. The setting `history` limits what it keeps.
 
       - alert: PaxledgerDiskFills
-        expr: paxledger_disk_free_bytes / (paxledger_growth_bytes_per_day > 0) < 7
+        expr: paxledger_disk_free_bytes / (paxledger_growth_bytes_per_day > 0) < 7 unless paxledger_directory_deleted == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -123,3 +125,154 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} could not write a snapshot or remove old files"
           description: Its log names the cause. Correct it while the disk has room for another snapshot.
+
+      - alert: PaxledgerMetricsAbsent
+        expr: |
+          up{job=~"paxledger.*"} == 0
+            or on (job) count by (job) (paxledger_build_info) < max by (job) (paxledger_voters)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The metrics of {{ or $labels.instance `a voter` }} of {{ $labels.job }} are absent"
+          description: Most alerts cannot fire for this node. Check that it runs and is a target, and check its address and the token.
+
+      - alert: PaxledgerNotMonitored
+        expr: absent(up{job=~"paxledger.*"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of Paxledger is a target"
+          description: The name of the job must begin with "paxledger".
+
+      - alert: PaxledgerFrontDown
+        expr: up{job=~"etcd-paxledger.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The etcd front {{ $labels.instance }} does not answer"
+          description: Read its log, and start it.
+
+      - alert: PaxledgerPeerUnheard
+        expr: |
+          paxledger_peer_heard == 0
+            and on (job, peer) (paxledger_peer_heard == 1 and on (job, instance) paxledger_role{role="leader"} == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not hear node {{ $labels.peer }}, although the leader does"
+          description: Check the network and the peer port between them.
+
+      - alert: PaxledgerRepairing
+        expr: paxledger_repairing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} restores its state and serves no reads"
+          description: Keep the other nodes running. `paxledger status` shows the reason.
+
+      - alert: PaxledgerNotVoting
+        expr: paxledger_non_voting == 1 and paxledger_is_voter == 1 unless paxledger_repairing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is a voter, but does not vote"
+          description: Start the other voters. It votes once it has caught up with their majority.
+
+      - alert: PaxledgerOldVersion
+        expr: |
+          paxledger_program_version < on (job) group_left () max by (job) (paxledger_program_version)
+            or (paxledger_uptime_seconds unless paxledger_program_version)
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs an old program"
+          description: Upgrade it.
+
+      - alert: PaxledgerDirectoryDeleted
+        expr: paxledger_directory_deleted == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The data directory or the log of {{ $labels.instance }} was deleted or moved"
+          description: Run `paxledger backup` before you stop any node. The last copy of the data may be in memory.
+
+      - alert: PaxledgerHistoryLost
+        expr: paxledger_history_holes{state="lost"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lacks history that no other node has"
+          description: Put the file back from a copy, or prune past it. `paxledger status` shows the heights and times.
+
+      - alert: PaxledgerHistoryWaiting
+        expr: paxledger_history_holes{state="waiting"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fill a hole in its history"
+          description: Start or upgrade its peers, or make room on its disk. Replace no node meanwhile.
+
+      - alert: PaxledgerHistoryUnconfirmed
+        expr: paxledger_history_holes{state="unconfirmed"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "No majority confirms a part of the history of {{ $labels.instance }}"
+          description: Start the other node that holds it, prune past it, or trust this copy.
+
+      - alert: PaxledgerHistoryIncomplete
+        expr: sum without (state) (paxledger_history_holes{state=~"filling|waiting"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not finished copying or repairing its history"
+          description: Replace no node meanwhile. `paxledger status` shows the progress.
+
+      - alert: PaxledgerLastCopy
+        expr: paxledger_has_last_copy == 1 and paxledger_voters > 1 and paxledger_history_copies
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has the last copy of a part of the history"
+          description: Keep it running, and start the other nodes.
+
+      - alert: PaxledgerWrongPeer
+        expr: paxledger_peer_wrong == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.peer }} sent wrong history to {{ $labels.instance }}"
+          description: It was refused. Run `paxledger verify`, and examine the sender.
+
+      - alert: PaxledgerUpkeepFails
+        expr: paxledger_upkeep_failing == 1 unless ignoring (work) paxledger_directory_deleted == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last {{ $labels.work }} of {{ $labels.instance }} failed"
+          description: Correct the error that `paxledger status` quotes.
+
+      - alert: PaxledgerDamageRepaired
+        expr: |
+          increase(paxledger_files_repaired_total[1d]) > 0
+            or (paxledger_files_repaired_total > 0 and paxledger_uptime_seconds < 86400)
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired a damaged file"
+          description: Check the health of the drive and the kernel's log.
+
+      - alert: PaxledgerScrubOverdue
+        expr: |
+          time() - paxledger_scrub_completed_timestamp_seconds > 2 * (paxledger_scrub_interval_seconds > 0)
+            and (paxledger_scrub_completed_timestamp_seconds > 0 or paxledger_uptime_seconds > 2 * paxledger_scrub_interval_seconds)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrub of {{ $labels.instance }} is overdue"
+          description: Damage may be unnoticed. Run `paxledger verify`.
+
+      - alert: PaxledgerBackupOld
+        expr: time() - max by (job) (paxledger_last_backup_timestamp_seconds > 0) > 2 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
+          description: Read the log of the timer or the CronJob, and run `paxledger backup`.

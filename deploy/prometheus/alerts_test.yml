@@ -77,7 +77,9 @@ tests:
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 5m
-        exp_samples: [{labels: '{alertname="PaxledgerNoLeader"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="PaxledgerNoLeader"}', value: 1}
+          - {labels: '{alertname="PaxledgerMetricsAbsent"}', value: 1}
 
   - name: a node that is behind, a changed history, and a machine that reaches its limits
     interval: 1m
@@ -143,3 +145,94 @@ tests:
         exp_samples:
           - {labels: '{alertname="PaxledgerDiskStalled"}', value: 1}
           - {labels: '{alertname="PaxledgerOneFailureFromStop"}', value: 1}
+
+  - name: a voter is no target
+    interval: 5m
+    input_series:
+      - {series: 'up{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_role{job="paxledger", instance="a", role="leader"}', values: 1x14}
+      - {series: 'paxledger_build_info{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_build_info{job="paxledger", instance="b"}', values: 1x14}
+      - {series: 'paxledger_voters{job="paxledger", instance="a"}', values: 3x14}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerMetricsAbsent"}', value: 1}
+
+  - name: only a front is a target, and it is down
+    interval: 5m
+    input_series:
+      - {series: 'up{job="etcd-paxledger", instance="front"}', values: 0x14}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerNotMonitored"}', value: 1}
+          - {labels: '{alertname="PaxledgerFrontDown"}', value: 1}
+
+  - name: a repair, a voter that does not vote, a spare, and a broken link between followers
+    interval: 5m
+    input_series:
+      - {series: 'up{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_role{job="paxledger", instance="a", role="leader"}', values: 1x14}
+      - {series: 'paxledger_repairing{job="paxledger", instance="b"}', values: 1x14}
+      - {series: 'paxledger_non_voting{job="paxledger", instance="c"}', values: 1x14}
+      - {series: 'paxledger_is_voter{job="paxledger", instance="c"}', values: 1x14}
+      - {series: 'paxledger_non_voting{job="paxledger", instance="d"}', values: 1x14}
+      - {series: 'paxledger_is_voter{job="paxledger", instance="d"}', values: 0x14}
+      - {series: 'paxledger_peer_heard{job="paxledger", instance="a", peer="3"}', values: 1x14}
+      - {series: 'paxledger_peer_heard{job="paxledger", instance="b", peer="3"}', values: 0x14}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerRepairing"}', value: 1}
+          - {labels: '{alertname="PaxledgerNotVoting"}', value: 1}
+          - {labels: '{alertname="PaxledgerPeerUnheard"}', value: 1}
+
+  - name: a deleted directory is not reported as a full disk
+    interval: 5m
+    input_series:
+      - {series: 'paxledger_directory_deleted{job="paxledger", instance="a"}', values: 1x2}
+      - {series: 'paxledger_disk_full{job="paxledger", instance="a"}', values: 1x2}
+      - {series: 'paxledger_disk_free_bytes{job="paxledger", instance="a"}', values: 0x2}
+      - {series: 'paxledger_upkeep_failing{job="paxledger", instance="a", work="pruning"}', values: 1x2}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerDirectoryDeleted"}', value: 1}
+
+  - name: holes, a wrong peer and a failed repair
+    interval: 5m
+    input_series:
+      - {series: 'up{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_role{job="paxledger", instance="a", role="leader"}', values: 1x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="a", state="filling"}', values: 1x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="a", state="waiting"}', values: 1x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="a", state="lost"}', values: 1x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="a", state="unconfirmed"}', values: 1x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="filling"}', values: 0x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="waiting"}', values: 0x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="lost"}', values: 0x14}
+      - {series: 'paxledger_history_holes{job="paxledger", instance="b", state="unconfirmed"}', values: 0x14}
+      - {series: 'paxledger_has_last_copy{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_history_copies{job="paxledger", instance="a"}', values: 1x14}
+      - {series: 'paxledger_voters{job="paxledger", instance="a"}', values: 3x14}
+      - {series: 'paxledger_peer_wrong{job="paxledger", instance="a", peer="2"}', values: 1x14}
+      - {series: 'paxledger_upkeep_failing{job="paxledger", instance="a", work="repair"}', values: 1x14}
+      - {series: 'paxledger_upkeep_failing{job="paxledger", instance="a", work="scrub"}', values: 0x14}
+      - {series: 'paxledger_files_repaired_total{job="paxledger", instance="a"}', values: 0+1x14}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="PaxledgerHistoryLost"}', value: 1}
+          - {labels: '{alertname="PaxledgerHistoryWaiting"}', value: 1}
+          - {labels: '{alertname="PaxledgerHistoryUnconfirmed"}', value: 1}
+          - {labels: '{alertname="PaxledgerHistoryIncomplete"}', value: 1}
+          - {labels: '{alertname="PaxledgerLastCopy"}', value: 1}
+          - {labels: '{alertname="PaxledgerWrongPeer"}', value: 1}
+          - {labels: '{alertname="PaxledgerUpkeepFails"}', value: 1}
+          - {labels: '{alertname="PaxledgerDamageRepaired"}', value: 1}

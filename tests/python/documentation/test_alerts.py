@@ -1,0 +1,39 @@
+"""The kinds of `attention`, the alerts and the guide to them agree."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+
+import pytest
+
+from cluster import ROOT
+
+
+def found_in(path: str, pattern: str) -> set:
+    text = "".join(file.read_text(encoding="utf-8") for file in ROOT.glob(path))
+    found = set(re.findall(pattern, text, re.M))
+    assert found, path
+    return found
+
+
+def sections() -> dict[str, str]:
+    """The alerts of each section of the guide that has a paragraph of advice, by its heading."""
+    return dict(found_in("docs/guide/alerts.md", r"^### (.+)\n\nAlerts?: (`Paxledger.+)\n\n\w"))
+
+
+def test_each_kind_of_attention_has_an_alert_and_a_paragraph() -> None:
+    kinds = found_in("cpp/control/problem_kinds.hpp", r'"(\w+)"')
+    assert {heading.strip("`") for heading in sections() if heading.startswith("`")} == kinds
+
+
+def test_each_alert_has_a_paragraph_and_a_test() -> None:
+    alerts = found_in("deploy/prometheus/alerts.yml", r"- alert: (\w+)")
+    assert set(re.findall(r"\w+", " ".join(sections().values()))) == alerts
+    assert found_in("deploy/prometheus/*_test.yml", r'alertname="(\w+)"') == alerts
+
+
+@pytest.mark.slow  # it downloads promtool
+def test_the_alerts_that_take_days_fire_when_they_should() -> None:
+    rules = ROOT / "deploy/prometheus/alerts_days_test.yml"
+    subprocess.run([ROOT / "scripts/promtool", "test", "rules", rules], check=True)
