@@ -1,6 +1,7 @@
 // member list, keys, add, replace and remove.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -10,12 +11,15 @@
 #include <set>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/history/past_options.hpp"
 #include "cli/members/move_command.hpp"
 #include "cli/members/nodes.hpp"
 #include "cli/terminal.hpp"
 #include "client/proofs/signer_keys.hpp"
+#include "control/upkeep_health.hpp"
 #include "control/voters.hpp"
 #include "members/node_list.hpp"
 #include "net/key_file.hpp"
@@ -167,19 +171,46 @@ Result<void> check_elsewhere(const Connection& connection, std::uint32_t node) {
                fmt::format("node {} is on this machine; run this command on another one", node)};
 }
 
-Result<ExitCode> replace(const CommonOptions& options, std::uint32_t node) {
+struct LeavingNode {
+  std::uint32_t id = 0;
+  bool is_confirmed = false;
+};
+
+// Warns if history may leave the cluster with the node. Only a person at a terminal is asked: a
+// script, which may be revoking a stolen key, goes ahead.
+Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving) {
+  control::NodeReports reports;
+  for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
+    if (!answer.ok()) continue;
+    const Json report = parse(answer.value.view());
+    reports[control::id_in(report, "node")] = report;
+  }
+  const auto warning = control::last_copy_warning(reports, leaving.id);
+  if (!warning) return {};
+  std::cerr << "warning: " << escape_message(*warning) << "; keep its data directory\n";
+  const bool is_attended = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1;
+  if (leaving.is_confirmed || !is_attended) return {};
+  return confirm("To keep the history, let all nodes run until `paxledger status` shows 2 copies.");
+}
+
+Result<ExitCode> replace(const CommonOptions& options, const LeavingNode& leaving) {
+  const std::uint32_t node = leaving.id;
   auto connection = connect_with_keys(options);
   if (!connection) return connection.error();
   if (auto checked = check_elsewhere(*connection, node); !checked) return checked.error();
   const auto leader = control::find_leader(*connection->client);
   if (!leader) return leader.error();
   if (auto checked = check_dispensable(*leader, node); !checked) return checked.error();
+  RETURN_IF_ERROR(check_last_copy(*connection, leaving));
   if (auto forgotten = forget(*connection, node); !forgotten) return forgotten.error();
   return print_invitation(options, *connection, node);
 }
 
-Result<ExitCode> remove(const CommonOptions& options, Connection& connection, std::uint32_t node) {
+Result<ExitCode> remove(const CommonOptions& options, Connection& connection,
+                        const LeavingNode& leaving) {
+  const std::uint32_t node = leaving.id;
   if (auto checked = check_elsewhere(connection, node); !checked) return checked.error();
+  RETURN_IF_ERROR(check_last_copy(connection, leaving));
   auto removed = change(options, [=](Voters& voters, const auto&) { voters.erase(node); });
   if (!removed) return removed;
   if (!connection.configuration || !connection.configuration->has_keys()) return removed;
@@ -253,18 +284,21 @@ void add_member_commands(CommandLine& line) {
              return add(options, Voters(nodes->begin(), nodes->end()));
            })
       ->add_option("node", *nodes, "Ids of nodes that do not vote yet");
-  const auto node = std::make_shared<std::uint32_t>(0);
-  line.add(member, "replace",
-           "Cut a node off, and print the command with which another machine takes its place",
-           replace, node)
-      ->add_option("node", *node, "Its id")
-      ->required();
+  const auto leaving = std::make_shared<LeavingNode>();
+  const auto add_leaving_options = [leaving](CLI::App* app) {
+    app->add_option("node", leaving->id, "Its id")->required();
+    app->add_flag("-y,--yes", leaving->is_confirmed,
+                  "Do not ask if it has the last copy of history");
+  };
+  add_leaving_options(
+      line.add(member, "replace",
+               "Cut a node off, and print the command with which another machine takes its place",
+               replace, leaving));
   add_move_command(line, member);
   line.add(member, "renew-key", "Give the node of this machine a new secret key, and restart it",
            renew_key);
-  line.add(member, "remove", "Remove a node from the cluster", remove, node)
-      ->add_option("node", *node, "Its id")
-      ->required();
+  add_leaving_options(
+      line.add(member, "remove", "Remove a node from the cluster", remove, leaving));
 }
 
 }  // namespace paxledger::cli
