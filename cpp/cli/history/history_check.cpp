@@ -14,8 +14,6 @@
 namespace paxledger::cli {
 namespace {
 
-constexpr std::string_view kHistoryAdvice = "; stop the node and remove its folder history";
-
 class HistoryCheck {
  public:
   HistoryCheck(Connection& connection, const std::vector<std::size_t>& endpoints, Duration timeout)
@@ -63,9 +61,12 @@ class HistoryCheck {
     for (auto& [node, future] : asked) {
       const client::Outcome outcome = future.get();
       Json json = parse(outcome.value.view());
-      if (!outcome.ok() || !json.is_object()) {
-        findings[node].notes.push_back("its folder history is NOT checked: " +
-                                       outcome.error().message);
+      if (!outcome.ok()) {
+        add_unchecked(node, outcome.error());
+        continue;
+      }
+      if (!json.is_object()) {
+        add_unchecked(node, {ErrorCode::io, "the answer is malformed"});
         continue;
       }
       const Json problems = json.value("problems", Json::array());
@@ -74,6 +75,18 @@ class HistoryCheck {
       if (problems.empty()) answers[node] = std::move(json);
     }
     return answers;
+  }
+
+  // It is no failure if the blocks were pruned meanwhile, or if the node is of a release without
+  // this check, which refuses the first request.
+  void add_unchecked(std::size_t node, const Error& error) {
+    std::string text = "its folder history is NOT checked: " + error.message;
+    const bool is_too_old = error.code == ErrorCode::bad_request && !firsts_.contains(node);
+    if (is_too_old || error.code == ErrorCode::pruned) {
+      findings[node].notes.push_back(std::move(text));
+    } else {
+      findings[node].failure = Error{error.code, std::move(text)};
+    }
   }
 
   void add_problem(std::size_t node, const std::string& text) {
@@ -90,7 +103,9 @@ class HistoryCheck {
     if (digests.empty() || (digests.size() > 1 && distinct.size() == 1 && !always_derives)) return;
     const std::string what = fmt::format("its history of the blocks {} to {}", first, last);
     const auto derived = derive(Height(first), Height(last));
-    if (!derived && digests.size() == 1) {
+    if (!derived && derived.error().code != ErrorCode::pruned) {
+      for (const auto& [node, digest] : digests) add_unchecked(node, derived.error());
+    } else if (!derived && digests.size() == 1) {
       findings[digests.begin()->first].notes.push_back(fmt::format(
           "the authors, times and keys in {} are NOT checked: no other node has it, and {}", what,
           derived.error().message));

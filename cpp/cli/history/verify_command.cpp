@@ -36,6 +36,10 @@ constexpr auto kVerifyTimeout = std::chrono::minutes(10);
 constexpr std::string_view kOutcomesUnchecked =
     "the outcomes are NOT checked: that needs all blocks from the first on";
 
+constexpr std::string_view kRepairsItself =
+    "the node repairs what its peers still have, and `paxledger status` shows what is left. "
+    "Delete nothing, and verify again to compare it with the others";
+
 // The chain of a node, a data directory or an export.
 struct VerifiedChain {
   std::string name;
@@ -48,18 +52,21 @@ struct VerifiedChain {
   std::string head;
   Json problems = Json::array();
   Json repair;
-  std::vector<std::string> notes;  // what was not checked
+  std::vector<std::string> notes;  // what was not checked, and what happens next
 
   void add_problem(const char* kind, std::uint64_t at, const std::string& text) {
     verdict = kind;
     problems.push_back({{"file", ""}, {"offset", 0}, {"height", at}, {"text", text}});
   }
+  void set_not_read(const Error& reason) {
+    verdict = reason.code == ErrorCode::repairing ? "repairing" : "not read";
+    error = reason.message;
+  }
 };
 
 VerifiedChain not_read(const std::string& name, const Error& error) {
   VerifiedChain chain{.name = name};
-  chain.verdict = error.code == ErrorCode::repairing ? "repairing" : "not read";
-  chain.error = error.message;
+  chain.set_not_read(error);
   return chain;
 }
 
@@ -75,6 +82,7 @@ VerifiedChain chain_of(const std::string& name, const client::Outcome& answer) {
   if (json.contains("problems")) chain.problems = json["problems"];
   if (!chain.problems.empty()) {
     chain.verdict = "damaged";
+    if (get_or(json, "repairing", false)) chain.notes.emplace_back(kRepairsItself);
   } else if (get_or(json, "repairing", false)) {
     chain.verdict = "repairing";
     chain.repair = json.value("repair", Json());
@@ -139,8 +147,6 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
                     format_size(chain.bytes)});
     if (chain.first > 1)
       details += fmt::format("{}: the blocks below {} are pruned\n", chain.name, chain.first);
-    for (const std::string& note : chain.notes)
-      details += fmt::format("{}: {}\n", chain.name, note);
     if (!chain.error.empty()) details += fmt::format("{}: {}\n", chain.name, chain.error);
     for (const Json& problem : chain.problems) {
       const auto file = get_or(problem, "file", std::string());
@@ -152,6 +158,8 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
       }
       details += get_or(problem, "text", std::string()) + "\n";
     }
+    for (const std::string& note : chain.notes)
+      details += fmt::format("{}: {}\n", chain.name, note);
   }
   return format_table(rows) + escape_message(details);
 }
@@ -378,8 +386,8 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
     if (told && told != *derived && chain.problems.empty()) {
       chain.add_problem("damaged", height,
                         fmt::format("the outcomes of block {} are not what follows from the "
-                                    "blocks; stop the node and remove its folder history",
-                                    height));
+                                    "blocks{}",
+                                    height, kHistoryAdvice));
     }
     return {};
   };
@@ -401,6 +409,7 @@ void check_derived_files(Connection& connection, const std::vector<std::size_t>&
   }
   const auto findings = check_histories(connection, asked, always_derives, kVerifyTimeout);
   for (std::size_t i = 0; i < intact.size(); ++i) {
+    if (findings[i].failure) intact[i]->set_not_read(*findings[i].failure);
     for (const std::string& text : findings[i].problems) intact[i]->add_problem("damaged", 0, text);
     std::ranges::copy(findings[i].notes, std::back_inserter(intact[i]->notes));
   }
