@@ -1,7 +1,8 @@
 // The exceptions of paxledger::Client, named as in Python.
 //
-// A write that throws Timeout may have been applied. One that throws ReceiptError was applied,
-// and put_many may have written a part. After every other exception, nothing was changed.
+// A write that throws Timeout may have been applied. One that throws ReceiptError was applied.
+// put_many, publish_many and an undo of several steps may have written a part, whatever they throw.
+// In all other cases, nothing was changed.
 #pragma once
 
 #include <cstdint>

@@ -10,6 +10,8 @@ about its outcome:
 - `ReceiptError`: the value was written; only its receipt is missing.
 - `CodecError` with a `commit`: the transaction ran; only a value that it read cannot be decoded.
 - every other one: it had and will have no effect.
+
+`put_many`, `publish_many` and an `undo` of several steps may have written a part in any case.
 """
 
 from __future__ import annotations
