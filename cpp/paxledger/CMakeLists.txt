@@ -17,7 +17,8 @@ set_target_properties(client_library PROPERTIES
 
 include(CMakePackageConfigHelpers)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/paxledger)
-write_basic_package_version_file(paxledger-config-version.cmake COMPATIBILITY SameMinorVersion)
+# Sources for an earlier release compile unchanged. The soname keeps old binaries apart.
+write_basic_package_version_file(paxledger-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(TARGETS client_library EXPORT paxledger-targets LIBRARY COMPONENT client
         INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(FILES client.hpp coordination.hpp errors.hpp history.hpp topics.hpp transaction.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/paxledger
