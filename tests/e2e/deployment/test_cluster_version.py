@@ -16,6 +16,7 @@ from plain_client import LOCAL, NOT_FOUND, TOO_LARGE
 from waiting import scaled, wait_until
 
 LARGE = random.Random(1).randbytes(2 << 20)
+NEWEST, NEWEST_FORMAT = 4, "6"
 
 
 def wait_version(cluster, version):
@@ -54,16 +55,16 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
             "node 3 holds it back with cluster_version",
         )
     assert cluster.client().put(b"k", LARGE[: 1 << 20]).ok
-    assert "Cluster version 1 of 3: node 3 holds it back" in cluster.command("status").stdout
+    assert f"Cluster version 1 of {NEWEST}: node 3 holds it back" in cluster.command("status").stdout
     assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"3"}
 
     three.stop()
     wait_until("node 3 is missed", lambda: "3 is down" in one.client().put(b"x", LARGE).message)
     three.start()
-    wait_version(cluster, 3)
-    assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"5"}
-    assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == 3
-    assert "raise the cluster version to 3" in cluster.command("log").stdout
+    wait_version(cluster, NEWEST)
+    assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {NEWEST_FORMAT}
+    assert cluster.json("status")["cluster_version"] == one.metric("cluster_version") == NEWEST
+    assert f"raise the cluster version to {NEWEST}" in cluster.command("log").stdout
     assert three.client().put(b"large", LARGE).ok
 
 
@@ -92,7 +93,7 @@ def test_leases_wait_for_the_version_and_watches_do_not(make_cluster):
 def test_up_returns_only_once_a_new_cluster_has_its_version(make_cluster):
     cluster = make_cluster()
     cluster.json("up")
-    assert [node.version("cluster") for node in cluster.nodes] == [3, 3, 3]
+    assert [node.version("cluster") for node in cluster.nodes] == [NEWEST] * 3
 
 
 def test_values_of_2_mib_pass_through_blocks_snapshots_proofs_and_backups(make_cluster):
@@ -117,7 +118,7 @@ def test_values_of_2_mib_pass_through_blocks_snapshots_proofs_and_backups(make_c
     wait_log(wiped, "received the snapshot")
     cluster.wait_same_heads()
     assert wiped.client().get(longest, consistency=LOCAL).value == LARGE
-    assert identity(wiped)["paxledger-data-directory"] == "5"
+    assert identity(wiped)["paxledger-data-directory"] == NEWEST_FORMAT
 
     keys, receipt, backup = (cluster.root / name for name in ("pub", "receipt", "backup"))
     text = "x" * (2 << 20)
@@ -152,7 +153,7 @@ def put_back(node, copy):
 
 @pytest.mark.parametrize("all_restart", [False, True], ids=["one restarts", "all restart"])
 def test_a_restored_directory_cannot_outvote_an_acknowledged_write(cluster, all_restart):
-    wait_version(cluster, 3)
+    wait_version(cluster, NEWEST)
     witness, lagging, restored = cluster.nodes
     restored.stop()
     copy = copy_of(restored)
@@ -178,7 +179,7 @@ def test_a_restored_directory_cannot_outvote_an_acknowledged_write(cluster, all_
 
 
 def test_a_copy_from_when_a_node_was_the_only_voter_founds_no_second_cluster(cluster):
-    wait_version(cluster, 3)
+    wait_version(cluster, NEWEST)
     one = cluster.node(1)
     for node in (2, 3):
         cluster.json("member", "remove", node)
@@ -198,7 +199,7 @@ def test_a_copy_from_when_a_node_was_the_only_voter_founds_no_second_cluster(clu
 
 
 def test_all_directories_move_to_new_disks_and_keep_their_votes(cluster):
-    wait_version(cluster, 3)
+    wait_version(cluster, NEWEST)
     with Load(cluster) as load:
         load.wait_progress(300)
         cluster.kill()
