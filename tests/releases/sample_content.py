@@ -113,8 +113,34 @@ def check_topic(folder: Folder, name: str, expected: Object) -> None:
         check_events(folder, [*pending, new], "subscribe", name, "--group", group)
 
 
-def check_locks_and_topics(folder: Folder, expected: Object, *, restored: bool) -> None:
+def check_queue(folder: Folder, name: str, expected: Object) -> None:
+    """Each job has kept its state: waiting, delayed, dead, or known by its id."""
+    check_includes(folder.json("topic", name), expected["status"], name)
+    dead = folder.output("topic", name, "--dead", "workers").splitlines()
+    check_includes([json.loads(line) for line in dead], expected["dead"], "dead")
+    for known_id, first in expected["ids"].items():
+        assert folder.json("publish", name, "duplicate", "--id", known_id)["revision"] == first
+
+    # No other job may come between the pending ones and this one.
+    last = {"revision": folder.json("publish", name, "last")["revision"], "value": "last"}
+    check_events(folder, [*expected["pending"], last], "subscribe", name, "--group", "workers")
+    folder.json("topic", name, "--retry-dead", "workers")
+    revived = [without(job, "error") | {"attempt": 1} for job in expected["dead"]]
+    check_events(folder, revived, "subscribe", name, "--group", "workers")
+
+    # One new job and one retry are due in a year.
+    status = folder.json("topic", name)
+    (group,) = status["groups"]
+    assert (status["messages"], status["delayed"]) == (1, 1)
+    assert (group["waiting"], group["delayed"], group["dead"]) == (0, 1, 0)
+
+
+def check_coordination(folder: Folder, expected: Object, *, restored: bool) -> None:
     for name, lock in expected.get("locks", {}).items():
         check_lock(folder, name, lock, restored=restored)
     for name, topic in expected.get("topics", {}).items():
         check_topic(folder, name, topic)
+    for name, queue in expected.get("queues", {}).items():
+        check_queue(folder, name, queue)
+    for key, stored in expected.get("numbers", {}).items():
+        assert int(folder.json("increment", key)["value"]) == stored + 1

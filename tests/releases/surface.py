@@ -26,6 +26,7 @@ MODULES = ["paxledger", *(f"paxledger.{name}" for name in "aio audit errors lab 
 NOT_PROMISED = re.compile(
     # Constructors that only the library calls, and other inner parts without an underscore.
     r"paxledger\.(Async)?(Election|Lease|Lock|Message|Subscription|Topic|Transaction|Watch)[( ]"
+    r"|paxledger\.((Async)?(Cache|Past|UndoPlan)|lab\.Report)[( ]"
     r"|paxledger\.op\.(Condition|Operation)[.( ]|paxledger\.errors\.error_of"
     r"|paxledger_(dropped|malformed)_messages_total\{"  # present only after such a message
 )
@@ -40,7 +41,13 @@ COMMANDS = [
     "get k --revision REVISION", "history --prefix t",
     "watch t --after WRITTEN --previous --limit 1",
     "lease revoke LEASE", "delete --prefix t", "scan --count", "log --from 1 --to HEIGHT",
-    "publish o m", "subscribe o --group g --limit 1", "topic o --keep 9", "down",
+    "publish o m", "subscribe o --group g --limit 1", "topic o --keep 9",
+    "increment n", "increment n 2", "scan --at REVISION", "history n --diff",
+    "diff --since REVISION", "history n --verify --save proof", "verify proof --keys cluster.pub",
+    "undo --key n --yes", "import keys.jsonl --dry-run",
+    "publish o late --delay 1h --id a", "publish o bad", "topic", "topic o --dead g",
+    "backup all --history", "verify all --keys cluster.pub", "history n --backup all",
+    "prune --before now --yes", "down",
 ]  # fmt: skip
 # Words of those commands that are replaced by a field of an earlier answer.
 PLACEHOLDERS = {
@@ -60,7 +67,7 @@ TRANSACTION = {
     ],
 }
 ROUTES = ["/livez", "/readyz", "/status", "/metrics"]
-FRONT_ROUTES = ["/version", "/health", "/livez", "/readyz"]
+FRONT_ROUTES = ["/version", "/health", "/livez", "/readyz", "/metrics"]
 OWN_PROGRAMS = [("etcd",), ("notebooks",)]  # commands without the common flags
 DEPENDS_ON_TRAFFIC = ("sent", "replies", "dropped", "malformed")
 
@@ -184,6 +191,10 @@ def fetch(address: str, routes: Sequence[str]) -> dict[str, str]:
     return pages
 
 
+def metric_types(page: str) -> list[str]:
+    return re.findall(r"^# TYPE (\w+ \w+)", page, re.M)
+
+
 def http_facts(address: str) -> Facts:
     pages = fetch(address, ROUTES)
     metrics = pages.get("/metrics", "")
@@ -191,13 +202,13 @@ def http_facts(address: str) -> Facts:
     return {
         "routes": list(pages),
         "status": list(fields(json.loads(pages.get("/status", "{}")), "status")),
-        "metrics": re.findall(r"^# TYPE (\w+ \w+)", metrics, re.M)
+        "metrics": metric_types(metrics)
         + [f"{name}{{{key}}}" for name, text in labels for key in re.findall(r'(\w+)="', text)],
     }
 
 
-def configure(folder: Folder) -> dict[str, Any]:
-    """Writes the files that the commands read. Returns the addresses of node 1."""
+def configure(folder: Folder) -> list[dict[str, Any]]:
+    """Writes the files that the commands read. Returns the addresses of the nodes."""
     doors = ("peer", "client", "http")
     nodes = [
         {"id": node} | {door: f"127.0.0.1:{node}{at}" for at, door in enumerate(doors)}
@@ -210,7 +221,7 @@ def configure(folder: Folder) -> dict[str, Any]:
     folder.use_free_ports()
     (folder.path / "txn.json").write_text(json.dumps(TRANSACTION))
     (folder.path / "keys.jsonl").write_text('{"key": "t2", "value": "v"}\n')
-    return json.loads(file.read_text())["nodes"][0]
+    return json.loads(file.read_text())["nodes"]
 
 
 def words_of(command: str, answers: dict[str, Any]) -> list[object]:
@@ -221,7 +232,8 @@ def words_of(command: str, answers: dict[str, Any]) -> list[object]:
 
 
 def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
-    node = configure(folder)
+    nodes = configure(folder)
+    node = nodes[0]
     facts: Facts = {"json": []}
     answers: dict[str, Any] = {}
     for command in commands:
@@ -235,7 +247,14 @@ def cluster_facts(folder: Folder, commands: Sequence[str] = COMMANDS) -> Facts:
             folder.json("fault", "heal")  # waits until all nodes are ready
             facts |= http_facts(node["http"])
             if "etcd" in node:
-                facts["front routes"] = list(fetch(node["etcd"], FRONT_ROUTES))
+                pages = fetch(node["etcd"], FRONT_ROUTES)
+                facts["front routes"] = list(pages)
+                facts["front metrics"] = metric_types(pages.get("/metrics", ""))
+        if command == "publish o bad":  # A failing worker makes it a dead message.
+            folder.run("work", "o", "--group=g", "--max-attempts=1", "--idle=1s", "--", "false")
+        if command == "topic o --dead g":  # The metrics of groups exist only now.
+            for each in nodes:
+                facts["metrics"] += http_facts(each["http"])["metrics"]
     return facts
 
 

@@ -11,6 +11,8 @@ from pathlib import Path
 import pytest
 
 import sample_content
+import sample_etcd
+from etcd_front import require_front
 from folder import Folder
 from paxledger import audit
 
@@ -78,6 +80,26 @@ def check_history(folder, expected):
     assert folder.json("verify", "--outcomes")["ok"]
 
 
+def check_undo(folder, past):
+    prefix, moment = past["prefix"], past["revision"]
+    check_scan(folder, past, prefix, "--at", moment)
+    plain = folder.json("diff", prefix, "--since", moment)
+    signed = folder.json("diff", prefix, "--since", moment, "--verify")
+    for answer in (plain, signed):
+        sample_content.check_includes(answer["changes"], past["diff"], "diff")
+    folder.json("undo", "--prefix", prefix, "--since", moment, "--yes")
+    assert values(folder.json("scan", prefix)["items"]) == values(past["items"])
+
+
+def check_backup_continues(folder, expected):
+    """The release's backup gains only new blocks, with the write of check_it_serves()."""
+    file = expected["backup"]
+    added = folder.json("backup", file, "--history", "--keys", expected["keys"])
+    assert expected["height"] <= added["height"] - added["new_blocks"] < added["height"]
+    (change,) = folder.json("history", "one more", "--backup", file)["changes"]
+    assert change["value"] == "value"
+
+
 def check_cluster(folder, expected):
     assert audit.main([str(folder.path / "data")]) == 0
     assert folder.json("verify", "--data-dir", "data")["ok"]
@@ -105,8 +127,25 @@ def check_cluster(folder, expected):
         sample_content.check_outcomes(folder, expected["history"]["outcomes"])
     if "leases" in expected:
         sample_content.check_leases(folder, expected["leases"])
-    sample_content.check_locks_and_topics(folder, expected, restored=False)
+    if "etcd" in expected:
+        sample_etcd.check_moved_data(folder, expected["etcd"])
+        sample_etcd.check_accounts(folder, expected["accounts"])
+    if "past" in expected:
+        check_undo(folder, expected["past"])
+    sample_content.check_coordination(folder, expected, restored=False)
     check_it_serves(folder, expected)
+    if "backup" in expected:
+        check_backup_continues(folder, expected)
+    if expected.get("audit"):  # The directory now has files of both releases.
+        folder.json("down")
+        assert audit.main([str(folder.path / "data/node-1")]) == 0
+
+
+def check_timers(folder, expected):
+    folder.json("up")
+    due = {job["value"]: job["attempt"] for job in expected["due"]}
+    lines = folder.output("subscribe", expected["topic"], "--group", "workers", "--limit", len(due))
+    assert {job["value"]: job["attempt"] for job in map(json.loads, lines.splitlines())} == due
 
 
 def check_backup(folder, expected):
@@ -119,13 +158,47 @@ def check_backup(folder, expected):
         file = folder.path / "cluster.yaml"
         file.write_text(re.sub(r'key: ".{40}"', lambda _: f'key: "{next(keys)}"', file.read_text()))
     folder.json("restore", expected["file"], "--keys", expected["keys"])
+    check_restored(folder, expected)
+
+
+def check_etcd_snapshot(folder, expected):
+    folder.json("restore", expected["file"])
+    check_restored(folder, expected)
+
+
+def check_restored(folder, expected):
     assert values(folder.json("scan")["items"]) == values(expected["items"])  # revisions are new
     if "ttl_ms" in expected:  # keys with a time to live of their own get it again
         leases = folder.json("lease", "list", "--full")["leases"]
         found = {key["key"]: lease["ttl_ms"] for lease in leases for key in lease["keys"]}
         assert found == expected["ttl_ms"]
-    sample_content.check_locks_and_topics(folder, expected, restored=True)
+    if "accounts" in expected:
+        folder.json("up")  # This starts the front.
+        sample_etcd.check_accounts(folder, expected["accounts"])
+    sample_content.check_coordination(folder, expected, restored=True)
     check_it_serves(folder, expected)
+
+
+def check_history_backup(folder, expected):
+    file, keys, past = expected["file"], f"--keys={expected['keys']}", expected["past"]
+    sample_content.check_includes(folder.json("verify", file, keys), expected["report"], "verify")
+    questions = {
+        ("history", "--prefix", "", "--after", expected["after"]): expected["changes"],
+        ("diff", past["prefix"], "--since", past["revision"]): past["diff"],
+    }
+    for question, changes in questions.items():
+        answer = folder.json(*question, "--backup", file, keys)
+        sample_content.check_includes(answer["changes"], changes, question[0])
+    folder.json("restore", file, keys, "--at", past["revision"])
+    assert values(folder.json("scan", past["prefix"])["items"]) == values(past["items"])
+    check_it_serves(folder, expected["report"])
+
+
+def check_proofs(folder, expected):
+    keys = str(folder.path / expected["keys"])
+    for name, content in expected["reports"].items():
+        sample_content.check_includes(folder.json("verify", name, "--keys", keys), content, name)
+        assert audit.main([str(folder.path / name), "--keys", keys]) == 0
 
 
 def check_export(folder, expected):
@@ -160,6 +233,10 @@ def check_lab_result(folder, expected):
 CHECKS = {
     "cluster": check_cluster,
     "backup": check_backup,
+    "history-backup": check_history_backup,
+    "etcd-snapshot": check_etcd_snapshot,
+    "timers": check_timers,
+    "proofs": check_proofs,
     "export": check_export,
     "receipt": check_receipt,
     "sim-case": check_sim_case,
@@ -175,6 +252,8 @@ def unpack(sample, path):
 
 def check(path):
     expected = json.loads((path / "expected.json").read_text(encoding="utf-8"))
+    if "accounts" in expected:
+        require_front()
     with contextlib.closing(Folder(path)) as folder:
         folder.use_free_ports()
         CHECKS[expected["kind"]](folder, expected)

@@ -22,7 +22,7 @@ from paxledger.compat.renamed import OldNames
 FIRST = Path(__file__).parent / "6ae62e5/surface.json"
 RECORDS = sorted(set(Path(__file__).parent.glob("*/surface.json")) - {FIRST})
 # The operation with a revision is the one that a front logs in an empty cluster.
-NEEDS_FRONT = re.compile(r"etcd|^front routes|operations\[\]\.revision$")
+NEEDS_FRONT = re.compile(r"etcd|^front |operations\[\]\.revision$")
 # The facts of the first release that do not hold; docs/reference/first-release.md lists them.
 CONFLICTS = [
     r"sim\.World\.run\(until at 0",
@@ -38,9 +38,11 @@ CONFLICTS = [
 ]
 
 
-@pytest.mark.parametrize("record", RECORDS, ids=lambda path: path.parent.name)
-def test_nothing_that_a_release_offered_is_gone(record, tmp_path):
-    gone = surface.missing(json.loads(record.read_text()), surface.record(tmp_path))
+def test_nothing_that_a_release_offered_is_gone(tmp_path):
+    today = surface.record(tmp_path)
+    records = [json.loads(record.read_text()) for record in RECORDS]
+    assert records
+    gone = sorted({fact for record in records for fact in surface.missing(record, today)})
     if gone and all(NEEDS_FRONT.search(fact) for fact in gone):
         require_front()
     assert not gone, "\n".join(gone)

@@ -55,7 +55,9 @@ def test_a_setting_holds_the_version_back_and_the_refusal_names_the_nodes(make_c
             "node 3 holds it back with cluster_version",
         )
     assert cluster.client().put(b"k", LARGE[: 1 << 20]).ok
-    assert f"Cluster version 1 of {NEWEST}: node 3 holds it back" in cluster.command("status").stdout
+    assert (
+        f"Cluster version 1 of {NEWEST}: node 3 holds it back" in cluster.command("status").stdout
+    )
     assert {identity(node)["paxledger-data-directory"] for node in cluster.nodes} == {"3"}
 
     three.stop()
