@@ -1,4 +1,4 @@
-"""Nodes and clients of 327ff43 (0.2.0), built from the history, work with those of today."""
+"""Nodes and clients of 0.2.0 and 0.3.0, built from the history, work with those of today."""
 
 import json
 
@@ -22,12 +22,18 @@ from waiting import scaled
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-RELEASED_VERSION = 2
+CLUSTER_VERSIONS = {"327ff43": 2, "85e0529": 3}
+LAST_RELEASE = "85e0529"
 
 
-@pytest.fixture(scope="module")
-def old():
-    return programs_of("327ff43")
+@pytest.fixture(params=CLUSTER_VERSIONS)
+def release(request):
+    return request.param
+
+
+@pytest.fixture
+def old(release):
+    return programs_of(release)
 
 
 def check_refusal(old, cluster):
@@ -39,14 +45,14 @@ def check_refusal(old, cluster):
 
 
 @pytest.mark.parametrize("with_keys", [False, True], ids=["plain", "keys"])
-def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
+def test_upgrade_go_back_and_upgrade_under_load(make_cluster, release, old, with_keys):
     cluster = old_cluster(make_cluster, old, with_keys=with_keys)
     wait_newest_version(cluster)
     one, two, three = cluster.nodes
     with Load(cluster) as load:
         restart(one, DAEMON, load)
         restart(two, DAEMON, load, kill=True, wipe=True)
-        assert cluster.json("status")["cluster_version"] == RELEASED_VERSION
+        assert cluster.json("status")["cluster_version"] == CLUSTER_VERSIONS[release]
         assert three.metric("malformed_messages_total") == 0
 
         restart(two, old / "paxledgerd", load, kill=True)
@@ -59,8 +65,9 @@ def test_upgrade_go_back_and_upgrade_under_load(make_cluster, old, with_keys):
     assert not any("another state" in node.log_text() for node in cluster.nodes)
 
 
-def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluster):
-    cluster = old_cluster(make_cluster, programs_of("327ff43", "node"))  # CI builds no more
+def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluster, release):
+    part = ["node"] if release == LAST_RELEASE else []  # CI builds no more than this node.
+    cluster = old_cluster(make_cluster, programs_of(release, *part))
     wait_newest_version(cluster)
     with (
         paxledger.Client(cluster.config, timeout=scaled(20)) as db,
@@ -91,11 +98,11 @@ def test_sessions_watches_locks_and_groups_outlast_a_rolling_upgrade(make_cluste
     assert not any("another state" in node.log_text() for node in cluster.nodes)
 
 
-def test_the_released_node_comes_back_only_to_a_version_that_it_knows(make_cluster, old):
+def test_the_released_node_comes_back_only_to_a_version_that_it_knows(make_cluster, release, old):
     cluster = make_cluster().start()
     wait_newest_version(cluster)
     node = cluster.node(3)
-    has_risen = newest_version(node) > RELEASED_VERSION
+    has_risen = newest_version(node) > CLUSTER_VERSIONS[release]
     assert node.stop() == 0
     node.daemon = old / "paxledgerd"
     if has_risen:
@@ -143,7 +150,7 @@ def test_a_released_member_shares_a_group_with_new_ones(make_cluster, old):
 
 
 def test_a_front_serves_released_nodes_and_gets_users_with_their_upgrade(make_cluster, make_front):
-    cluster = old_cluster(make_cluster, programs_of("327ff43", "node"), with_keys=True)
+    cluster = old_cluster(make_cluster, programs_of("327ff43"), with_keys=True)
     wait_newest_version(cluster)
     front = make_front(cluster, credentials=credentials_of(cluster, "etcd", "--role", "write"))
     for node in cluster.nodes:
