@@ -136,13 +136,13 @@ void Replica::Impl::on(OwnBlocksFound& input) {
   for (std::size_t i = 0; i < input.blocks.size(); ++i) {
     if (input.first.plus(i) <= applied_.height()) continue;
     const auto block = ledger::decode_block(input.blocks[i]);
-    if (!block) break;
+    if (!block) return;
     auto applied = applied_.apply_block(*block);
-    if (!applied) break;
+    if (!applied) return;
     history_votes_.on_copied(applied_.height());
     on_applied(std::move(*applied));
-    catch_up_.on_own_blocks(now_);
   }
+  catch_up_.on_own_blocks(now_);
 }
 
 void Replica::Impl::on(NodeId from, const paxos::Blocks& message) {

@@ -56,7 +56,6 @@ storage::StorageOptions NodeDisk::storage_options() {
   options.blocks.file_bytes = options_.block_file_bytes;
   if (options_.history_bytes > 0) options.blocks.history.bytes_max = options_.history_bytes;
   if (options_.history_age > Duration(0)) options.blocks.history.age_max = options_.history_age;
-  options.checks_all_blocks = checks_all_blocks_;
   return options;
 }
 

@@ -167,17 +167,6 @@ Result<bool> FrameReader::skip(Height expected) {
   return true;
 }
 
-Result<void> FrameReader::index(Height first, Height last, FrameIndex& frames) {
-  for (Height height = first; height <= last; height = height.next()) {
-    const std::uint64_t start = offset_;
-    const auto skipped = skip(height);
-    if (!skipped) return skipped.error();
-    if (!*skipped) break;
-    frames.add(start);
-  }
-  return {};
-}
-
 Result<std::optional<Height>> FrameReader::skip_to_header(std::uint64_t from, Height above,
                                                           Height through) {
   std::string magic;

@@ -101,9 +101,6 @@ class FrameReader {
 
   // Moves past the frame if its header is intact, without checking the block. Errors: io.
   Result<bool> skip(Height expected);
-  // Skips the frames `first` … `last`, as far as possible, and adds them to `frames`. Errors: io.
-  Result<void> index(Height first, Height last, FrameIndex& frames);
-
   // Moves to the next intact frame header at or after `from` with a height in (above, through]. Set
   // the bounds as narrow as possible, because values may contain something that looks like a frame.
   Result<std::optional<Height>> skip_to_header(std::uint64_t from, Height above, Height through);
@@ -112,6 +109,8 @@ class FrameReader {
   // before the file was synced.
   Result<bool> has_unwritten_sector(std::uint64_t frame_end);
 
+  // Precondition: a frame starts there, or the file ends.
+  void seek(std::uint64_t offset) { offset_ = offset; }
   [[nodiscard]] std::uint64_t offset() const { return offset_; }
   [[nodiscard]] std::uint64_t end() const { return end_; }
 

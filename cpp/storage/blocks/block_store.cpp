@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "storage/blocks/block_file.hpp"
+#include "storage/blocks/detached_blocks.hpp"
 #include "storage/recovery/block_recovery.hpp"
 #include "storage/recovery/quarantine.hpp"
 
@@ -48,8 +50,8 @@ Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
   store->files_ = std::move(found->files);
   store->height_ = found->height;
   store->first_ = start.first;
-  if (start.snapshot && start.snapshot->height < start.first)
-    store->previous_ = start.snapshot->hash;
+  store->hash_ = found->hash;
+  store->snapshot_ = start.snapshot;
   // If no known block is missing, append() has synced all but the last one.
   store->known_durable_ = known_durable;
   if (known_durable > Height(0) && found->height >= known_durable) {
@@ -60,7 +62,7 @@ Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
   if (found->rest == Rest::damaged) {
     opened.report.damage = found->text;
     const auto moved =
-        store->move_from(found->rest_file, found->rest_offset, opened.report.notices);
+        store->detach_from(found->rest_file, found->rest_offset, opened.report.notices);
     if (!moved) return moved.error();
   } else if (found->rest == Rest::torn) {
     opened.report.notices.push_back(
@@ -85,13 +87,12 @@ Result<std::unique_ptr<File>> BlockStore::open_to_write(Height first) {
   invariant(file != files_.end(), "only a file with an intact header is written to");
   // The start may have failed to look at a file that it did not need.
   if (file->compressed_bytes > 0 || file->end == 0) {
-    const auto old = open_block_file(disk_, path_of(first));
+    const auto old = salvage_block_file(disk_, path_of(first));
     const auto written =
         old ? write_plain_file(disk_, path_of(first), {}, *old->file, 0, old->size) : old.error();
     if (!written) return written.error();
     file->compressed_bytes = 0;
-    reader_.reset();
-    pieces_->clear();
+    close_reader();
   }
   return disk_.open(path_of(first), Disk::Access::write);
 }
@@ -112,32 +113,19 @@ Result<void> BlockStore::cut_off(Height file_first, std::uint64_t offset) {
 
 // Moves everything from `offset` of the file on to quarantine. Each step may be repeated after a
 // crash, because the intact part stays in place until the copy is durable.
-Result<void> BlockStore::move_from(Height file_first, std::uint64_t offset,
-                                   std::vector<Notice>& notices) {
-  auto firsts = list_block_files(disk_, place_.directory);
-  if (!firsts) return firsts.error();
+Result<void> BlockStore::move_from(Height file_first, std::uint64_t offset) {
+  ASSIGN_OR_RETURN(firsts, list_block_files(disk_, place_.directory));
   const bool keeps_part = offset > kBlockFileHeaderBytes;
-  std::string moved_to;
-  bool has_room = true;
-  for (auto first = firsts->rbegin(); first != firsts->rend(); ++first) {
-    if (*first < file_first) break;
+  for (auto first = firsts.rbegin(); first != firsts.rend() && *first >= file_first; ++first) {
     const std::string name = block_file_name(*first);
-    const bool splits = *first == file_first && keeps_part;
-    if (splits && file_ends_at(*first, offset)) break;
-    const auto moved = splits
-                           ? copy_to_quarantine(disk_, place_.directory, name, place_.quarantine)
-                           : move_to_quarantine(disk_, place_.directory, name, place_.quarantine);
-    if (!moved && splits && moved.error().code == ErrorCode::disk_full) {
-      // Removing the damage matters more than the copy, and frees space.
-      notices.push_back(
-          {Notice::Level::warning, "no room to keep the damaged part of " + path_of(*first)});
-      has_room = false;
+    if (*first > file_first || !keeps_part) {
+      RETURN_IF_ERROR(move_to_quarantine(disk_, place_.directory, name, place_.quarantine));
       continue;
     }
-    if (!moved) return moved.error();
-    moved_to += (moved_to.empty() ? "" : ", ") + *moved;
+    // Removing a wrong chain matters more than its copy, and frees space.
+    const auto copied = copy_to_quarantine(disk_, place_.directory, name, place_.quarantine);
+    if (!copied && copied.error().code != ErrorCode::disk_full) return copied.error();
   }
-  if (moved_to.empty() && has_room) return {};
   for (const std::string& directory : {place_.quarantine, place_.directory}) {
     const auto settled = disk_.sync_directory(directory);
     if (!settled) return settled.error();
@@ -150,7 +138,6 @@ Result<void> BlockStore::move_from(Height file_first, std::uint64_t offset,
          (files_.back().first > file_first || (files_.back().first == file_first && !keeps_part))) {
     files_.pop_back();
   }
-  if (!moved_to.empty()) notices.push_back({Notice::Level::warning, "moved to " + moved_to});
   return {};
 }
 
@@ -162,26 +149,41 @@ bool BlockStore::file_ends_at(Height first, std::uint64_t offset) {
 Result<void> BlockStore::open_head() {
   head_.reset();
   if (files_.empty()) return {};
-  auto file = open_to_write(files_.back().first);
+  RETURN_IF_ERROR(index_file(files_.size() - 1));
+  // Nothing is appended to a damaged file, but its newest blocks may still need a sync.
+  const BlockFile& last = files_.back();
+  if (last.damage && (last.compressed_bytes > 0 || last.run_from(height_).empty())) return {};
+  auto file = open_to_write(last.first);
   if (!file) return file.error();
   head_ = std::move(*file);
   writeback_end_ = files_.back().end;
   return {};
 }
 
+// Precondition: the last file has no block.
+Result<void> BlockStore::remove_empty_head() {
+  const std::string path = path_of(files_.back().first);
+  ASSIGN_OR_RETURN(exists, disk_.exists(path));
+  if (exists) RETURN_IF_ERROR(disk_.remove(path));
+  head_.reset();
+  files_.pop_back();
+  close_reader();
+  return disk_.sync_directory(place_.directory);
+}
+
 // After a failed sync the kernel may hold clean pages that the disk does not have. Writing them
 // again makes them part of the next sync. The same applies to the header and directory entry of a
 // file without a synced block.
 Result<void> BlockStore::write_unsynced_again() {
-  if (files_.empty()) return {};
+  if (head_ == nullptr) return {};
   const BlockFile& file = files_.back();
   if (synced_ >= height_ && synced_ >= file.first) return {};
-  const Height from = std::max(synced_.next(), file.first);
+  const Height from = file.last_run_in({synced_.next(), height_}).first;
   std::uint64_t start = 0;
   if (from != file.first) {
-    const auto offset = offset_of(files_.size() - 1, from);
-    if (!offset) return offset.error();
-    start = *offset;
+    ASSIGN_OR_RETURN(source, reader(files_.size() - 1));
+    ASSIGN_OR_RETURN(offset, source.offset_of(from));
+    start = offset;
   }
   unsynced_bytes_ = file.end - start;
   directory_dirty_ = true;
@@ -219,6 +221,7 @@ Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
     if (!written) return written.error();
     for (const std::uint64_t offset : offsets) files_.back().frames.add(offset);
     height_ = height_.plus(offsets.size());
+    hash_ = blocks[height_.value() - blocks.front().header.height.value()].hash;
     frames.clear();
     offsets.clear();
     return {};
@@ -226,7 +229,8 @@ Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
   for (const ledger::Block& block : blocks) {
     const Height height = height_.plus(offsets.size()).next();
     invariant(block.header.height == height, "blocks are appended in height order");
-    if (files_.empty() || files_.back().end + frames.size() >= options_.file_bytes) {
+    if (head_ == nullptr || files_.back().damage ||
+        files_.back().end + frames.size() >= options_.file_bytes) {
       if (!frames.empty()) {
         const auto flushed = flush();
         if (!flushed) return flushed.error();
@@ -246,6 +250,7 @@ Result<void> BlockStore::write_frames(std::string_view frames) {
   if (!written) return fail(written.error());
   file.end += frames.size();
   unsynced_bytes_ += frames.size();
+  appended_bytes_ += frames.size();
   if (file.end - writeback_end_ >= kWritebackBytes) {
     head_->start_writeback(writeback_end_, file.end - writeback_end_);
     writeback_end_ = file.end;
@@ -257,6 +262,9 @@ Result<void> BlockStore::begin_file(Height first, const Digest& previous) {
   // Recovery relies on this: only the last file may have blocks that were never synced.
   const auto synced = sync();
   if (!synced) return synced.error();
+  if (!files_.empty() && files_.back().first == first) {
+    if (const auto removed = remove_empty_head(); !removed) return fail(removed.error());
+  }
   auto file = disk_.open(path_of(first), Disk::Access::create);
   if (!file) return fail(file.error());
   const std::string header = encode_block_file_header({place_.cluster, first, previous});
@@ -289,46 +297,55 @@ Result<Height> BlockStore::sync() {
   return synced_;
 }
 
+// Returns the offset after this block.
+Result<std::uint64_t> BlockStore::end_of(std::size_t file, Height height) {
+  ASSIGN_OR_RETURN(source, reader(file));
+  ASSIGN_OR_RETURN(offset, source.offset_of(height));
+  ASSIGN_OR_RETURN(blocks, source.read_first({height, height}, 0));
+  return offset + kFrameHeaderBytes + blocks.front().size();
+}
+
 Result<void> BlockStore::quarantine_from(Height first) {
   if (failed_) return failure_;
   invariant(first > Height(0), "block 0 is genesis and in no file");
+  const auto moved = move_chain_from(first);
+  return moved ? moved : fail(moved.error());
+}
+
+Result<void> BlockStore::move_chain_from(Height first) {
+  DetachedBlocks detached(disk_, place_);
+  RETURN_IF_ERROR(detached.list());
+  while (!detached.entries().empty()) RETURN_IF_ERROR(detached.release(0, true));
   if (files_.empty()) return {};
   first = std::max(first, files_.front().first);
   if (first > height_) return {};
   known_durable_ = std::max(known_durable_, synced_);
-  const std::size_t index = file_of(first);
-  BlockFile& file = files_[index];
-  const Height file_first = file.first;
-  // If damage hides the block, quarantine from the damage on.
-  const auto place = approach(index, first);
-  if (!place) return fail(place.error());
-  file.frames.keep(place->height.value() - file_first.value());
-  file.end = place->offset;
+
+  const std::size_t index = files_through(first) - 1;
+  close_reader();
+  RETURN_IF_ERROR(survey(index, false));
+  const Height file_first = files_[index].first;
+  const HeightRange kept = files_[index].last_run_in({file_first, height_below(first)});
+  ASSIGN_OR_RETURN(offset, kept.empty() ? std::uint64_t{0} : end_of(index, kept.last));
+
   head_.reset();
-  reader_.reset();
-  pieces_->clear();
+  close_reader();
   is_compression_stale_ = true;
-  std::vector<Notice> notices;
-  const auto moved = move_from(file_first, place->offset, notices);
-  if (!moved) return fail(moved.error());
-  height_ = Height(place->height.value() - 1);
-  const auto headed = open_head();
-  if (!headed) return fail(headed.error());
+  RETURN_IF_ERROR(move_from(file_first, offset));
+  height_ = kept.empty() ? height_below(file_first) : kept.last;
+  hash_.reset();
+  if (snapshot_ && snapshot_->height > height_) snapshot_.reset();
   synced_ = std::min(synced_, height_);
-  if (files_.empty()) {
-    unsynced_bytes_ = 0;
-    return {};
-  }
-  // The new head may be a file that the start did not read, and may lack blocks.
-  if (auto indexed = index_file(files_.size() - 1); !indexed) return fail(indexed.error());
-  return quarantine_from(files_.back().first.plus(files_.back().frames.count()));
+  unsynced_bytes_ = 0;
+  if (!files_.empty()) files_.back().indexed = false;
+  return open_head();
 }
 
 BlockStore::Extent BlockStore::extent() const {
   Extent extent;
   extent.height = height_;
   extent.first = first_;
-  extent.previous = previous_;
+  if (snapshot_ && snapshot_->height.next() == first_) extent.previous = snapshot_->hash;
   for (const BlockFile& file : files_) {
     extent.files.push_back({file.first, file.end});
     extent.bytes += file.end;

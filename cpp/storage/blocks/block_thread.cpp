@@ -29,7 +29,6 @@ BlockThread::BlockThread(Disk& disk, std::unique_ptr<BlockStore> store, BlockThr
       dirty_(store_->unsynced_bytes() > 0),
       dirty_since_(Clock::now()) {
   writer_ = std::thread([this] { run(); });
-  verifier_ = std::thread([this] { run_verifier(); });
 }
 
 BlockThread::~BlockThread() {
@@ -43,8 +42,6 @@ void BlockThread::stop() {
   }
   work_.notify_all();
   if (writer_.joinable()) writer_.join();
-  verify_work_.notify_all();
-  if (verifier_.joinable()) verifier_.join();
 }
 
 void BlockThread::enqueue(Task task) {
@@ -105,10 +102,6 @@ void BlockThread::call(std::function<Result<void>(BlockStore&)> work) {
 
 void BlockThread::write(std::function<Result<void>(BlockStore&)> work) {
   enqueue(Call{std::move(work), true});
-}
-
-void BlockThread::verify(Verified verified) {
-  enqueue(Verify{std::move(verified)});
 }
 
 void BlockThread::sync(std::function<void(Height)> done) {
@@ -173,11 +166,6 @@ void BlockThread::run() {
     if (quiet) release_memory();
   }
   if (!has_failed() && dirty_) sync_store();
-  {
-    const std::lock_guard lock(mutex_);
-    writer_done_ = true;
-  }
-  verify_work_.notify_all();
 }
 
 // Returns free memory of the allocator to the system, which matters after catching up. This takes
@@ -227,19 +215,6 @@ bool BlockThread::run_task(Call& task) {
   return true;
 }
 
-bool BlockThread::run_task(Verify& task) {
-  {
-    const std::lock_guard lock(mutex_);
-    const auto extent = store_->extent();
-    // Extend a waiting job, which has not read anything yet.
-    if (verify_jobs_.empty()) verify_jobs_.emplace_back();
-    verify_jobs_.back().extent = extent;
-    verify_jobs_.back().verified.push_back(std::move(task.verified));
-  }
-  verify_work_.notify_one();
-  return true;
-}
-
 bool BlockThread::run_task(Sync& task) {
   sync_store();
   if (!has_failed() && task.done) task.done(store_->synced());
@@ -276,22 +251,6 @@ void BlockThread::fail(const Error& error) {
     failed_ = true;
   }
   fatal_(error);
-}
-
-void BlockThread::run_verifier() {
-  ::pthread_setname_np(::pthread_self(), "verifier");
-  for (;;) {
-    VerifyJob job;
-    {
-      std::unique_lock lock(mutex_);
-      verify_work_.wait(lock, [this] { return !verify_jobs_.empty() || writer_done_; });
-      if (verify_jobs_.empty()) return;
-      job = std::move(verify_jobs_.front());
-      verify_jobs_.pop_front();
-    }
-    const auto report = verify_blocks(disk_, store_->place(), job.extent, {});
-    for (const Verified& verified : job.verified) verified(report);
-  }
 }
 
 }  // namespace paxledger::storage

@@ -21,7 +21,6 @@
 #include "storage/blocks/block_store.hpp"
 #include "storage/disk/fatal.hpp"
 #include "storage/disk/sync_counters.hpp"
-#include "storage/recovery/verify.hpp"
 
 namespace paxledger::storage {
 
@@ -39,7 +38,7 @@ struct BlockThreadOptions {
 // Owns the block store. Blocks that are not synced yet may be lost; the log still has their values.
 //
 // Guarantees:
-//  1. Operations run in the order of the calls. Callbacks run in this object's threads.
+//  1. Operations run in the order of the calls. Callbacks run in this object's thread.
 //  2. No call waits for the disk. Callers limit queued_bytes().
 //  3. While the disk is full, appends and syncs are repeated every second, and reads continue.
 //  4. After the first failed write or sync it calls the fatal handler, which by default ends the
@@ -48,7 +47,6 @@ struct BlockThreadOptions {
 class BlockThread {
  public:
   using Loaded = std::function<void(Result<std::vector<SharedBytes>>)>;
-  using Verified = std::function<void(Result<VerifyReport>)>;
 
   // Calls `synced(h)` once the blocks up to h are synced, for LogThread::trim.
   BlockThread(Disk& disk, std::unique_ptr<BlockStore> store, BlockThreadOptions options,
@@ -62,8 +60,6 @@ class BlockThread {
   void append(std::vector<ledger::Block> blocks);
   // See BlockStore::read. Also gives blocks that wait for room.
   void load(Height first, std::size_t bytes_max, Loaded loaded);
-  // Verifies all blocks in a separate thread. Requests that wait share the next run.
-  void verify(Verified verified);
   // `done` may be empty.
   void sync(std::function<void(Height)> done = {});
   // See BlockStore::quarantine_from. A failure is fatal.
@@ -72,7 +68,7 @@ class BlockThread {
   void call(std::function<Result<void>(BlockStore&)> work);
   // As call(), but waits for earlier appends, and repeats `work` while it returns disk_full.
   void write(std::function<Result<void>(BlockStore&)> work);
-  // Completes all operations, except writes to a full disk, syncs, and ends the threads. Call
+  // Completes all operations, except writes to a full disk, syncs, and ends the thread. Call
   // nothing else afterwards. Idempotent.
   void stop();
 
@@ -86,9 +82,6 @@ class BlockThread {
     std::vector<ledger::Block> blocks;
     std::size_t bytes = 0;
   };
-  struct Verify {
-    Verified verified;
-  };
   struct Sync {
     std::function<void(Height)> done;
   };
@@ -100,10 +93,9 @@ class BlockThread {
     std::function<Result<void>(BlockStore&)> work;
     bool needs_room = false;
   };
-  using Task = std::variant<Append, Call, Verify, Sync, Quarantine>;
+  using Task = std::variant<Append, Call, Sync, Quarantine>;
 
   void run();
-  void run_verifier();
   void enqueue(Task task);
   [[nodiscard]] bool is_urgent() const;
   bool wait_for_tasks();
@@ -111,7 +103,6 @@ class BlockThread {
   // False if the disk is full: repeat the task.
   bool run_task(Append& task);
   bool run_task(Call& task);
-  bool run_task(Verify& task);
   bool run_task(Sync& task);
   bool run_task(Quarantine& task);
   void sync_store();
@@ -126,13 +117,8 @@ class BlockThread {
   FatalHandler fatal_;
   SyncCounters counters_;
 
-  struct VerifyJob {
-    BlockStore::Extent extent;
-    std::vector<Verified> verified;
-  };
   std::mutex mutex_;
   std::condition_variable work_;
-  std::condition_variable verify_work_;
   std::deque<Task> queue_;
   std::deque<Task> tasks_;  // taken from queue_; used by the writer only
   std::atomic<std::size_t> queued_bytes_ = 0;
@@ -140,16 +126,13 @@ class BlockThread {
   std::size_t gathered_bytes_ = 0;  // of appends in queue_
   bool only_appends_ = true;        // in queue_
   std::chrono::steady_clock::time_point gathered_since_;
-  std::deque<VerifyJob> verify_jobs_;
   bool stopping_ = false;
-  bool writer_done_ = false;
   bool failed_ = false;
   bool dirty_ = false;  // used by the writer only
   std::chrono::steady_clock::time_point dirty_since_;
   std::uint64_t released_at_ = 0;  // of counters_.bytes; used by the writer only
 
   std::thread writer_;
-  std::thread verifier_;
 };
 
 }  // namespace paxledger::storage

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/disk/crc32c.hpp"
 
@@ -60,7 +61,7 @@ void decompress_piece(std::string_view piece, std::string& plain) {
   }
 }
 
-class CompressedFile final : public File {
+class CompressedFile final : public ReadOnlyFile {
  public:
   CompressedFile(OpenBlockFile stored, std::string path, Pieces pieces,
                  std::shared_ptr<PieceCache> cache)
@@ -80,17 +81,9 @@ class CompressedFile final : public File {
   }
   Result<std::uint64_t> size() override { return pieces_.plain_bytes; }
 
-  Result<void> write_at(std::uint64_t /*offset*/, std::string_view /*data*/) override {
-    return read_only();
-  }
-  Result<void> truncate(std::uint64_t /*bytes*/) override { return read_only(); }
-  Result<void> reserve(std::uint64_t /*bytes*/) override { return read_only(); }
-  void start_writeback(std::uint64_t /*offset*/, std::uint64_t /*bytes*/) override {}
-  Result<void> sync() override { return read_only(); }
+  void drop_cache() override { stored_.file->drop_cache(); }
 
  private:
-  [[nodiscard]] Error read_only() const { return {ErrorCode::io, path_ + " is compressed"}; }
-
   // Empty if the file has no such piece.
   Result<std::string> stored_piece(std::uint64_t index) const {
     const auto ends = read_padded(
@@ -136,23 +129,44 @@ Result<std::string> compress_piece(ZSTD_CCtx* context, const std::string& plain)
   return piece;
 }
 
-}  // namespace
-
-Result<OpenBlockFile> open_block_file(Disk& disk, const std::string& path,
-                                      std::shared_ptr<PieceCache> cache) {
-  auto file = disk.open(path, Disk::Access::read);
-  const auto size = file ? (*file)->size() : file.error();
-  const auto header = size ? read_padded(**file, 0, kBlockFileHeaderBytes) : size.error();
-  if (!header) return header.error();
-  OpenBlockFile stored{std::move(*file), *size};
-  const Pieces pieces{read_le<std::uint64_t>(*header, 8), read_le<std::uint64_t>(*header, 16)};
-  if (*header != pieces.header() || pieces.plain_bytes > UINT32_MAX || pieces.piece_bytes == 0 ||
+Result<OpenBlockFile> as_block_file(std::unique_ptr<File> file, const std::string& path,
+                                    std::shared_ptr<PieceCache> cache) {
+  ASSIGN_OR_RETURN(size, file->size());
+  ASSIGN_OR_RETURN(header, read_padded(*file, 0, kBlockFileHeaderBytes));
+  OpenBlockFile stored{std::move(file), size};
+  const Pieces pieces{read_le<std::uint64_t>(header, 8), read_le<std::uint64_t>(header, 16)};
+  if (header != pieces.header() || pieces.plain_bytes > UINT32_MAX || pieces.piece_bytes == 0 ||
       pieces.piece_bytes > kCompressedPieceBytesMax) {
     return stored;
   }
   return OpenBlockFile{
       std::make_unique<CompressedFile>(std::move(stored), path, pieces, std::move(cache)),
-      pieces.plain_bytes, *size};
+      pieces.plain_bytes, size};
+}
+
+}  // namespace
+
+Result<OpenBlockFile> open_block_file(Disk& disk, const std::string& path,
+                                      std::shared_ptr<PieceCache> cache) {
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::read));
+  return as_block_file(std::move(file), path, std::move(cache));
+}
+
+Result<OpenBlockFile> salvage_block_file(Disk& disk, const std::string& path,
+                                         std::shared_ptr<PieceCache> cache) {
+  ASSIGN_OR_RETURN(file, open_expected(disk, path));
+  auto owner = std::make_unique<SalvagedFile>(std::move(file));
+  const SalvagedFile* const salvaged = owner.get();
+  ASSIGN_OR_RETURN(opened, as_block_file(std::move(owner), path, std::move(cache)));
+  opened.salvaged = salvaged;
+  return opened;
+}
+
+std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path) {
+  const auto file = open_block_file(disk, path);
+  if (!file) return std::nullopt;
+  const auto header = FrameReader(*file->file, path, kBlockFileHeaderBytes).read_header();
+  return header ? std::optional(header->previous) : std::nullopt;
 }
 
 Result<std::uint64_t> compress_block_file(Disk& disk, const std::string& path,

@@ -9,12 +9,15 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/digest.hpp"
 #include "base/result.hpp"
 #include "storage/disk/disk.hpp"
 #include "storage/disk/large_files.hpp"
+#include "storage/disk/salvaged_file.hpp"
 
 namespace paxledger::storage {
 
@@ -42,15 +45,25 @@ class PieceCache {
 };
 
 struct OpenBlockFile {
-  std::unique_ptr<File> file;          // to read
-  std::uint64_t size = 0;              // of the plain bytes
-  std::uint64_t compressed_bytes = 0;  // 0: the file is plain
+  std::unique_ptr<File> file;              // to read
+  std::uint64_t size = 0;                  // of the plain bytes
+  std::uint64_t compressed_bytes = 0;      // 0: the file is plain
+  const SalvagedFile* salvaged = nullptr;  // belongs to `file`
+
+  [[nodiscard]] std::string bad_sector() const { return salvaged ? salvaged->bad_sector() : ""; }
 };
 
 // Opens a plain or a compressed file. A damaged piece reads as bytes of 255, so the checksums of
 // its frames fail, and it never passes for a torn write. Errors: io.
 [[nodiscard]] Result<OpenBlockFile> open_block_file(Disk& disk, const std::string& path,
                                                     std::shared_ptr<PieceCache> cache = nullptr);
+
+// The same through a SalvagedFile. Errors: io; damaged, if the file is missing.
+[[nodiscard]] Result<OpenBlockFile> salvage_block_file(Disk& disk, const std::string& path,
+                                                       std::shared_ptr<PieceCache> cache = nullptr);
+
+// Returns the hash in the header of a block file, if that can be read.
+[[nodiscard]] std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path);
 
 // Creates and syncs `target`, and returns its size. Each piece is decompressed and compared before
 // it is written. Errors: io, disk_full, those of `pace`; the caller removes `target` then.

@@ -15,6 +15,14 @@ void FrameIndex::add(std::uint64_t offset) {
   ++count_;
 }
 
+void FrameIndex::add_as(std::size_t frame, std::uint64_t offset) {
+  invariant(frame >= count_ && frame < UINT32_MAX, "frames are added in their order");
+  if (frame == count_) return add(offset);
+  count_ = static_cast<std::uint32_t>(frame);
+  marks_.push_back({count_, static_cast<std::uint32_t>(offset)});
+  ++count_;
+}
+
 void FrameIndex::keep(std::size_t count) {
   invariant(count <= count_, "only what is there is kept");
   count_ = static_cast<std::uint32_t>(count);

@@ -12,8 +12,9 @@ namespace paxledger::storage {
 // So its size depends on the bytes of the history and not on the number of blocks.
 //
 // Invariants:
-//  1. Frame 0 is marked, and every frame that starts `stride` bytes or more after the previous
-//     mark. So each frame starts less than `stride` bytes after at_or_before() of it.
+//  1. The first frame is marked, the first after damage, and every frame that starts `stride` bytes
+//     or more after the previous mark. So each frame starts less than `stride` bytes after
+//     at_or_before() of it.
 //  2. Marks rise, in frames and in offsets.
 // Not thread-safe.
 class FrameIndex {
@@ -30,6 +31,8 @@ class FrameIndex {
 
   // Adds frame number count().
   void add(std::uint64_t offset);
+  // Adds frame number `frame`. Those from count() up to it are damaged, and must not be looked up.
+  void add_as(std::size_t frame, std::uint64_t offset);
   // Removes the frames from number `count` on. Precondition: count <= count().
   void keep(std::size_t count);
 

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/blocks/compressed_file.hpp"
+#include "storage/blocks/file_replacement.hpp"
 #include "storage/disk/height_files.hpp"
 
 namespace paxledger::storage {
@@ -39,7 +41,7 @@ Result<bool> is_other_file(Disk& disk, const std::string& path, File& source, co
 
 // A file that was cut still has the blocks from `next` on, which an archive must not repeat.
 Result<void> end_before(Disk& disk, const std::string& path, Height first, Height next) {
-  const auto file = open_block_file(disk, path);
+  const auto file = salvage_block_file(disk, path);
   if (!file) return file.error();
   FrameReader reader(*file->file, path, file->size);
   if (const auto header = reader.read_header(); !header) {
@@ -59,24 +61,34 @@ Result<void> archive_file(Disk& disk, const std::string& path, const std::string
                           Height first, const Pace& pace) {
   if (auto made = disk.make_directories(archive); !made) return made;
   if (auto settled = disk.sync_directory(parent_of(archive)); !settled) return settled;
-  auto source = disk.open(path, Disk::Access::read);
-  if (!source) return source.error();
+  // A bad sector must not stop pruning for good. The archive gets what can be read.
+  ASSIGN_OR_RETURN(stored, disk.open(path, Disk::Access::read));
+  SalvagedFile source(std::move(stored));
   const std::string wanted = archive + "/" + block_file_name(first);
   std::string target = wanted;
   for (int number = 1;; ++number) {
-    const auto is_taken = is_other_file(disk, target, **source, pace);
+    const auto is_taken = is_other_file(disk, target, source, pace);
     if (!is_taken) return is_taken.error();
     if (!*is_taken) break;
     target = wanted + "." + std::to_string(number);
   }
   return write_atomically(disk, archive + "/copy.new", target, [&](File& copy) -> Result<void> {
     for (std::uint64_t offset = 0;; offset += kArchivedPieceBytes) {
-      const auto piece = archived_piece(**source, offset, pace);
+      const auto piece = archived_piece(source, offset, pace);
       if (!piece) return piece.error();
       auto written = write_steadily(copy, offset, *piece);
       if (!written || piece->size() < kArchivedPieceBytes) return written;
     }
   });
+}
+
+// Finishes replace_block_file() if the old file has left, and else takes it back.
+Result<void> settle_repair(Disk& disk, const std::string& directory, Height first) {
+  const std::string ready = directory + "/" + height_name(first, kRepairedSuffix);
+  const std::string path = directory + "/" + block_file_name(first);
+  ASSIGN_OR_RETURN(has_old_file, disk.exists(path));
+  RETURN_IF_ERROR(has_old_file ? disk.remove(ready) : disk.rename(ready, path));
+  return disk.sync_directory(directory);
 }
 
 }  // namespace
@@ -115,6 +127,9 @@ Result<void> settle_block_files(Disk& disk, const std::string& directory) {
   if (!names) return names.error();
   const std::string folder = directory + "/";
   for (const std::string& name : *names) {
+    if (const auto repaired = parse_height_name(name, kRepairedSuffix)) {
+      RETURN_IF_ERROR(settle_repair(disk, directory, *repaired));
+    }
     const auto cut = parse_height_name(name, kCutSuffix);
     if (!cut && !name.ends_with(".new")) continue;
     // The last process may have ended between recording the first block and its sync.

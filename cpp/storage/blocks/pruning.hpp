@@ -35,7 +35,7 @@ Result<void> write_first_block(Disk& disk, const std::string& directory, Height 
 [[nodiscard]] std::string cut_path(const std::string& directory, Height first);
 // Durable. Precondition: `first` is recorded.
 Result<void> finish_cut(Disk& disk, const std::string& directory, Height first);
-// At a start: finishes a cut that counts, and removes all other unfinished files.
+// At a start: finishes a cut or a repair that counts, and removes all other unfinished files.
 Result<void> settle_block_files(Disk& disk, const std::string& directory);
 
 // Removes the block files below `first`, which is BlockStore::first(). Unless `archive` is empty,

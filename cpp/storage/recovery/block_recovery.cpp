@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/digest.hpp"
+#include "base/try.hpp"
 #include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/blocks/compressed_file.hpp"
@@ -30,10 +31,11 @@ class BlockRecovery {
 
  private:
   Result<void> list_files(Height first);
+  Result<void> survey_to_snapshot(Height first);
   Result<void> skip_to_snapshot(FrameReader& reader);
   Result<void> read_file(std::size_t index);
   Result<void> check_header(FrameReader& reader, bool last);
-  Result<void> read_frames(FrameReader& reader, bool last);
+  Result<void> read_frames(FrameReader& reader, std::size_t index);
   Result<void> judge(FrameReader& reader, const FrameReader::Step& step, bool last);
   Result<std::string> take_block(std::string_view data);
   void find_known_through();
@@ -53,7 +55,7 @@ class BlockRecovery {
   std::uint64_t done_before_ = 0;  // bytes of the files before the current one
   std::uint64_t reported_ = 0;
   Height snapshot_;
-  Digest hash_;  // of block result_.height, or of the snapshot's until that is reached
+  Digest hash_;  // of block result_.height
   RecoveredBlocks result_;
 };
 
@@ -67,7 +69,7 @@ Result<void> BlockRecovery::list_files(Height first) {
   if (!firsts) return firsts.error();
   for (auto each = firsts->begin(); each != firsts->end(); ++each) {
     if (*each < first) continue;
-    const auto file = open_block_file(disk_, path_of(*each));
+    const auto file = salvage_block_file(disk_, path_of(*each));
     const std::uint64_t bytes = file ? file->size : 0;
     if (each + 1 != firsts->end() && *(each + 1) <= snapshot_) {
       result_.files.push_back(
@@ -87,12 +89,15 @@ Result<RecoveredBlocks> BlockRecovery::run(const BlockStart& start) {
     hash_ = start.snapshot->hash;
   }
   if (auto listed = list_files(start.first); !listed) return listed.error();
-  result_.height = Height(start.first.value() - 1);
+  if (!firsts_.empty() && firsts_.front() <= snapshot_) {
+    RETURN_IF_ERROR(survey_to_snapshot(firsts_.front()));
+  }
+  result_.height = std::max(height_below(start.first), snapshot_);
   result_.rest_file = start.first;
   for (std::size_t i = 0; i < firsts_.size() && result_.rest == Rest::none; ++i) {
     const auto read = read_file(i);
     if (read) continue;
-    if (read.error().code != ErrorCode::io) return read.error();
+    if (read.error().code == ErrorCode::configuration) return read.error();
     if (!result_.files.empty() && result_.files.back().first == firsts_[i]) {
       result_.rest_offset = result_.files.back().end;
     }
@@ -100,9 +105,7 @@ Result<RecoveredBlocks> BlockRecovery::run(const BlockStart& start) {
     result_.unreadable = true;
   }
   const Height height = result_.height;
-  if (height < snapshot_) {
-    return Error{ErrorCode::io, "cannot read the blocks up to the snapshot: " + result_.text};
-  }
+  result_.hash = hash_;
   result_.known_through = std::max({result_.known_through, height, known_durable_});
   if (result_.rest == Rest::damaged) {
     find_known_through();
@@ -152,26 +155,45 @@ Result<void> BlockRecovery::read_file(std::size_t index) {
              : "the file repeats heights of the file before it");
     return {};
   }
-  const auto file = open_block_file(disk_, path_of(first));
-  if (!file) return file.error();
-  FrameReader reader(*file->file, path_of(first), file->size);
-  auto headed = has_snapshot ? skip_to_snapshot(reader) : check_header(reader, last);
-  if (!headed || result_.rest != Rest::none) return headed;
-  if (!has_snapshot) result_.files.push_back({first, FrameIndex(stride_), reader.offset()});
-  result_.files.back().compressed_bytes = file->compressed_bytes;
-  auto read = read_frames(reader, last);
+  const bool ends_with_snapshot = !last && firsts_[index + 1] == snapshot_.next();
+  if (ends_with_snapshot) return {};
+
+  ASSIGN_OR_RETURN(file, salvage_block_file(disk_, path_of(first)));
+  FrameReader reader(*file.file, path_of(first), file.size);
+  RETURN_IF_ERROR(has_snapshot ? skip_to_snapshot(reader) : check_header(reader, last));
+  if (result_.rest == Rest::none) {
+    if (!has_snapshot) result_.files.push_back({first, FrameIndex(stride_), reader.offset()});
+    result_.files.back().compressed_bytes = file.compressed_bytes;
+    RETURN_IF_ERROR(read_frames(reader, index));
+  }
+  if (result_.rest == Rest::damaged && !file.bad_sector().empty()) {
+    result_.unreadable = true;
+    result_.text += "; " + file.bad_sector();
+  }
   done_before_ += sizes_[index];
-  return read;
+  return {};
 }
 
-// check_old_blocks() has checked these frames.
-Result<void> BlockRecovery::skip_to_snapshot(FrameReader& reader) {
-  if (const auto header = reader.read_header(); !header) return header.error();
-  BlockFile file{result_.rest_file, FrameIndex(stride_)};
-  if (auto indexed = reader.index(file.first, snapshot_, file.frames); !indexed) return indexed;
-  file.end = reader.offset();
-  result_.height = Height(file.first.value() + file.frames.count() - 1);
+Result<void> BlockRecovery::survey_to_snapshot(Height first) {
+  const SurveyPlan plan{.cluster = place_.cluster,
+                        .heights = {first, snapshot_},
+                        .hash = hash_,
+                        .is_closed = firsts_.size() > 1 && firsts_[1] == snapshot_.next(),
+                        .stride = stride_};
+  ASSIGN_OR_RETURN(file, survey_block_file(disk_, path_of(first), plan));
   result_.files.push_back(std::move(file));
+  return {};
+}
+
+// Moves to the first frame above the snapshot, or to the end of the file.
+Result<void> BlockRecovery::skip_to_snapshot(FrameReader& reader) {
+  const BlockFile& file = result_.files.back();
+  if (file.run_from(snapshot_).empty()) {
+    const Height through = snapshot_.plus(reader.end() / kFrameBytesMin + 1);
+    RETURN_IF_ERROR(reader.skip_to_header(file.end, snapshot_, through));
+  } else {
+    reader.seek(file.end);
+  }
   return {};
 }
 
@@ -207,22 +229,30 @@ Result<void> BlockRecovery::check_header(FrameReader& reader, bool last) {
   return {};
 }
 
-Result<void> BlockRecovery::read_frames(FrameReader& reader, bool last) {
+Result<void> BlockRecovery::read_frames(FrameReader& reader, std::size_t index) {
+  const bool last = index + 1 == firsts_.size();
+  BlockFile& file = result_.files.back();
   for (;;) {
     const std::uint64_t offset = reader.offset();
+    if (!last && result_.height.next() == firsts_[index + 1] && offset < reader.end()) {
+      // A repair has begun to replace this file, from its end.
+      if (!file.damage)
+        file.damage = {.text = path_of(file.first) + " goes on after its last block"};
+      file.damage->is_flawed = true;
+      return {};
+    }
     const auto step = reader.next(result_.height.next());
     if (!step) return step.error();
     if (step->kind == FrameReader::Step::Kind::end) return {};
     if (step->kind != FrameReader::Step::Kind::frame) return judge(reader, *step, last);
     const auto refused = take_block(step->block);
     if (!refused) return refused.error();
-    BlockFile& file = result_.files.back();
     if (!refused->empty()) {
       result_.rest_offset = offset;
       stop(Rest::damaged, path_of(file.first), offset, *refused);
       return {};
     }
-    file.frames.add(offset);
+    file.frames.add_as(result_.height.next().value() - file.first.value(), offset);
     file.end = reader.offset();
     result_.height = result_.height.next();
     report_progress(reader.offset());
@@ -268,7 +298,7 @@ void BlockRecovery::find_known_through() {
   for (std::size_t i = 0; i < firsts_.size(); ++i) {
     if (firsts_[i] < result_.rest_file) continue;
     if (firsts_[i] > above && firsts_[i] <= bound) above = Height(firsts_[i].value() - 1);
-    const auto file = open_block_file(disk_, path_of(firsts_[i]));
+    const auto file = salvage_block_file(disk_, path_of(firsts_[i]));
     if (!file) continue;
     FrameReader reader(*file->file, path_of(firsts_[i]), sizes_[i]);
     std::uint64_t from = firsts_[i] == result_.rest_file ? result_.rest_offset : 0;

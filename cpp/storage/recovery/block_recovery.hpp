@@ -10,6 +10,7 @@
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "ledger/block.hpp"
+#include "storage/blocks/block_survey.hpp"
 #include "storage/blocks/frame_index.hpp"
 #include "storage/disk/disk.hpp"
 
@@ -20,6 +21,8 @@ struct BlockPlace {
   std::string directory;   // exists
   std::string quarantine;  // exists
   ClusterId cluster;
+
+  [[nodiscard]] std::string detached() const { return parent_of(directory) + "/detached"; }
 };
 
 struct ChainHead {
@@ -40,18 +43,10 @@ using BlockConsumer = std::function<Result<void>(const ledger::Block&)>;
 // Called about every 4 MiB.
 using Progress = std::function<void(std::uint64_t bytes_done, std::uint64_t bytes_total)>;
 
-struct BlockFile {
-  Height first;
-  FrameIndex frames;      // of the intact blocks
-  std::uint64_t end = 0;  // of the last intact block
-  bool indexed = true;    // if not, the file was not read: `frames` is empty, and `end` is its size
-  std::optional<Timestamp> began;      // of its first block, once pruning has read it
-  std::uint64_t compressed_bytes = 0;  // 0: it is plain
-};
-
 struct RecoveredBlocks {
   std::vector<BlockFile> files;
-  Height height;  // of the last intact block
+  Height height;  // of the last intact block, or of the snapshot if that is higher
+  Digest hash;
   // What follows the intact blocks.
   enum class Rest : std::uint8_t { none, torn, damaged } rest = Rest::none;
   // Where the rest starts: in the last of `files`, or at offset 0 of the next one.
@@ -67,8 +62,9 @@ struct RecoveredBlocks {
 // file (a file is synced before the next one is created), if the file ends within the block or one
 // of its sectors was never written.
 //
-// Errors: io, if the directory cannot be listed or the files do not reach the snapshot;
-// configuration (newer format).
+// Damage up to the snapshot ends nothing: it is a hole, and is noted with its file.
+//
+// Errors: io; configuration (newer format).
 [[nodiscard]] Result<RecoveredBlocks> recover_blocks(
     Disk& disk, const BlockPlace& place, Height known_durable, const BlockConsumer& consume,
     const Progress& progress, std::uint64_t index_stride = FrameIndex::kStrideBytes,

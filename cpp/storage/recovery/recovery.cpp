@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
+#include "storage/blocks/detached_blocks.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/recovery/snapshot_recovery.hpp"
@@ -59,10 +61,32 @@ Result<BlockStart> read_newest_snapshot(Disk& disk, const DirectoryPaths& paths,
     const std::string path = paths.snapshots() + "/" + height_name(*height, kSnapshotSuffix);
     const auto head = load_snapshot(disk, path, *height, consumer.load);
     if (head) return BlockStart{*first, *head};
-    if (head.error().code != ErrorCode::damaged) return head.error();
+    if (!is_damage(head.error())) return head.error();
     consumer.reset();
   }
   return BlockStart{*first, std::nullopt};
+}
+
+// Passes on the detached blocks that continue the chain. Returns a text if others are left.
+Result<std::string> read_detached(Disk& disk, const BlockPlace& place, ChainHead head,
+                                  const BlockConsumer& consume) {
+  DetachedBlocks detached(disk, place);
+  RETURN_IF_ERROR(detached.list());
+  for (DetachedBlocks::Entry& entry : detached.entries()) {
+    ASSIGN_OR_RETURN(file, detached.survey(entry));
+    entry.file = std::move(file);
+  }
+  for (Height before = kHeightMax; before != head.height;) {
+    before = head.height;
+    for (const SharedBytes& bytes : detached.read(head.height.next(), kProgressStep)) {
+      const auto block = ledger::decode_block(SharedBytes::copy_of(bytes.view()));
+      if (!block || block->header.previous != head.hash || !consume(*block)) break;
+      head = {block->header.height, block->hash};
+    }
+  }
+  if (detached.read_last({head.height.next(), kHeightMax}, 0).blocks.empty()) return std::string();
+  return "block " + std::to_string(head.height.next().value()) +
+         " is damaged or missing, and later ones are in " + place.detached();
 }
 
 }  // namespace
@@ -145,15 +169,12 @@ Result<std::string> read_history(Disk& disk, const std::string& root, ClusterId 
   if (!start->snapshot && start->first > Height(1)) {
     return "blocks are pruned, and " + paths.snapshots() + " has no usable snapshot";
   }
-  const auto found = recover_blocks(disk, {paths.blocks(), paths.quarantine(), cluster}, Height(0),
-                                    consume, {}, FrameIndex::kStrideBytes, *start);
-  if (!found) {
-    // The snapshot is a whole state, even if the blocks do not reach it.
-    if (start->snapshot && found.error().code == ErrorCode::io) return found.error().message;
-    return found.error();
-  }
-  if (found->unreadable) return Error{ErrorCode::io, found->text};
-  return found->rest == RecoveredBlocks::Rest::damaged ? found->text : std::string();
+  const BlockPlace place{paths.blocks(), paths.quarantine(), cluster};
+  ASSIGN_OR_RETURN(
+      found, recover_blocks(disk, place, Height(0), consume, {}, FrameIndex::kStrideBytes, *start));
+  if (found.unreadable) return Error{ErrorCode::io, found.text};
+  ASSIGN_OR_RETURN(rest, read_detached(disk, place, {found.height, found.hash}, consume));
+  return found.rest == RecoveredBlocks::Rest::damaged ? found.text : rest;
 }
 
 }  // namespace paxledger::storage

@@ -28,8 +28,6 @@ struct StorageOptions {
   Incarnation fresh_incarnation;  // a random number, for a new directory or log
   LogOptions log;
   BlockStoreOptions blocks;
-  // Also read the blocks below the snapshot. Set it after a read or a verification found damage.
-  bool checks_all_blocks = false;
 };
 
 struct SnapshotConsumer {
@@ -47,7 +45,7 @@ struct RecoveredStorage {
   // Without acceptances up to the height of the blocks, because those slots are decided.
   paxos::DurableState durable;
   Slot log_complete_above;
-  // Nonempty: log or blocks were damaged, with file, offset and height. They are in quarantine.
+  // Nonempty: log or blocks were damaged, with file, offset and height. Holes do not count.
   std::string damage;
   // Blocks up to this height existed before. 0 if none is missing.
   Height repair_through;
@@ -64,9 +62,9 @@ struct RecoveredStorage {
                                                        const SnapshotConsumer& snapshot = {});
 
 // Passes the newest usable snapshot and the intact blocks after it to the consumers, as
-// recover_storage() does, but changes nothing and needs no log. Returns what damage ended the
-// blocks early; empty if none did. Errors: configuration (in use, of another cluster or format),
-// io.
+// recover_storage() does, and then the detached blocks that link. Changes nothing and needs no log.
+// Returns what damage ended the blocks early; empty if none did. Errors: configuration (in use, of
+// another cluster or format), io.
 [[nodiscard]] Result<std::string> read_history(Disk& disk, const std::string& root,
                                                ClusterId cluster, const BlockConsumer& consume,
                                                const SnapshotConsumer& snapshot);

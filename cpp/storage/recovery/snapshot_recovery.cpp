@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/try.hpp"
 #include "storage/blocks/block_file.hpp"
-#include "storage/blocks/old_blocks.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/recovery/quarantine.hpp"
@@ -59,27 +59,12 @@ class SnapshotRecovery {
     const auto head = consumer_.load ? load_snapshot(disk_, path, height, consumer_.load)
                                      : Error{ErrorCode::io, "this program reads no snapshots"};
     if (!head) return reject(name, head.error());
-    const auto old =
-        check_old_blocks(disk_, {paths_.blocks(), paths_.quarantine(), options_.cluster}, first_,
-                         *head, options_.checks_all_blocks);
-    if (!old) return old.error();
-    Height first = old->intact_from;
-    if (suffix == kReceivedSuffix && !old->reach_snapshot) {
-      notice(Notice::Level::info, "installs the snapshot of a peer; the history starts at block " +
-                                      std::to_string(first.value()));
-    } else if (!old->damage.empty() && !options_.blocks.has_peers) {
-      const std::string text =
-          old->damage + "; this node has no peers, restore the file from a copy";
-      if (!old->reach_snapshot) return Error{ErrorCode::damaged, text};
-      notice(Notice::Level::error, text);
-      first = first_;
-    } else if (!old->damage.empty()) {
-      if (first_ == Height(1) && !options_.blocks.history.prunes())
-        return reject(name, {ErrorCode::damaged, old->damage});
-      notice(Notice::Level::error,
-             old->damage + "; gives up the blocks below " + std::to_string(first.value()));
-      damaged_file_ = old->damaged_file;
-      if (first > height) result_.damage = old->damage;
+    Height first = first_;
+    if (suffix == kReceivedSuffix) {
+      notice(Notice::Level::info, "installs the snapshot of a peer");
+      ASSIGN_OR_RETURN(files, list_block_files(disk_, paths_.blocks()));
+      const auto own = std::ranges::lower_bound(files, first_);
+      if (own == files.end() || *own > height) first = height.next();
     }
     result_.start = {first, *head};
     result_.is_received = suffix == kReceivedSuffix;
@@ -93,7 +78,8 @@ class SnapshotRecovery {
     if (error.code == ErrorCode::configuration) return Error{error.code, text};
     notice(Notice::Level::error, text);
     if (error.code == ErrorCode::io) {
-      is_unreadable_ = true;
+      // Peers can replace what the drive has lost. The file stays until there are two newer ones.
+      is_unreadable_ = is_unreadable_ || !is_damage(error) || !options_.blocks.has_peers;
     } else if (name.ends_with(kSnapshotSuffix)) {  // a peer could fill the quarantine
       rejected_.push_back(name);
     }
@@ -125,10 +111,6 @@ class SnapshotRecovery {
     // Also if it is unchanged: it must be durable before files below it are removed.
     done = write_first_block(disk_, paths_.blocks(), first);
     if (done) done = remove_heights(disk_, directory, kSnapshotSuffix, Height(first.value() - 2));
-    if (done && damaged_file_) {
-      done = quarantine_durably(disk_, paths_.blocks(), block_file_name(*damaged_file_),
-                                paths_.quarantine());
-    }
     if (done && !result_.start.snapshot)
       done = write_first_block(disk_, paths_.blocks(), Height(1));
     return done;
@@ -141,7 +123,6 @@ class SnapshotRecovery {
   Height first_;                                                              // as found
   std::set<std::pair<Height, std::string_view>, std::greater<>> candidates_;  // with their suffix
   std::vector<std::string> rejected_;
-  std::optional<Height> damaged_file_;
   bool is_unreadable_ = false;  // a snapshot is
   RecoveredSnapshots result_;
 };

@@ -1,11 +1,10 @@
 // Chooses the snapshot that a node starts from. It tries them from the newest to the oldest:
 //
 //  1. A damaged snapshot is quarantined, or removed if it is a peer's. An unreadable one stays.
-//  2. A received snapshot above the blocks replaces them: the history starts after it.
-//  3. If blocks below a snapshot are damaged, a node that keeps a full history quarantines the
-//     snapshot, so that it finds the damage while it applies the blocks, and fetches them again. A
-//     node that prunes gives up the files up to the damage. A node without peers gives up nothing.
-//  4. If no snapshot is usable, the history starts at block 1 again: pruned blocks count as lost.
+//  2. An intact snapshot is used, whatever has become of the blocks below it. Those are holes.
+//  3. A node without blocks that has received a snapshot begins its history after it.
+//  4. If no snapshot is usable, the history starts at block 1 again: pruned blocks count as lost,
+//     and the others are detached.
 //
 // None of this changes the log. It holds every acceptance above its complete_above, and the node
 // does not vote below that height, wherever it starts.

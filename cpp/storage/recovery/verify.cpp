@@ -57,19 +57,25 @@ class Verifier {
     path_ = place_.directory + "/" + block_file_name(extent.first);
     ++report_.files;
     report_.bytes += extent.bytes;
-    const auto there = disk_.exists(path_);
-    if (!there) return there.error();
-    if (!*there) {
-      problem(path_, 0, "the file is missing");
+    const auto file = salvage_block_file(disk_, path_);
+    if (!file) {
+      if (!is_damage(file.error())) return file.error();
+      const bool is_missing = file.error().code == ErrorCode::damaged;
+      problem(path_, 0, is_missing ? "the file is missing" : file.error().message);
       return {};
     }
-    const auto file = open_block_file(disk_, path_);
-    if (!file) return file.error();
+    // Read the drive and not the cache, and leave the cache to others.
+    file->file->drop_cache();
+    const std::size_t problems_before = report_.problems.size();
     if (file->size < extent.bytes) problem(path_, file->size, "the file was cut short");
     FrameReader reader(*file->file, path_, std::min(file->size, extent.bytes));
     const auto headed = check_header(reader, extent.first, last);
-    if (!headed || !*headed) return headed ? Result<void>() : headed.error();
-    auto checked = check_frames(reader, last);
+    if (!headed) return headed.error();
+    auto checked = *headed ? check_frames(reader, last) : Result<void>();
+    file->file->drop_cache();
+    if (!file->bad_sector().empty() && report_.problems.size() > problems_before) {
+      report_.problems[problems_before].text += "; " + file->bad_sector();
+    }
     done_before_ += extent.bytes;
     return checked;
   }
@@ -212,7 +218,7 @@ Result<BlockStore::Extent> extent_on_disk(Disk& disk, const std::string& directo
   extent.first = *start;
   for (const Height first : *firsts) {
     if (first < extent.first) continue;
-    const auto file = open_block_file(disk, directory + "/" + block_file_name(first));
+    const auto file = salvage_block_file(disk, directory + "/" + block_file_name(first));
     if (!file) return file.error();
     extent.files.push_back({first, file->size});
     extent.bytes += file->size;
@@ -240,7 +246,7 @@ class SnapshotVerifier {
         if (suffix == kSnapshotSuffix) extent.height = height;
         const auto checked = read_one(path, height, extent);
         if (checked) continue;
-        if (checked.error().code != ErrorCode::damaged) return checked.error();
+        if (!is_damage(checked.error())) return checked.error();
         problems_.push_back({path, 0, Height(0), checked.error().message});
       }
     }

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "storage/disk/height_files.hpp"
+#include "storage/disk/salvaged_file.hpp"
 #include "storage/recovery/quarantine.hpp"
 
 namespace paxledger::storage {
@@ -77,16 +79,24 @@ Result<Height> SnapshotStore::trim(Height in_use, const Pace& pace) {
   return in_use == Height(0) ? older : std::min(older, in_use);
 }
 
-// Quarantines the snapshot if it is damaged.
-Result<void> SnapshotStore::check(Height height) {
-  auto checked = check_snapshot(disk_, path_of(height), height);
-  // The other thread may be removing it.
+Result<void> SnapshotStore::check(Height height, const Pace& pace) {
+  const auto read_all = [&]() -> Result<void> {
+    ASSIGN_OR_RETURN(file, open_expected(disk_, path_of(height)));
+    file->drop_cache();
+    ASSIGN_OR_RETURN(reader, SnapshotReader::open(disk_, path_of(height), height));
+    return reader.read_all(
+        [&](const SharedBytes& /*piece*/) { return pace ? pace() : Result<void>(); });
+  };
+  auto checked = read_all();
+  // Another thread may be removing it.
   if (checked || !heights().contains(height)) return {};
-  if (checked.error().code == ErrorCode::damaged && forget(height)) {
+  if (!is_damage(checked.error())) return checked;
+  // A file with a bad sector stays until trim(), because the drive may still give it back.
+  if (forget(height) && checked.error().code == ErrorCode::damaged) {
     // If this fails, trim() or the next start removes the file.
     (void)quarantine_durably(disk_, directory_, height_name(height, kSnapshotSuffix), quarantine_);
   }
-  return checked;
+  return Error{ErrorCode::damaged, checked.error().message};
 }
 
 Result<SnapshotFrame> SnapshotStore::read(Height height, std::uint64_t offset) {
@@ -96,25 +106,13 @@ Result<SnapshotFrame> SnapshotStore::read(Height height, std::uint64_t offset) {
   }
   if (height == Height(0)) return Error{ErrorCode::not_found, "this node has no snapshot"};
   auto reader = SnapshotReader::open(disk_, path_of(height), height);
-  if (!reader) return reader.error();
-  auto frame = reader->frame_at(offset);
-  if (frame || frame.error().code != ErrorCode::damaged) return frame;
+  auto frame = reader ? reader->frame_at(offset) : reader.error();
+  if (frame || (reader && !is_damage(frame.error()))) return frame;
   // The peer's offset may be wrong instead of the file.
   if (const auto checked = check(height); !checked) {
     return Error{checked.error().code, path_of(height) + ": " + checked.error().message};
   }
-  return read(Height(0), 0);
-}
-
-Result<std::vector<Problem>> SnapshotStore::verify() {
-  std::vector<Problem> problems;
-  for (const Height height : heights()) {
-    const auto checked = check(height);
-    if (checked) continue;
-    if (checked.error().code != ErrorCode::damaged) return checked.error();
-    problems.push_back({path_of(height), 0, Height(0), checked.error().message});
-  }
-  return problems;
+  return offset == 0 ? frame : read(Height(0), 0);
 }
 
 Result<void> SnapshotStore::quarantine_from(Height first) {

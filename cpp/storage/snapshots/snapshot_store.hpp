@@ -22,7 +22,7 @@ namespace paxledger::storage {
 // Invariants:
 //  1. A snapshot counts only once its content and its name are durable.
 //  2. No error is fatal, and every call may be repeated: a file is removed after a failed write.
-// One thread may call write(), trim() and verify() while another calls read() and receive().
+// One thread may call write() and trim(), another read() and receive(), and a third check().
 // newest() and heights() never wait for the disk. Does not own the disk.
 class SnapshotStore {
  public:
@@ -55,16 +55,16 @@ class SnapshotStore {
   // replaces the partial file. Errors: disk_full, io; the transfer starts again then.
   Result<Received> receive(const SnapshotFrame& frame);
 
-  // Checks the frames of all snapshots, and quarantines damaged files. Errors: io.
-  Result<std::vector<Problem>> verify();
-
+  // Checks the frames of a snapshot, past the cache. A damaged one no longer counts, and goes to
+  // the quarantine. Errors: damaged, also if it is missing or has a bad sector; io; those of
+  // `pace`.
+  Result<void> check(Height height, const Pace& pace = {});
+  [[nodiscard]] std::string path_of(Height height, std::string_view suffix = kSnapshotSuffix) const;
   // Quarantines the snapshots at or above `first`, durably. No other call may run meanwhile.
   Result<void> quarantine_from(Height first);
 
  private:
-  [[nodiscard]] std::string path_of(Height height, std::string_view suffix = kSnapshotSuffix) const;
   bool forget(Height height);
-  Result<void> check(Height height);
   Result<void> store_frame(const SnapshotFrame& frame);
   Result<std::uint64_t> resume(const SnapshotFrame& frame);
   Result<void> begin_partial(Height height);
