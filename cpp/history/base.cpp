@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "history/checked_bytes.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/disk/large_files.hpp"
@@ -13,10 +14,6 @@ namespace {
 constexpr std::string_view kBaseMagicAndFormat{"PXLB\x01\0\0\0", 8};
 constexpr std::size_t kTrailerBytes = 16;
 constexpr std::size_t kBasePageBytes = std::size_t{32} << 10;
-
-std::string base_path(const std::string& directory, Height height) {
-  return directory + "/" + storage::height_name(height, kBaseSuffix);
-}
 
 // Cuts entries into pages, and adds those to `listing`.
 std::string pages_of(std::string_view entries, std::string& listing) {
@@ -36,38 +33,66 @@ std::string pages_of(std::string_view entries, std::string& listing) {
 
 }  // namespace
 
+std::string base_path(const std::string& directory, Height height) {
+  return directory + "/" + storage::height_name(height, kBaseSuffix);
+}
+
+Result<void> BaseWriter::begin() {
+  RETURN_IF_ERROR(disk_.make_directories(directory_));
+  RETURN_IF_ERROR(disk_.sync_directory(storage::parent_of(directory_)));
+  ASSIGN_OR_RETURN(is_left_over, disk_.exists(temporary()));
+  if (is_left_over) RETURN_IF_ERROR(disk_.remove(temporary()));
+  ASSIGN_OR_RETURN(file, disk_.open(temporary(), storage::Disk::Access::create));
+  file_ = std::move(file);
+  return {};
+}
+
+Result<void> BaseWriter::add(std::string_view entries) {
+  if (entries.empty()) return {};
+  const std::string pages = pages_of(entries, listing_);
+  RETURN_IF_ERROR(storage::write_steadily(*file_, size_, pages));
+  size_ += pages.size();
+  return {};
+}
+
+Result<void> BaseWriter::finish() {
+  std::string trailer(kBaseMagicAndFormat);
+  append_le(trailer, size_);
+  std::string end;
+  append_checked(end, listing_);
+  append_checked(end, trailer);
+  RETURN_IF_ERROR(file_->write_at(size_, end));
+  RETURN_IF_ERROR(file_->sync());
+  RETURN_IF_ERROR(disk_.rename(temporary(), path_));
+  return disk_.sync_directory(directory_);
+}
+
+void BaseWriter::abandon() {
+  file_.reset();
+  (void)disk_.remove(temporary());
+}
+
 Result<void> write_base(storage::Disk& disk, const std::string& directory, Height height,
                         const BaseEntries& next) {
-  const auto fill = [&next](storage::File& file) -> Result<void> {
-    std::string listing;
-    std::uint64_t size = 0;
+  BaseWriter writer(disk, directory, height);
+  const auto write = [&]() -> Result<void> {
+    RETURN_IF_ERROR(writer.begin());
     for (;;) {
-      const auto entries = next();
-      if (!entries) return entries.error();
-      if (!*entries) break;
-      const std::string pages = pages_of(**entries, listing);
-      if (pages.empty()) continue;
-      if (auto written = storage::write_steadily(file, size, pages); !written) return written;
-      size += pages.size();
+      ASSIGN_OR_RETURN(entries, next());
+      if (!entries) return writer.finish();
+      RETURN_IF_ERROR(writer.add(*entries));
     }
-    std::string trailer(kBaseMagicAndFormat);
-    append_le(trailer, size);
-    std::string end;
-    append_checked(end, listing);
-    append_checked(end, trailer);
-    return file.write_at(size, end);
   };
-  auto made = disk.make_directories(directory);
-  if (made) made = disk.sync_directory(storage::parent_of(directory));
-  const std::string path = base_path(directory, height);
-  return made ? storage::write_atomically(disk, path + ".new", path, fill) : made;
+  auto written = write();
+  if (!written) writer.abandon();
+  return written;
 }
 
 Result<Base> Base::open(storage::Disk& disk, const std::string& directory, Height height) {
   const std::string path = base_path(directory, height);
-  auto file = disk.open(path, storage::Disk::Access::read);
+  auto file = storage::open_expected(disk, path);
   const auto size = file ? (*file)->size() : file.error();
-  if (!size) return size.error();
+  if (!size) return as_damage(size.error());
   if (*size < kTrailerBytes + 2 * kCrcBytes) return damage_in(path, 0);
   const std::uint64_t listing_end = *size - kTrailerBytes - 2 * kCrcBytes;
   const auto trailer = read_checked(**file, path, listing_end + kCrcBytes, kTrailerBytes);
@@ -92,7 +117,7 @@ Result<Base> Base::open(storage::Disk& disk, const std::string& directory, Heigh
 Result<std::string_view> Base::page(std::size_t index) {
   if (!last_read_ || last_read_->first != index) {
     auto bytes = read_checked(*file_, path_, pages_[index].at, pages_[index].bytes);
-    is_damaged_ = is_damaged_ || !bytes;
+    if (!bytes && bytes.error().code == ErrorCode::damaged) is_damaged_ = true;
     if (!bytes) return bytes.error();
     last_read_.emplace(index, std::move(*bytes));
   }

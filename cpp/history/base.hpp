@@ -30,13 +30,39 @@ using BaseEntries = std::function<Result<std::optional<std::string>>()>;
 [[nodiscard]] Result<void> write_base(storage::Disk& disk, const std::string& directory,
                                       Height height, const BaseEntries& next);
 
+[[nodiscard]] std::string base_path(const std::string& directory, Height height);
+
+// Does the work of write_base() step by step. Errors of all functions: io, disk_full.
+class BaseWriter {
+ public:
+  BaseWriter(storage::Disk& disk, const std::string& directory, Height height)
+      : disk_(disk), directory_(directory), path_(base_path(directory, height)) {}
+
+  Result<void> begin();
+  Result<void> add(std::string_view entries);
+  // Syncs the file, and gives it its name.
+  Result<void> finish();
+  // Call it after an error. If it fails too, the next start removes the file.
+  void abandon();
+
+ private:
+  [[nodiscard]] std::string temporary() const { return directory_ + "/base.new"; }
+
+  storage::Disk& disk_;
+  std::string directory_;
+  std::string path_;
+  std::unique_ptr<storage::File> file_;
+  std::string listing_;
+  std::uint64_t size_ = 0;
+};
+
 // Keeps the first key of each 32 KiB in memory. Errors of all functions: io, damaged.
 class Base {
  public:
   static Result<Base> open(storage::Disk& disk, const std::string& directory, Height height);
 
   [[nodiscard]] Height height() const { return height_; }
-  // Whether a read has failed. Then it should be written again.
+  // Whether a read has found damage. Then it should be written again.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   [[nodiscard]] std::size_t page_count() const { return pages_.size(); }
   // The results of both are valid until the next call.

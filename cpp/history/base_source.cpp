@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
+
 namespace paxledger::history {
 namespace {
 
@@ -11,14 +13,21 @@ constexpr std::size_t kBatchesPerState = 16;
 }  // namespace
 
 Result<std::optional<std::string>> BaseSource::next(Reader& reader, const State& present) {
-  if (batch_.empty() && !rest_) return std::optional<std::string>();
-  if (!wants_keys_ && unread_.empty()) return std::optional(take_entries());
+  if (is_done()) return std::optional<std::string>();
+  ASSIGN_OR_RETURN(items, next_items(reader, present));
+  std::string entries;
+  for (const Item& item : items) entries += item.entry;
+  return std::optional(std::move(entries));
+}
+
+Result<std::vector<BaseSource::Item>> BaseSource::next_items(Reader& reader, const State& present) {
+  if (!wants_keys_ && unread_.empty()) return take_items();
   const std::size_t bytes_max =
       std::max<std::size_t>(batch_bytes_min_, present.tree.memory_bytes() / kBatchesPerState);
   const auto done =
       wants_keys_ ? find_keys(reader, present, bytes_max) : read_values(reader, present, bytes_max);
   if (!done) return done.error();
-  return std::optional(std::string());
+  return std::vector<Item>();
 }
 
 Result<void> BaseSource::find_keys(Reader& reader, const State& present, std::size_t bytes_max) {
@@ -53,7 +62,8 @@ Result<void> BaseSource::read_values(Reader& reader, const State& present, std::
     Item& item = batch_[unread_.top().second];
     kv::PastChange read;
     const auto entry = past_entry(reader, present, item.key, read);
-    if (!entry && entry.error().code != ErrorCode::pruned) return entry.error();
+    item.is_in_hole = !entry && entry.error().code == ErrorCode::damaged;
+    if (!entry && !item.is_in_hole && entry.error().code != ErrorCode::pruned) return entry.error();
     if (!entry) continue;
     item.entry.reserve(entry->encoded_size());
     kv::append_entry(item.entry, *entry);
@@ -68,14 +78,16 @@ Result<void> BaseSource::read_values(Reader& reader, const State& present, std::
   return {};
 }
 
-std::string BaseSource::take_entries() {
-  std::string entries;
-  for (; !batch_.empty() && entries.size() < Reader::kPageBytesMax; batch_.pop_front()) {
-    entries += batch_.front().entry;
-    bytes_ -= batch_.front().memory_bytes();
+std::vector<BaseSource::Item> BaseSource::take_items() {
+  std::vector<Item> items;
+  std::size_t taken = 0;
+  for (; !batch_.empty() && taken < Reader::kPageBytesMax; batch_.pop_front()) {
+    taken += batch_.front().memory_bytes();
+    items.push_back(std::move(batch_.front()));
   }
+  bytes_ -= taken;
   wants_keys_ = batch_.empty();
-  return entries;
+  return items;
 }
 
 }  // namespace paxledger::history

@@ -18,30 +18,34 @@
 
 namespace paxledger::history {
 
-// It leaves out the entries whose values are lost.
 class BaseSource {
  public:
   explicit BaseSource(Height height, std::size_t batch_bytes_min = std::size_t{4} << 20)
       : height_(height), batch_bytes_min_(batch_bytes_min) {}
 
-  // As BaseEntries. `present` may be a newer state with each call.
-  Result<std::optional<std::string>> next(Reader& reader, const State& present);
-
- private:
   using Unread = std::pair<Revision, std::size_t>;  // where its value is; its index in the batch
   struct Item {
     PastKeys::Found::value_type key;
-    std::string entry;  // encoded, once it is read
+    std::string entry;        // encoded; empty if this node lacks the value
+    bool is_in_hole = false;  // The value is lacking because of damage, and not of pruning.
 
     [[nodiscard]] std::size_t memory_bytes() const {
       return sizeof(Item) + sizeof(Unread) + key.first.size() + entry.size();
     }
   };
 
+  [[nodiscard]] bool is_done() const { return batch_.empty() && !rest_; }
+  // Returns the next items by rising keys, perhaps none. `present` may be a newer state with each
+  // call. Precondition: !is_done().
+  Result<std::vector<Item>> next_items(Reader& reader, const State& present);
+  // The same as BaseEntries. It leaves out the entries whose values are lacking.
+  Result<std::optional<std::string>> next(Reader& reader, const State& present);
+
+ private:
   // The three stages of a batch. Each call does as much as other work can wait for.
   Result<void> find_keys(Reader& reader, const State& present, std::size_t bytes_max);
   Result<void> read_values(Reader& reader, const State& present, std::size_t bytes_max);
-  std::string take_entries();
+  std::vector<Item> take_items();
 
   Height height_;
   std::size_t batch_bytes_min_;

@@ -8,6 +8,7 @@
 #include "base/bytes.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/disk/disk.hpp"
+#include "storage/disk/salvaged_file.hpp"
 
 namespace paxledger::history {
 
@@ -23,12 +24,18 @@ inline void append_checked(std::string& file, std::string_view bytes) {
           path + " at offset " + std::to_string(at) + " is not what was written"};
 }
 
+// Turns the error of a bad sector into `damaged`.
+[[nodiscard]] inline Error as_damage(Error error) {
+  if (storage::is_damage(error)) error.code = ErrorCode::damaged;
+  return error;
+}
+
 // Errors: io, damaged.
 [[nodiscard]] inline Result<std::string> read_checked(storage::File& file, const std::string& path,
                                                       std::uint64_t at, std::uint64_t size) {
   std::string bytes(size + kCrcBytes, '\0');
   const auto count = file.read_at(at, bytes);
-  if (!count) return count.error();
+  if (!count) return as_damage(count.error());
   const auto crc = read_le<std::uint32_t>(bytes, size);
   bytes.resize(size);
   if (*count != size + kCrcBytes || crc != storage::crc32c(bytes)) return damage_in(path, at);

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/try.hpp"
 #include "kv/commands/outcome.hpp"
 #include "kv/user.hpp"
 
@@ -31,11 +32,17 @@ Error Reader::pruned_through(Revision floor) {
 
 // --- finding blocks and changes -----------------------------------------------------------------
 
+void Reader::note_use(std::size_t part) {
+  if (part + 1 < store_.part_count() && store_.header(part).is_unconfirmed) {
+    has_used_unconfirmed_ = true;
+  }
+}
+
 Result<Segment*> Reader::segment(std::size_t part) {
   constexpr std::size_t kOpenMax = 4;
   if (const auto open = segments_.find(part); open != segments_.end()) return &open->second;
   if (segments_.size() == kOpenMax) segments_.clear();
-  auto opened = store_.segment(part);
+  auto opened = from_part(part, store_.segment(part));
   if (!opened) return opened.error();
   return &segments_.emplace(part, std::move(*opened)).first->second;
 }
@@ -46,7 +53,8 @@ Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const St
     const auto opened = segment(part);
     if (!opened) return opened.error();
     const std::size_t before = (*opened)->bytes_read();
-    auto visited = (*opened)->visit(range, visit);
+    note_use(part);
+    auto visited = from_part(part, (*opened)->visit(range, visit));
     searched_bytes_ += (*opened)->bytes_read() - before;
     return visited;
   }
@@ -99,7 +107,7 @@ Result<Revision> Reader::pass_unless_replacing(Revision at, Revision after) {
 Result<std::vector<Span>> Reader::spans(std::size_t part) {
   if (part + 1 < store_.part_count()) {
     const auto opened = segment(part);
-    return opened ? (*opened)->spans() : opened.error();
+    return opened ? from_part(part, (*opened)->spans()) : opened.error();
   }
   std::vector<Span> spans;
   for (const BlockPage& page : store_.table().pages()) spans.push_back(page.span);
@@ -108,8 +116,9 @@ Result<std::vector<Span>> Reader::spans(std::size_t part) {
 
 // Precondition: spans() was just called for this part.
 Result<void> Reader::load_page(std::size_t part, std::size_t index) {
-  auto page = part + 1 == store_.part_count() ? store_.table().pages()[index]
-                                              : segments_.at(part).block_page(index);
+  auto page = part + 1 == store_.part_count()
+                  ? store_.table().pages()[index]
+                  : from_part(part, segments_.at(part).block_page(index));
   if (!page) return page.error();
   page_ = std::move(*page);
   page_blocks_ = page_.blocks();
@@ -164,17 +173,20 @@ std::size_t Reader::part_of(Revision revision) const {
       parts.begin());
 }
 
-Result<std::string> Reader::outcomes(Height height) {
-  if (height < store_.first() || height > store_.last()) return std::string();
+Result<std::optional<BlockSummary>> Reader::summary(Height height) {
+  if (height < store_.first() || height > store_.last()) return std::optional<BlockSummary>();
   if (!page_blocks_.empty() && height >= page_.span.first && height <= page_blocks_.back().height) {
-    return std::string(page_blocks_[height.value() - page_.span.first.value()].outcomes);
+    return std::optional(page_blocks_[height.value() - page_.span.first.value()]);
   }
-  std::size_t part = store_.part_count() - 1;
-  while (store_.span(part).first > height) --part;
-  const auto block = find_block(part, [height](const Span& span) { return span.first <= height; });
-  if (!block) return block.error();
-  if (!*block || (*block)->height != height) return mismatch(height);
-  return std::string((*block)->outcomes);
+  const auto has = [height](const Span& span) { return span.first <= height; };
+  ASSIGN_OR_RETURN(block, find_block(store_.part_at(height), has));
+  if (!block || block->height != height) return mismatch(height);
+  return block;
+}
+
+Result<std::string> Reader::outcomes(Height height) {
+  ASSIGN_OR_RETURN(block, summary(height));
+  return block ? std::string(block->outcomes) : std::string();
 }
 
 Result<Revision> Reader::revision_after(Height height) {
@@ -188,6 +200,10 @@ Result<Revision> Reader::revision_after(Height height) {
 Result<Revision> Reader::find_floor() {
   if (floor_) return *floor_;
   auto floor = revision_after(Height(first_block().value() - 1));
+  // Damage there must not fail the questions that need only newer segments.
+  if (!floor && floor.error().code == ErrorCode::damaged) {
+    floor = store_.span(store_.part_at(first_block())).before;
+  }
   if (floor) floor_ = *floor;
   return floor;
 }
@@ -211,6 +227,7 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
   const auto has = [time](const Span& span) { return !span.empty() && span.time_min <= time; };
   for (std::size_t part = store_.part_count(); part-- > 0;) {
     if (!has(store_.span(part))) continue;
+    note_use(part);
     const auto block = find_block(part, has);
     if (!block) return block.error();
     if (*block) return (*block)->revision;
@@ -281,6 +298,7 @@ Result<OpenBlock*> Reader::block_of(Revision revision) {
 }
 
 Result<OpenBlock::Described> Reader::describe_in_order(const KeyChange& change) {
+  note_use(part_of(change.revision));
   const auto block = block_of(change.revision);
   if (!block) return block.error();
   const std::size_t before = (*block)->memory_bytes();
@@ -308,7 +326,9 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
   }
   block_bytes_ += kBytesPerBaseRead;
   const auto found = store_.base() ? store_.base()->find(change.key) : std::optional<kv::Entry>();
-  if (found && *found && (*found)->revision == change.previous) {
+  if (!found) return found.error();
+  if (*found && (*found)->revision == change.previous) {
+    if (store_.base_doubts().is_unconfirmed(change.previous)) has_used_unconfirmed_ = true;
     return kv::PastChange{.key = SharedBytes::copy_of(change.key),
                           .value = SharedBytes::copy_of((*found)->value),
                           .revision = change.previous,
@@ -318,8 +338,7 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
   }
   return Error{ErrorCode::pruned, "the value that \"" + printable(change.key) +
                                       "\" got at revision " +
-                                      std::to_string(change.previous.value()) + " is " +
-                                      (found ? "pruned" : "lost: " + found.error().message)};
+                                      std::to_string(change.previous.value()) + " is pruned"};
 }
 
 // --- answers ------------------------------------------------------------------------------------

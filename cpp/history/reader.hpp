@@ -60,6 +60,8 @@ class Reader {
   // As kv/commands/outcome.hpp encodes them; empty if the store lacks the block.
   Result<std::string> outcomes(Height height);
 
+  // Nothing if the store lacks the block. The outcomes are valid until the next call.
+  Result<std::optional<BlockSummary>> summary(Height height);
   // A page may be empty although it has `next`. Errors: bad_request (a future revision); pruned,
   // once all changes that this node has are given and older ones could be missing.
   Result<kv::PastPage> answer(const kv::PastQuery& query, const Present& present);
@@ -94,7 +96,14 @@ class Reader {
   Result<kv::PastChange> describe_previous(const KeyChange& change);
 
   [[nodiscard]] const Store& store() const { return store_; }
-  // Of which it has both the block and the history.
+  // Whether it has used an index or a value that less than a majority has confirmed.
+  [[nodiscard]] bool has_used_unconfirmed() const { return has_used_unconfirmed_; }
+  void forget_unconfirmed() { has_used_unconfirmed_ = false; }
+  // The segments in which it has met damage, with the errors.
+  [[nodiscard]] const std::map<std::size_t, std::string>& damaged_parts() const {
+    return damaged_parts_;
+  }
+  // The lowest height for which the node has both the block and its index.
   [[nodiscard]] Height first_block() const { return std::max(blocks_.first, store_.first()); }
 
   // Counts the work of passing so many keys in memory.
@@ -129,6 +138,15 @@ class Reader {
   [[nodiscard]] bool may_search_after(std::size_t parts) const {
     return parts == 0 || (parts < kPartsMax && searched_bytes_ < kSearchedBytesMax);
   }
+  void note_use(std::size_t part);
+  // Notes the damage of this part, if the result shows any.
+  template <class Value>
+  Result<Value> from_part(std::size_t part, Result<Value> result) {
+    if (!result && result.error().code == ErrorCode::damaged) {
+      damaged_parts_.emplace(part, result.error().message);
+    }
+    return result;
+  }
   Result<Segment*> segment(std::size_t part);
   // Those of the stretch, and of a segment also others. In the table it follows the stretch, and
   // ends at the next revision once `has_enough` holds.
@@ -162,6 +180,8 @@ class Reader {
   std::size_t searched_bytes_ = 0;  // of segments
   std::size_t sweeps_ = 0;
   bool has_read_whole_segment_ = false;
+  bool has_used_unconfirmed_ = false;
+  std::map<std::size_t, std::string> damaged_parts_;
 };
 
 }  // namespace paxledger::history

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "history/checked_bytes.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/disk/large_files.hpp"
@@ -16,8 +17,9 @@ namespace {
 constexpr std::string_view kMagicAndFormat{"PXLH\x01\0\0\0", 8};
 constexpr std::size_t kHeaderBytes = 72;
 constexpr std::size_t kBucketBytes = 252;
-constexpr std::size_t kKeysPerBucket = 200;  // ten bits each: one false hit in 80
-constexpr Revision kAdopted{UINT64_MAX};     // as `previous`
+constexpr std::size_t kKeysPerBucket = 200;          // ten bits each: one false hit in 80
+constexpr Revision kAdopted{UINT64_MAX};             // as `previous`
+constexpr std::size_t kIndexedKeyBytesMax = 32'767;  // as much as kv::KeyChanges holds
 constexpr std::size_t kKeyPageBytes = std::size_t{4} << 10;
 
 // Where a key is in the filter.
@@ -112,6 +114,7 @@ bool visit_page(std::string_view page, Revision before, const kv::KeyRange& rang
   while (!in.empty()) {
     key.resize(std::min<std::uint64_t>(in.varint(), key.size()));
     key += in.varint_sized();
+    if (key.size() > kIndexedKeyBytesMax) return false;
     if (!range.ends_after(key)) break;
     KeyChange change{.key = key, .revision = before, .previous = Revision(in.varint())};
     if (change.previous != Revision(0)) {
@@ -185,7 +188,24 @@ std::pair<SegmentHeader, std::string> encode_segment(const Table& table) {
   return {header, std::move(file)};
 }
 
+class SegmentInMemory final : public storage::ReadOnlyFile {
+ public:
+  explicit SegmentInMemory(std::string_view bytes) : bytes_(bytes) {}
+
+  Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
+    return bytes_.copy(into.data(), into.size(), std::min(offset, bytes_.size()));
+  }
+  Result<std::uint64_t> size() override { return bytes_.size(); }
+
+ private:
+  std::string_view bytes_;
+};
+
 }  // namespace
+
+std::string segment_bytes(const Table& table) {
+  return encode_segment(table).second;
+}
 
 std::string segment_path(const std::string& directory, Height first) {
   return directory + "/" + storage::height_name(first, kSegmentSuffix);
@@ -205,30 +225,50 @@ Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& dire
 
 Result<Segment> Segment::open(storage::Disk& disk, const std::string& directory,
                               const SegmentHeader& header) {
+  if (header.state == SegmentHeader::State::missing) {
+    return Error{ErrorCode::damaged,
+                 "this node lacks the index of the blocks " + header.span.heights().text()};
+  }
   std::string path = segment_path(directory, header.span.first);
-  auto file = disk.open(path, storage::Disk::Access::read);
-  if (file) return Segment(std::move(*file), std::move(path), header);
-  const auto exists = disk.exists(path);
-  return exists && !*exists ? Error{ErrorCode::damaged, path + " is missing"} : file.error();
+  auto file = storage::open_expected(disk, path);
+  if (!file) return as_damage(file.error());
+  return Segment(std::move(*file), std::move(path), header);
+}
+
+Result<void> Segment::load_header() {
+  ASSIGN_OR_RETURN(bytes, read({0, kHeaderBytes}));
+  ByteReader in(bytes);
+  const bool is_known = in.bytes(kMagicAndFormat.size()) == kMagicAndFormat;
+  const SegmentHeader header{read_span(in), in.number<std::uint64_t>(), in.number<std::uint64_t>(),
+                             in.number<std::uint64_t>()};
+  ASSIGN_OR_RETURN(size, file_->size());
+  if (!is_known || header.span.first != header_.span.first || header.span.empty() ||
+      std::max(header.directory_at, header.directory_bytes) > size ||
+      size - header.directory_at != header.directory_bytes + kCrcBytes) {
+    return damage_in(path_, 0);
+  }
+  header_ = header;
+  return {};
 }
 
 Result<SegmentHeader> Segment::read_header(storage::Disk& disk, const std::string& directory,
                                            Height first) {
-  auto segment = open(disk, directory, {{first}});
-  const auto bytes = segment ? segment->read({0, kHeaderBytes}) : segment.error();
-  if (!bytes) return bytes.error();
-  ByteReader in(*bytes);
-  const bool is_known = in.bytes(kMagicAndFormat.size()) == kMagicAndFormat;
-  const SegmentHeader header{read_span(in), in.number<std::uint64_t>(), in.number<std::uint64_t>(),
-                             in.number<std::uint64_t>()};
-  const auto size = segment->file_->size();
-  if (!size) return size.error();
-  if (!is_known || header.span.first != first || header.span.empty() ||
-      header.directory_at > *size ||
-      *size - header.directory_at != header.directory_bytes + kCrcBytes) {
-    return damage_in(segment->path_, 0);
-  }
-  return header;
+  ASSIGN_OR_RETURN(segment, open(disk, directory, {{first}}));
+  RETURN_IF_ERROR(segment.load_header());
+  return segment.header_;
+}
+
+Result<Table> Segment::check(storage::Disk& disk, const std::string& directory, Height first) {
+  ASSIGN_OR_RETURN(segment, open(disk, directory, {{first}}));
+  segment.file_->drop_cache();
+  RETURN_IF_ERROR(segment.load_header());
+  return segment.load_checked();
+}
+
+Result<Table> Segment::decode(std::string_view bytes, Height first) {
+  Segment segment(std::make_unique<SegmentInMemory>(bytes), "the index", {{first}});
+  RETURN_IF_ERROR(segment.load_header());
+  return segment.load_checked();
 }
 
 Result<std::string> Segment::read(Place place) {
@@ -326,7 +366,7 @@ Result<Table> Segment::load_checked() {
   const std::string expected = encode_segment(*table).second;
   std::string found(expected.size() + 1, '\0');
   const auto count = file_->read_at(0, found);
-  if (!count) return count.error();
+  if (!count) return as_damage(count.error());
   found.resize(*count);
   if (found == expected) return table;
   const auto same = std::ranges::mismatch(found, expected).in1 - found.begin();

@@ -40,6 +40,14 @@ struct SegmentHeader {
   // The oldest revision of a value that its changes replace. It is not stored, so a reader finds it
   // again after a start.
   mutable std::optional<Revision> oldest_replaced;
+
+  enum class State : std::uint8_t {
+    whole,
+    damaged,  // A read has failed. The other pages still serve.
+    missing,  // No usable file has these blocks, and `span` follows from the neighbours.
+  };
+  State state = State::whole;
+  bool is_unconfirmed = false;  // It was copied from less than a majority.
 };
 
 // Lowers `oldest` for this change.
@@ -53,6 +61,9 @@ inline void note_replaced(Revision& oldest, const KeyChange& change) {
 [[nodiscard]] Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& directory,
                                                   const Table& table);
 
+// Returns the bytes of that file. Equal tables give equal bytes on every node.
+[[nodiscard]] std::string segment_bytes(const Table& table);
+
 // Errors of all functions: io; damaged, also for another format.
 class Segment {
  public:
@@ -60,6 +71,11 @@ class Segment {
                                            Height first);
   static Result<Segment> open(storage::Disk& disk, const std::string& directory,
                               const SegmentHeader& header);
+
+  // Reads the file past the cache, with load_checked().
+  static Result<Table> check(storage::Disk& disk, const std::string& directory, Height first);
+  // The same for segment_bytes() of a peer.
+  static Result<Table> decode(std::string_view bytes, Height first);
 
   // By keys, then by revisions. `visit` may make the range smaller, to end early.
   Result<void> visit(const kv::KeyRange& range, const ChangeVisitor& visit);
@@ -81,6 +97,7 @@ class Segment {
   };
   Segment(std::unique_ptr<storage::File> file, std::string path, const SegmentHeader& header)
       : file_(std::move(file)), path_(std::move(path)), header_(header) {}
+  Result<void> load_header();
   Result<std::string> read(Place place);
   Result<bool> may_have(std::string_view key);
   Result<void> read_directory();

@@ -1,21 +1,16 @@
 #include "history/store.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "storage/disk/height_files.hpp"
 
 namespace paxledger::history {
-namespace {
 
-// Damaged history is derived again.
-Result<void> unless_damaged(const Error& error) {
-  return error.code == ErrorCode::damaged ? Result<void>() : error;
-}
-
-}  // namespace
+using storage::height_below;
+using storage::HeightRange;
 
 Store::Store(storage::Disk& disk, std::string directory, const Head& head,
              std::size_t table_changes)
@@ -24,142 +19,10 @@ Store::Store(storage::Disk& disk, std::string directory, const Head& head,
       table_changes_(table_changes),
       table_({head.height.next(), head.height, head.revision, head.revision}) {}
 
-Result<Store> Store::open(storage::Disk& disk, std::string directory, const Head& head,
-                          std::size_t table_changes) {
-  Store store(disk, std::move(directory), head, table_changes);
-  const auto exists = disk.exists(store.directory_);
-  if (!exists) return exists.error();
-  if (!*exists) return store;
-  auto done = store.find_segments(head);
-  if (done && store.saved_) done = store.find_base();
-  if (done) done = store.remove_other_files();
-  if (!done) return done.error();
-  return store;
-}
-
-Result<void> Store::find_segments(const Head& head) {
-  auto firsts = storage::list_heights(*disk_, directory_, kSegmentSuffix);
-  if (!firsts) return firsts.error();
-  std::erase_if(*firsts, [&head](Height first) { return first > head.height; });
-  if (firsts->empty()) return {};
-
-  const auto newest = Segment::read_header(*disk_, directory_, firsts->back());
-  auto segment = newest ? Segment::open(*disk_, directory_, *newest) : newest.error();
-  auto table = segment ? segment->load(head.height) : segment.error();
-  if (!table) return unless_damaged(table.error());
-  if (table->span().last != head.height || table->span().revision != head.revision ||
-      table->pages().back().blocks().back().hash != short_hash(head.hash)) {
-    return {};
-  }
-  table_ = std::move(*table);
-  // The file may have further blocks, perhaps of another chain. So the next save() replaces it.
-  saved_ = *newest;
-  saved_->span.last = Height(0);
-
-  Result<void> done;
-  Span later = table_.span();
-  for (auto first = firsts->rbegin() + 1; first != firsts->rend(); ++first) {
-    const auto header = Segment::read_header(*disk_, directory_, *first);
-    if (!header) done = unless_damaged(header.error());
-    if (!header || header->span.last.next() != later.first ||
-        header->span.revision != later.before) {
-      break;
-    }
-    later = segments_.emplace_back(*header).span;
-  }
-  std::ranges::reverse(segments_);
-  return done;
-}
-
-Result<void> Store::find_base() {
-  const auto heights = storage::list_heights(*disk_, directory_, kBaseSuffix);
-  if (!heights) return heights.error();
-  const auto used = heights->empty() ? Result<void>() : use_base(heights->back());
-  return used ? used : unless_damaged(used.error());
-}
-
-Result<void> Store::use_base(Height height) {
-  auto base = Base::open(*disk_, directory_, height);
-  if (!base) return base.error();
-  base_ = std::make_shared<Base>(std::move(*base));
-  return {};
-}
-
-// Durably, or a segment of another chain could return after a power loss.
-Result<void> Store::remove_other_files() {
-  std::set<Height> kept;
-  for (const SegmentHeader& header : segments_) kept.insert(header.span.first);
-  if (saved_) kept.insert(saved_->span.first);
-  const auto names = disk_->list(directory_);
-  if (!names) return names.error();
-  for (const std::string& name : *names) {
-    const auto first = storage::parse_height_name(name, kSegmentSuffix);
-    const auto base = storage::parse_height_name(name, kBaseSuffix);
-    if (base && base_ != nullptr && base_->height() == *base) continue;
-    if (!base && (first ? kept.contains(*first) : !name.ends_with(".new"))) continue;
-    if (auto removed = disk_->remove(directory_ + "/" + name); !removed) return removed;
-  }
-  return disk_->sync_directory(directory_);
-}
-
-Result<void> Store::add(kv::BlockRecord record) {
-  invariant(record.height == last().next(), "the history has no gap");
-  table_.add(std::move(record));
-  if (!table_.is_full(table_changes_)) return {};
-  if (auto saved = save(); !saved) return saved;
-  segments_.push_back(*std::exchange(saved_, std::nullopt));
-  table_ = Table(table_.span().next());
-  return {};
-}
-
-Result<void> Store::save() {
-  if (table_.span().empty() || (saved_ && saved_->span.last == last())) return {};
-  if (segments_.empty()) {
-    auto made = disk_->make_directories(directory_);
-    if (made) made = disk_->sync_directory(storage::parent_of(directory_));
-    if (!made) return made;
-  }
-  const auto header = write_segment(*disk_, directory_, table_);
-  if (!header) return header.error();
-  saved_ = *header;
-  return {};
-}
-
-void Store::prepend(const Store& earlier) {
-  invariant(earlier.last().next() == first(), "the history has no gap");
-  if (earlier.saved_) segments_.insert(segments_.begin(), *earlier.saved_);
-  segments_.insert(segments_.begin(), earlier.segments_.begin(), earlier.segments_.end());
-}
-
-Result<void> Store::prune(Height first) {
-  const auto kept = std::ranges::partition_point(
-      segments_, [first](const SegmentHeader& header) { return header.span.last < first; });
-  if (kept == segments_.begin()) return {};
-  const Height through = std::prev(kept)->span.first;
-  segments_.erase(segments_.begin(), kept);
-  return storage::remove_heights(*disk_, directory_, kSegmentSuffix, through);
-}
-
-// After a crash between its two steps, open() removes the old file: it does not lead up to the new.
-Result<void> Store::cut(Height first) {
-  if (auto pruned = prune(first); !pruned || this->first() >= first) return pruned;
-  const Height old = this->first();
-  std::optional<Table> loaded;
-  if (!segments_.empty()) {
-    auto opened = segment(0);
-    auto whole = opened ? opened->load(span(0).last) : opened.error();
-    if (!whole) return whole.error();
-    loaded = std::move(*whole);
-  }
-  Table rest = (loaded ? *loaded : table_).from(first);
-  if (loaded || saved_) {
-    const auto header = write_segment(*disk_, directory_, rest);
-    if (!header) return header.error();
-    (loaded ? segments_.front() : *saved_) = *header;
-  }
-  if (!loaded) table_ = std::move(rest);
-  return loaded || saved_ ? storage::remove_heights(*disk_, directory_, kSegmentSuffix, old)
-                          : Result<void>();
+std::size_t Store::part_at(Height height) const {
+  const auto found = std::ranges::partition_point(
+      segments_, [height](const SegmentHeader& header) { return header.span.last < height; });
+  return static_cast<std::size_t>(found - segments_.begin());
 }
 
 std::uint64_t Store::bytes() const {
@@ -167,6 +30,224 @@ std::uint64_t Store::bytes() const {
   for (const SegmentHeader& header : segments_)
     bytes += header.directory_at + header.directory_bytes;
   return bytes;
+}
+
+// --- files ---------------------------------------------------------------------------------------
+
+Result<void> Store::make_directory() {
+  ASSIGN_OR_RETURN(exists, disk_->exists(directory_));
+  if (exists && !segments_.empty()) return {};
+  RETURN_IF_ERROR(disk_->make_directories(directory_));
+  return disk_->sync_directory(storage::parent_of(directory_));
+}
+
+// The mark comes before an unconfirmed file and goes after a confirmed one, so no crash confirms.
+Result<SegmentHeader> Store::write(const Table& table, bool is_confirmed) {
+  RETURN_IF_ERROR(make_directory());
+  const std::string mark =
+      directory_ + "/" + storage::height_name(table.span().first, kUnconfirmedSuffix);
+  ASSIGN_OR_RETURN(is_marked, disk_->exists(mark));
+  if (!is_confirmed) {
+    if (!is_marked) RETURN_IF_ERROR(disk_->open(mark, storage::Disk::Access::create));
+    RETURN_IF_ERROR(disk_->sync_directory(directory_));
+  }
+  ASSIGN_OR_RETURN(header, write_segment(*disk_, directory_, table));
+  if (is_confirmed && is_marked) {
+    RETURN_IF_ERROR(disk_->remove(mark));
+    RETURN_IF_ERROR(disk_->sync_directory(directory_));
+  }
+  header.is_unconfirmed = !is_confirmed;
+  return header;
+}
+
+// Removes the segments that begin at these heights. It syncs, or one of another chain could return
+// after a power loss.
+Result<void> Store::remove_files(HeightRange firsts) {
+  ASSIGN_OR_RETURN(exists, disk_->exists(directory_));
+  if (!exists) return {};
+  for (const std::string_view suffix : {kSegmentSuffix, kUnconfirmedSuffix}) {
+    ASSIGN_OR_RETURN(heights, storage::list_heights(*disk_, directory_, suffix));
+    std::erase_if(heights, [firsts](Height first) { return !firsts.contains(first); });
+    for (const Height first : heights) {
+      RETURN_IF_ERROR(disk_->remove(directory_ + "/" + storage::height_name(first, suffix)));
+    }
+    if (!heights.empty()) RETURN_IF_ERROR(disk_->sync_directory(directory_));
+  }
+  return {};
+}
+
+// --- the newest blocks ---------------------------------------------------------------------------
+
+Result<void> Store::add(kv::BlockRecord record) {
+  invariant(record.height == last().next(), "the history has no gap");
+  table_.add(std::move(record));
+  if (has_later_files_) {
+    RETURN_IF_ERROR(remove_files({Height(0), storage::kHeightMax}));
+    has_later_files_ = false;
+  }
+  if (!table_.is_full(table_changes_)) return {};
+  RETURN_IF_ERROR(save());
+  segments_.push_back(*std::exchange(saved_, std::nullopt));
+  table_ = Table(table_.span().next());
+  return {};
+}
+
+Result<void> Store::save() {
+  if (table_.span().empty() || (saved_ && saved_->span.last == last())) return {};
+  ASSIGN_OR_RETURN(header, write(table_, true));
+  saved_ = header;
+  return {};
+}
+
+Result<void> Store::save_again() {
+  if (saved_) saved_->span.last = Height(0);
+  return save();
+}
+
+// --- pruning -------------------------------------------------------------------------------------
+
+Result<void> Store::prune(Height first) {
+  if (first <= pruned_below_) return {};
+  known_first_ = std::max(known_first(), first);
+  std::erase_if(segments_, [first](const SegmentHeader& each) { return each.span.last < first; });
+  mark_gaps();
+  RETURN_IF_ERROR(remove_files({Height(0), height_below(std::min(first, this->first()))}));
+  pruned_below_ = first;
+  return {};
+}
+
+Result<void> Store::cut(Height first) {
+  RETURN_IF_ERROR(prune(first));
+  if (this->first() < first) {
+    ASSIGN_OR_RETURN(rest, load(span(0).heights().from(first)));
+    if (!segments_.empty()) {
+      ASSIGN_OR_RETURN(header, write(rest, !segments_.front().is_unconfirmed));
+      segments_.front() = header;
+    } else {
+      if (saved_) {
+        ASSIGN_OR_RETURN(header, write(rest, true));
+        saved_ = header;
+      }
+      table_ = std::move(rest);
+    }
+  }
+  return remove_files({Height(0), height_below(first)});
+}
+
+// --- holes ---------------------------------------------------------------------------------------
+
+Result<Table> Store::load(HeightRange heights) {
+  const std::size_t part = part_at(heights.first);
+  if (part == segments_.size()) return table_.slice(heights);
+  auto opened = segment(part);
+  auto table = opened ? opened->load(heights.last) : opened.error();
+  if (table && table->span().last != heights.last) {
+    table = Error{ErrorCode::damaged, segment_path(directory_, span(part).first) + " lacks blocks"};
+  }
+  if (!table && table.error().code == ErrorCode::damaged) mark(part, SegmentHeader::State::damaged);
+  if (!table || table->span().first == heights.first) return table;
+  return table->slice(heights);
+}
+
+void Store::mark(std::size_t part, SegmentHeader::State state) {
+  if (segments_[part].state == SegmentHeader::State::missing) return;
+  segments_[part].state = state;
+  if (state != SegmentHeader::State::missing) return;
+  known_first_ = known_first();
+  mark_gaps();
+}
+
+// Restores invariant 1 from the segments that have files.
+void Store::mark_gaps() {
+  std::vector<SegmentHeader> all;
+  const auto add_gap_before = [&all](const Span& later) {
+    if (all.empty() || all.back().span.last.next() == later.first) return;
+    const Span earlier = all.back().span;
+    // A question for any time after the earlier segment began may concern the hole.
+    all.push_back({.span = {earlier.last.next(), height_below(later.first), earlier.revision,
+                            later.before, earlier.time_min},
+                   .state = SegmentHeader::State::missing});
+  };
+  for (const SegmentHeader& header : segments_) {
+    if (header.state == SegmentHeader::State::missing) continue;
+    add_gap_before(header.span);
+    all.push_back(header);
+  }
+  add_gap_before(table_.span());
+  segments_ = std::move(all);
+}
+
+// An unconfirmed neighbour gives way to a confirmed table, and so does an older one.
+Result<void> Store::check_neighbours(const Span& span, bool is_confirmed) const {
+  bool fits = span.may_precede(table_.span());
+  for (const SegmentHeader& other : segments_) {
+    if (other.state == SegmentHeader::State::missing || !other.span.contradicts(span)) continue;
+    if (!is_confirmed || (other.span.first > span.last && !other.is_unconfirmed)) fits = false;
+  }
+  if (fits) return {};
+  return Error{ErrorCode::unverified, "the revisions in the index of the blocks " +
+                                          span.heights().text() + " do not fit their neighbours"};
+}
+
+void Store::insert(const SegmentHeader& header) {
+  known_first_ = known_first();
+  std::erase_if(segments_, [&header](const SegmentHeader& other) {
+    return other.span.heights().overlaps(header.span.heights()) ||
+           other.span.contradicts(header.span);
+  });
+  segments_.insert(segments_.begin() + static_cast<std::ptrdiff_t>(part_at(header.span.first)),
+                   header);
+  mark_gaps();
+}
+
+Result<void> Store::install(const Table& table, bool is_confirmed) {
+  const HeightRange heights = table.span().heights();
+  invariant(!heights.empty() && heights.last < table_.span().first, "the table has no hole");
+  RETURN_IF_ERROR(check_neighbours(table.span(), is_confirmed));
+  pruned_below_ = Height(1);
+
+  // What a whole segment has beside these blocks stays. The files are written from the highest
+  // down, because the lowest replaces the old one.
+  std::optional<Table> old;
+  const std::size_t part = part_at(heights.first);
+  if (heights.first >= first() && segments_[part].state == SegmentHeader::State::whole) {
+    ASSIGN_OR_RETURN(loaded, load(span(part).heights()));
+    old = std::move(loaded);
+  }
+  std::vector<SegmentHeader> rests;
+  const auto keep = [&](HeightRange rest) -> Result<void> {
+    if (rest.empty()) return {};
+    ASSIGN_OR_RETURN(kept, write(old->slice(rest), !segments_[part].is_unconfirmed));
+    rests.push_back(kept);
+    return {};
+  };
+  if (old) RETURN_IF_ERROR(keep({heights.last.next(), old->span().last}));
+  ASSIGN_OR_RETURN(header, write(table, is_confirmed));
+  if (old) RETURN_IF_ERROR(keep({old->span().first, height_below(heights.first)}));
+
+  for (const SegmentHeader& rest : rests) insert(rest);
+  insert(header);
+  return remove_files({heights.first.next(), heights.last});
+}
+
+// --- the base ------------------------------------------------------------------------------------
+
+Result<void> Store::use_base(Height height) {
+  if (height == Height(0)) {
+    base_.reset();
+  } else {
+    ASSIGN_OR_RETURN(base, Base::open(*disk_, directory_, height));
+    base_ = std::make_shared<Base>(std::move(base));
+  }
+  base_height_ = height;
+  is_base_damaged_ = false;
+  return {};
+}
+
+Result<void> Store::set_base_doubts(BaseDoubts doubts) {
+  RETURN_IF_ERROR(write_base_doubts(*disk_, directory_, doubts));
+  base_doubts_ = std::move(doubts);
+  return {};
 }
 
 }  // namespace paxledger::history

@@ -1,24 +1,31 @@
-// The history of a node: the outcomes of its blocks, and an index of the changes of each key.
+// The history of a node: the outcomes of its blocks, an index of the changes of each key, and the
+// base.
 //
-// All of it follows from the blocks. So it is durable only as far as the newest snapshot: a start
-// cuts it back to the snapshot that it uses, and derives the rest again.
+// The part above the newest snapshot follows from that snapshot and the blocks. So a start cuts the
+// history back to the snapshot that it uses, and derives the rest again. The part below cannot be
+// derived once blocks are pruned. So damage there is a hole: both sides stay, and so does the
+// damaged file until install() has its replacement.
 #pragma once
 
-#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "history/base.hpp"
+#include "history/base_doubts.hpp"
 #include "history/segment.hpp"
 #include "history/table.hpp"
 
 namespace paxledger::history {
 
+// An empty file with this suffix marks the segment of the same height as unconfirmed.
+inline constexpr std::string_view kUnconfirmedSuffix = ".unconfirmed";
+
 // Invariants:
-//  1. The segments and the table have the blocks first() … last(), without a gap.
-//  2. They are of the chain that open() named.
+//  1. The spans of the segments and the table are the blocks first() … last(), without a gap. A
+//     hole has a segment that is `missing`. The first segment never is.
+//  2. The table is of the chain that open() named, and is confirmed.
 //  3. It keeps one table in memory, and the header of each segment.
 // Not thread-safe. Does not own the disk.
 class Store {
@@ -30,44 +37,71 @@ class Store {
     Height height;
     Digest hash;
     Revision revision;
+    Height first_block{1};  // that the node keeps
   };
-  // Keeps what leads up to `head`, and removes all else. Errors: io.
+
+  // Removes what is above `head`, or of another chain. Errors: io.
   static Result<Store> open(storage::Disk& disk, std::string directory, const Head& head,
                             std::size_t table_changes = kTableChanges);
-  // Writes the segments below those of another store, for prepend(). It begins with block 1.
-  [[nodiscard]] Store beginning() const { return {*disk_, directory_, {}, table_changes_}; }
 
   // Precondition: it is of the block after last(). Errors: io; disk_full, after which the record
   // is added all the same.
   Result<void> add(kv::BlockRecord record);
   // Makes all durable. Errors: io, disk_full.
   Result<void> save();
-  // Precondition: `earlier` is saved, and ends with the block before first().
-  void prepend(const Store& earlier);
   // Removes the segments that have no block from `first` on. Errors: io.
   Result<void> prune(Height first);
   // Also gives up what the oldest segment has of the blocks below `first`, such as the names of
   // keys. Precondition: it has that block. Errors: io, disk_full, damaged.
   Result<void> cut(Height first);
-  // Uses the base that write_base() made, instead of the one before. Errors: io, damaged.
+
+  // --- holes
+  // Returns what it has of these blocks. Precondition: they are within one part.
+  // Errors: io; damaged, and then the part is marked.
+  Result<Table> load(storage::HeightRange heights);
+  // Precondition: the part is a segment.
+  void mark(std::size_t part, SegmentHeader::State state);
+  // Whether a file has the beginning of the table.
+  [[nodiscard]] bool is_table_saved() const { return saved_.has_value(); }
+  // That file is damaged. Errors: those of save().
+  Result<void> save_again();
+  // Writes the table as a segment, in place of what the store has of its blocks. Precondition: they
+  // are below first(), or within one segment. Errors: io, disk_full; unverified, if its revisions
+  // do not fit their neighbours.
+  Result<void> install(const Table& table, bool is_confirmed);
+  // The files show that the history once began here. It is below first() after damage.
+  [[nodiscard]] Height known_first() const { return std::min(known_first_, first()); }
+
+  // --- the base
+  // Uses the base that was written for this height; 0 for none. Errors: io, damaged.
   Result<void> use_base(Height height);
-  // Gives up all segments. Errors: io.
-  Result<void> drop_segments() { return prune(table_.span().first); }
+  void mark_base_damaged() { is_base_damaged_ = true; }
+  // Durable. Errors: io, disk_full.
+  Result<void> set_base_doubts(BaseDoubts doubts);
+  [[nodiscard]] Base* base() const { return base_.get(); }  // may be null
+  // It is known also if the file cannot be opened; 0 if there is none.
+  [[nodiscard]] Height base_height() const { return base_height_; }
+  [[nodiscard]] bool is_base_damaged() const {
+    return is_base_damaged_ || (base_ != nullptr && base_->is_damaged());
+  }
+  [[nodiscard]] const BaseDoubts& base_doubts() const { return base_doubts_; }
 
   [[nodiscard]] Height first() const { return span(0).first; }
   [[nodiscard]] Height last() const { return table_.span().last; }
-
   // The segments are numbered from 0, and the table follows them.
   [[nodiscard]] std::size_t part_count() const { return segments_.size() + 1; }
+  // Returns the part that has this block, or else the nearest one.
+  [[nodiscard]] std::size_t part_at(Height height) const;
   [[nodiscard]] const Span& span(std::size_t part) const {
     return part < segments_.size() ? segments_[part].span : table_.span();
   }
   // Of the segments on disk.
   [[nodiscard]] std::uint64_t bytes() const;
-  [[nodiscard]] Base* base() const { return base_.get(); }  // may be null
   [[nodiscard]] storage::Disk& disk() const { return *disk_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
+  [[nodiscard]] std::size_t table_changes() const { return table_changes_; }
   [[nodiscard]] const Table& table() const { return table_; }
+  [[nodiscard]] const std::vector<SegmentHeader>& segments() const { return segments_; }
   [[nodiscard]] const SegmentHeader& header(std::size_t part) const { return segments_[part]; }
   [[nodiscard]] Result<Segment> segment(std::size_t part) const {
     return Segment::open(*disk_, directory_, segments_[part]);
@@ -75,17 +109,35 @@ class Store {
 
  private:
   Store(storage::Disk& disk, std::string directory, const Head& head, std::size_t table_changes);
+
+  // store_recovery.cpp
   Result<void> find_segments(const Head& head);
-  Result<void> find_base();
-  Result<void> remove_other_files();
+  Result<bool> load_table(const SegmentHeader& newest, const Head& head);
+  Result<SegmentHeader> read_below(Height first, Height end, bool is_unconfirmed);
+  Result<void> find_base(Height first_block);
+  Result<void> remove_unfinished_files();
+
+  Result<void> make_directory();
+  Result<SegmentHeader> write(const Table& table, bool is_confirmed);
+  Result<void> remove_files(storage::HeightRange firsts);
+  Result<void> check_neighbours(const Span& span, bool is_confirmed) const;
+  void insert(const SegmentHeader& header);
+  void mark_gaps();
 
   storage::Disk* disk_;
   std::string directory_;
   std::size_t table_changes_;
   std::vector<SegmentHeader> segments_;
   Table table_;
-  std::shared_ptr<Base> base_;
   std::optional<SegmentHeader> saved_;  // the file that has the beginning of the table
+  Height known_first_ = storage::kHeightMax;
+  Height pruned_below_{1};        // No file is left of the segments that end below it.
+  bool has_later_files_ = false;  // see open()
+
+  std::shared_ptr<Base> base_;
+  Height base_height_;
+  bool is_base_damaged_ = false;
+  BaseDoubts base_doubts_;
 };
 
 }  // namespace paxledger::history

@@ -135,15 +135,17 @@ void Table::add(kv::BlockRecord record) {
   add_below(Revision(UINT64_MAX));
 }
 
-Table Table::from(Height first) const {
+Table Table::slice(storage::HeightRange heights) const {
+  const Height first = heights.first;
   Table rest({first, Height(first.value() - 1), span_.before, span_.before});
   for (const BlockPage& page : pages_) {
     for (const BlockSummary& block : page.blocks()) {
       if (block.height < first) rest.span_.before = rest.span_.revision = block.revision;
-      if (block.height >= first) rest.add(block);
+      if (heights.contains(block.height)) rest.add(block);
     }
   }
-  for (std::size_t i = count_through(rest.span_.before); i < changes_.size(); ++i) {
+  const std::size_t end = count_through(rest.span_.revision);
+  for (std::size_t i = count_through(rest.span_.before); i < end; ++i) {
     rest.add(changes_[i]);
   }
   return rest;

@@ -9,6 +9,7 @@
 
 #include "kv/changes/block_record.hpp"
 #include "kv/key_range.hpp"
+#include "storage/height_range.hpp"
 
 namespace paxledger::history {
 
@@ -40,6 +41,16 @@ struct Span {
   Timestamp time_min{UINT64_MAX};
 
   [[nodiscard]] bool empty() const { return last < first; }
+  [[nodiscard]] storage::HeightRange heights() const { return {first, last}; }
+  // Whether its revisions lead to those of a span of higher blocks.
+  [[nodiscard]] bool may_precede(const Span& later) const {
+    return last.next() == later.first ? revision == later.before : revision <= later.before;
+  }
+  // Whether two spans without common blocks cannot be of one history.
+  [[nodiscard]] bool contradicts(const Span& other) const {
+    if (last < other.first) return !may_precede(other);
+    return other.last < first && !other.may_precede(*this);
+  }
   [[nodiscard]] Span next() const { return {last.next(), last, revision, revision}; }
 };
 
@@ -66,8 +77,8 @@ class Table {
   void add(const BlockSummary& block);
   void add(const KeyChange& change) { changes_.add(change); }
 
-  // Without the blocks below `first`. Precondition: it has that block.
-  [[nodiscard]] Table from(Height first) const;
+  // Returns what it has of these blocks. Precondition: it has the first of them.
+  [[nodiscard]] Table slice(storage::HeightRange heights) const;
 
   [[nodiscard]] bool is_full(std::size_t changes_max) const;
   [[nodiscard]] const Span& span() const { return span_; }
