@@ -31,10 +31,12 @@ class Host {
  public:
   virtual ~Host() = default;
 
-  // Jobs call these three too.
+  // Jobs call these four too.
   [[nodiscard]] virtual Instant now() const = 0;
-  // Sleeps within a job of this lane, or only lets other threads run. Errors: shutting_down.
+  // Sleeps within a job of this lane. Errors: shutting_down.
   virtual Result<void> pause(Lane lane, Duration time) = 0;
+  // Lets other threads use the processor.
+  virtual void yield() = 0;
   // Whether the node hashes its state just now, which is more urgent than a snapshot.
   [[nodiscard]] virtual bool is_signer_busy() const = 0;
 

@@ -45,6 +45,8 @@ struct Situation {
     bool is_heard = false;
     bool is_too_old = false;  // Its program does not know paxos::UpkeepMessage.
     bool leads = false;
+
+    bool operator==(const Peer&) const = default;
   };
 
   Timestamp wall;

@@ -1,0 +1,102 @@
+#include "upkeep/context.hpp"
+
+#include <algorithm>
+
+#include "base/try.hpp"
+
+namespace paxledger::upkeep {
+
+Context::Context(Host& its_host, Stores stores, history::Store its_history, Options its_options,
+                 std::function<void()> settled)
+    : host(its_host),
+      disk(stores.disk),
+      directory(stores.directory),
+      paths(stores.directory.paths()),
+      blocks(stores.blocks),
+      snapshots(stores.snapshots),
+      detached(stores.disk, stores.blocks.place()),
+      history(std::move(its_history)),
+      options(std::move(its_options)),
+      began_without_history(blocks.first() > snapshots.newest()),
+      settled_(std::move(settled)) {
+  status.counters = options.counters;
+  // A limit in bytes prunes whole files, and so leaves some room. A start must not fill that room
+  // with what the last process has pruned.
+  const auto& bytes_max = blocks.options().history.bytes_max;
+  const std::uint64_t room = 2 * blocks.options().file_bytes;
+  const bool has_pruned = history.base_height().next() == blocks.first() && !began_without_history;
+  if (bytes_max && has_pruned && blocks.extent().bytes + room > *bytes_max) {
+    pruned_below = blocks.first();
+  }
+}
+
+Height Context::first_to_keep() const {
+  return std::max({situation.mark.first, pruned_below, first_by_policy_});
+}
+
+void Context::run_chores() {
+  has_news_ = true;
+  while (blocks.failure() == nullptr && std::exchange(has_news_, false)) {
+    for (const std::coroutine_handle<> chore : std::exchange(waiting_, {})) chore.resume();
+  }
+  if (const Error* const failure = blocks.failure()) return host.on_disk_failed(*failure);
+  settled_();
+}
+
+void Context::hand_out(Job job, std::coroutine_handle<> chore) {
+  if (blocks.failure() != nullptr) return;  // Only the next start can tell which files count.
+  job.done = [this, chore] {
+    chore.resume();
+    run_chores();
+  };
+  host.run(std::move(job));
+}
+
+Duration Context::repair_pause(Instant began) const {
+  constexpr int kRestPerWork = 6;
+  const Instant now = host.now();
+  if (!appended_at || now - *appended_at > options.tick / 4) return Duration(0);
+  // The limit keeps a distant peer from slowing the repair down sevenfold.
+  return std::min(kRestPerWork * (now - began), options.tick / 8);
+}
+
+history::Reader Context::reader() {
+  const auto read_block = [this](Height height) -> Result<SharedBytes> {
+    ASSIGN_OR_RETURN(found, blocks.read(height, 0));
+    if (found.empty()) return Error{ErrorCode::repairing, "this node fetches its blocks again"};
+    return found.front();
+  };
+  return {history, {blocks.first(), read_block, open_blocks_}};
+}
+
+void Context::finish(const history::Reader& reader) {
+  constexpr std::size_t kOpenBlockBytesMax = std::size_t{16} << 20;
+  using State = history::SegmentHeader::State;
+  for (const auto& [part, text] : reader.damaged_parts()) {
+    if (history.header(part).state != State::whole) continue;
+    error("cannot read the history: " + text);
+    history.mark(part, State::damaged);
+    notify();
+  }
+  if (open_blocks_->memory_bytes > kOpenBlockBytesMax) close_blocks();
+}
+
+bool Context::drop_if_of_other_chain(std::size_t part) {
+  const HeightRange heights = history.span(part).heights();
+  const auto hash = blocks.trusted_hash(heights.last);
+  history::Reader index = reader();
+  const auto summary = index.summary(heights.last);
+  if (!hash || !*hash || !summary || !*summary) return false;
+  if ((*summary)->hash == history::short_hash(**hash)) return false;
+  error("the index of the blocks " + heights.text() + " is of another chain");
+  history.mark(part, history::SegmentHeader::State::missing);
+  close_blocks();
+  notify();
+  return true;
+}
+
+void Context::report(std::string& field, const std::string& text) {
+  if (std::exchange(field, text) != text) error(text);
+}
+
+}  // namespace paxledger::upkeep

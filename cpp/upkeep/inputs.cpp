@@ -1,0 +1,28 @@
+#include "upkeep/inputs.hpp"
+
+namespace paxledger::upkeep {
+
+Situation Situation::of(const engine::Replica& replica, Instant now, Timestamp wall) {
+  const engine::Status status = replica.status(now);
+  const kv::StateMachine& state = replica.applied().store();
+  Situation situation{.wall = wall,
+                      .retention = replica.retention(now),
+                      .mark = kv::PruneMark::of(state.tree()),
+                      .quorum = replica.membership().quorum_size(),
+                      .is_catching_up = status.repairing,
+                      .is_disk_full = status.disk_full};
+  // Programs of earlier versions cannot read compressed files, and refuse the directory by now.
+  situation.may_compress = state.version() >= Version(3) && !status.disk_full;
+  for (const engine::PeerStatus& peer : status.peers) {
+    const bool is_too_old = peer.versions.program < paxos::UpkeepMessage::kProgramMin;
+    situation.peers.push_back({.node = peer.node,
+                               .is_heard = peer.heard && !peer.conflicting,
+                               .is_too_old = peer.ever_heard && is_too_old,
+                               .leads = peer.node == status.leader});
+  }
+  // A node that has not read the voters yet must not take one peer for a majority.
+  if (status.voters.empty()) situation.quorum = (status.peers.size() + 1) / 2 + 1;
+  return situation;
+}
+
+}  // namespace paxledger::upkeep
