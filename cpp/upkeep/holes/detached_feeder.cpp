@@ -1,0 +1,86 @@
+#include "upkeep/holes/detached_feeder.hpp"
+
+#include <algorithm>
+
+#include "base/try.hpp"
+
+namespace paxledger::upkeep {
+namespace {
+
+using DetachedFile = storage::DetachedBlocks::Entry;
+
+// Whether the file may have a block that the node should keep, and does not have on disk otherwise.
+bool is_needed(const Context& context, const storage::BlockFile& file) {
+  std::vector<HeightRange> lacking{{Height(1), height_below(context.blocks.first())}};
+  for (const auto& defect : context.blocks.defects()) {
+    lacking.push_back({defect.heights.first, defect.damage.untrusted_through});
+    lacking.insert(lacking.end(), defect.damage.gaps.begin(), defect.damage.gaps.end());
+  }
+  // Once the replica has all that it ever had, what is left above is not of its chain.
+  const Height end = context.situation.is_catching_up ? kHeightMax : context.blocks.height();
+  lacking.push_back({context.blocks.synced().next(), end});
+
+  const bool is_known = file.indexed && !(file.damage && file.damage->has_bad_sector);
+  return std::ranges::any_of(lacking, [&](HeightRange range) {
+    range = range.from(std::max(context.first_to_keep(), file.first));
+    return !(is_known ? file.last_run_in(range) : range).empty();
+  });
+}
+
+// Whether the file is damaged, or has other blocks than the store.
+bool is_evidence(Context& context, const storage::BlockFile& file) {
+  const HeightRange run = file.last_run_in({file.first, kHeightMax});
+  if (!file.indexed || run.empty() || (file.damage && file.damage->is_flawed)) return true;
+  const auto stored = context.blocks.read(run.last, 0);
+  return stored && *stored != context.detached.read(run.last, 0);
+}
+
+// An error only delays this until the next tick.
+void release_unneeded(Context& context) {
+  std::vector<DetachedFile>& files = context.detached.entries();
+  for (std::size_t index = files.size(); index-- > 0;) {
+    const storage::BlockFile& file = files[index].file;
+    if (file.indexed && is_needed(context, file)) continue;
+    if (!file.indexed && (context.situation.is_catching_up || !context.status.holes.empty()))
+      continue;
+    if (!context.detached.release(index, is_evidence(context, file))) return;
+  }
+}
+
+void feed_replica(Context& context) {
+  if (!context.situation.is_catching_up) return;
+  const Height next = context.blocks.height().next();
+  auto blocks = context.detached.read(next, 4 * context.options.message_bytes);
+  if (!blocks.empty()) context.host.tell_replica(engine::OwnBlocksFound{next, std::move(blocks)});
+}
+
+}  // namespace
+
+Task<> feed_detached_blocks(Context& context) {
+  while (!context.detached.list()) co_await context.next_event();
+  std::vector<DetachedFile>& files = context.detached.entries();
+  for (;;) {
+    // Only this chore adds or removes files, so `file` stays valid.
+    for (DetachedFile& file : files) {
+      if (file.file.indexed) continue;
+      const DetachedFile copy = file;
+      const auto survey = [&] { return context.detached.survey(copy); };
+      auto surveyed = co_await context.run(Lane::compression, survey);
+      if (surveyed) file.file = std::move(*surveyed);
+      feed_replica(context);
+    }
+    context.has_surveyed_detached = true;
+    release_unneeded(context);
+    if (files.empty()) co_return {};
+
+    const std::uint64_t ticks = context.ticks;
+    while (context.ticks == ticks) {
+      feed_replica(context);
+      const Height height = context.blocks.height();
+      while (context.ticks == ticks && context.blocks.height() == height)
+        co_await context.next_event();
+    }
+  }
+}
+
+}  // namespace paxledger::upkeep
