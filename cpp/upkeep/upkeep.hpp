@@ -52,13 +52,16 @@ class Upkeep {
   // --- reads; each has the damage repaired that it meets
   // As BlockStore::read(). Errors: pruned; repairing (a hole); io.
   Result<std::vector<SharedBytes>> read_blocks(Height first, std::size_t bytes_max);
-  // Returns the outcomes of `count` blocks from `first` on. Unknown ones are empty.
-  std::vector<SharedBytes> read_outcomes(Height first, std::size_t count);
+  // Returns the outcomes of `count` blocks from `first` on. Those that no node has are empty.
+  // Errors: repairing.
+  Result<std::vector<SharedBytes>> read_outcomes(Height first, std::size_t count);
   // Runs `work` with a reader that has all changes up to `revision`. Errors: those of `work`, with
   // `repairing` in place of `damaged` and `io`.
   Result<void> read_history(Revision revision,
                             const std::function<Result<void>(history::Reader&)>& work);
 
+  // Where the history of the node begins, also if it has not copied that block yet.
+  [[nodiscard]] Height first_block() const;
   [[nodiscard]] const history::Store& history() const;
 
  private:

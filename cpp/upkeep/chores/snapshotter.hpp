@@ -1,0 +1,45 @@
+// Writes the snapshots that the replica hands over, and asks it for those that the node needs.
+#pragma once
+
+#include "upkeep/context.hpp"
+
+namespace paxledger::upkeep {
+
+class Snapshotter {
+ public:
+  explicit Snapshotter(Context& context) : context_(context) {}
+
+  // Precondition: the blocks and the history are durable up to the copy.
+  void add(const engine::StateCopy& copy) { next_ = copy; }
+  // Call it at each tick.
+  void ask_if_needed();
+  Task<> run();
+
+ private:
+  Result<std::uint64_t> write(engine::StateCopy copy);
+  void on_failure(Height height, const Error& error);
+
+  Context& context_;
+  std::optional<engine::StateCopy> next_;
+  std::optional<Instant> failed_at_;
+};
+
+// Paces work in the lane of snapshots that begins now (upkeep/chores/snapshot_pace.hpp).
+class SnapshotPacer {
+ public:
+  explicit SnapshotPacer(Context& context)
+      : context_(context), began_(context.host.now()), appended_(context.appended_bytes) {}
+
+  // Errors: shutting_down.
+  Result<void> pause(std::uint64_t bytes_done);
+  // Linux lets a running thread keep its processor for milliseconds, whatever its priority.
+  void yield();
+
+ private:
+  Context& context_;
+  Instant began_;
+  std::uint64_t appended_;
+  bool hurries_ = false;
+};
+
+}  // namespace paxledger::upkeep
