@@ -43,24 +43,18 @@ struct BlocksDurable {
   Height through;
 };
 
-// Every block on disk was read and checked, for the client request `request`.
+// Every file was read and checked, for the client request `request`.
 struct ChainVerified {
   RequestKey request;
   bool while_repairing = false;  // blocks were missing when the verification started
   Result<storage::VerifyReport> report;
-  std::vector<storage::Problem> snapshot_problems;  // these files are in quarantine now
-};
-
-// Writing a snapshot ended, or the newest one was lost.
-struct SnapshotsUpdated {
-  enum class Cause : std::uint8_t { written, failed, corrupt_memory, lost };
-  Cause cause = Cause::written;
 };
 
 // A frame of a snapshot was read for the peer `to`.
 struct SnapshotRead {
   NodeId to;
   Result<storage::SnapshotFrame> frame;
+  std::optional<engine::SnapshotsChanged> changed;  // The read found the newest one damaged.
 };
 
 // A frame of a peer's snapshot was stored.
@@ -69,11 +63,23 @@ struct SnapshotReceived {
   Result<storage::SnapshotStore::Received> state;
 };
 
-struct PruningFailed {
-  Error error;
+// These four are the calls of upkeep::Host that need the event loop.
+struct UpkeepSends {
+  paxos::Envelope envelope;
+};
+struct UpkeepTells {
+  engine::Input input;
+};
+struct StateWanted {};
+struct MemoryCorrupt {};
+
+// The status of the node shows the backup of which this client has told it.
+struct BackupNoted {
+  RequestKey request;
 };
 
-using SnapshotEvent = std::variant<SnapshotsUpdated, SnapshotRead, SnapshotReceived, PruningFailed>;
+using UpkeepEvent = std::variant<SnapshotRead, SnapshotReceived, UpkeepSends, UpkeepTells,
+                                 StateWanted, MemoryCorrupt, BackupNoted>;
 
 // A copy of the state was hashed and signed.
 struct StateSigned {
@@ -95,7 +101,7 @@ struct ReportWanted {
 
 using Event =
     std::variant<BlocksRead, HistoryAnswered, BlocksDurable, engine::DirectoryRaised, ChainVerified,
-                 SnapshotEvent, StateSigned, LostWritesChanged, ReportWanted>;
+                 UpkeepEvent, StateSigned, LostWritesChanged, ReportWanted>;
 using EventMailbox = net::Mailbox<Event>;
 
 }  // namespace paxledger::node

@@ -38,18 +38,6 @@ spdlog::level::level_enum level_of(engine::Notice::Level level) {
   return spdlog::level::err;
 }
 
-spdlog::level::level_enum level_of(storage::Notice::Level level) {
-  switch (level) {
-    case storage::Notice::Level::info:
-      return spdlog::level::info;
-    case storage::Notice::Level::warning:
-      return spdlog::level::warn;
-    case storage::Notice::Level::error:
-      break;
-  }
-  return spdlog::level::err;
-}
-
 // Precondition: the process has one thread.
 void fit_into_memory(config::Configuration& configuration) {
   const config::MemoryLimits found = config::read_memory_limits();
@@ -146,9 +134,7 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
 }
 
 void Node::start_replica(NodeStorage::Opened opened) {
-  for (const storage::Notice& notice : opened.notices) {
-    spdlog::log(level_of(notice.level), "{}", notice.text);
-  }
+  for (const storage::Notice& notice : opened.notices) log_notice(notice);
   damage_ = opened.recovered.damage;
   if (!damage_.empty()) {
     ++counters_.repairs;
@@ -177,6 +163,10 @@ void Node::start_replica(NodeStorage::Opened opened) {
   replica_.emplace(founds ? paxos::Membership(identity.founders)
                           : paxos::Membership::unknown(configuration_.node_ids()),
                    settings, std::move(opened.recovered), Seed{random_number()}, monotonic_now());
+  // No read may reach the upkeep before its first tick, which finds the holes.
+  upkeep_link_ = {};
+  now_ = monotonic_now();
+  tick_upkeep();
 }
 
 // --- the loop --------------------------------------------------------------------------------
@@ -189,8 +179,9 @@ void Node::run() {
 
 Node::Ready Node::wait() {
   Instant deadline =
-      is_reopening() ? now_ + kReopeningPoll
-                     : std::min({replica_->next_deadline(), peers_->next_deadline(), prune_at_});
+      is_reopening()
+          ? now_ + kReopeningPoll
+          : std::min({replica_->next_deadline(), peers_->next_deadline(), upkeep_link_.next_tick});
   if (stop_by_) deadline = std::min(deadline, *stop_by_);
   deadline = std::min(deadline, service_->next_deadline(now_));
   if (clients_->has_requests()) deadline = now_;
@@ -235,7 +226,6 @@ void Node::poll_once() {
   if (ready.clients) drain_clients(out);
   begin_reads(out);
   if (replica_->next_deadline() <= now_) replica_->step(engine::TimerFired{wall_now()}, now_, out);
-  ask_for_snapshot(out);
   carry_out(out);
   if (repair_wanted_) repair(*std::exchange(repair_wanted_, std::nullopt));
 }
@@ -338,11 +328,10 @@ void Node::carry_out(engine::Output& out) {
   }
   if (out.diverged_at) {
     const Height first = repair_from(*out.diverged_at);
-    repair_wanted_ = {first,
-                      "its chain differs from the majority's at or below height " +
-                          std::to_string(out.diverged_at->value()) +
-                          "; quarantines its blocks from height " + std::to_string(first.value()),
-                      {}};
+    repair_wanted_ = {first, "its chain differs from the majority's at or below height " +
+                                 std::to_string(out.diverged_at->value()) +
+                                 "; quarantines its blocks from height " +
+                                 std::to_string(first.value())};
   }
 }
 

@@ -74,11 +74,10 @@ class Node {
   static constexpr int kReportsWantedMax = 16;
 
   struct RepairRequest {
-    std::optional<Height> first;  // quarantine from here on; nothing: reading finds the damage
+    std::optional<Height> first;  // quarantine from here on
     std::string reason;
-    std::string place;  // of the damage; added to the reason unless reading finds it again
     enum class Kind : std::uint8_t {
-      blocks,    // they are damaged or diverged, and come from peers
+      blocks,    // they have diverged, and come from peers
       state,     // it is built again from the blocks; `first` applies to snapshots only
       install,   // a peer's snapshot is complete
       outdated,  // the directory was put back to an older state
@@ -131,7 +130,7 @@ class Node {
   void report_busy_links(engine::Output& out);
 
   // node_repair.cpp
-  // Quarantines damaged history and reads the directory again, in another thread. Until that is
+  // Quarantines diverged history and reads the directory again, in another thread. Until that is
   // done there is no storage_: the node refuses requests, answers HTTP, and ignores its peers. The
   // new replica does not vote until its peers sent what is missing.
   void repair(RepairRequest request);
@@ -147,15 +146,21 @@ class Node {
   void take(LostWritesChanged& event);
 
   // node_snapshots.cpp
-  void ask_for_snapshot(engine::Output& out);
-  void tend_old_files();
-  void prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request);
   void carry_out_snapshots(engine::Output& out);
   [[nodiscard]] bool may_install(NodeId from, const paxos::SnapshotPiece& piece);
-  void take(SnapshotsUpdated& event, engine::Output& out);
   void take(SnapshotRead& event, engine::Output& out);
   void take(SnapshotReceived& event, engine::Output& out);
-  void take(PruningFailed& event, engine::Output& out);
+
+  // node_upkeep.cpp
+  void tick_upkeep();
+  void follow_growth(const kv::PruneMark& mark);
+  void prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request);
+  void note_backup(net::ConnectionId connection, const wire::AdminRequest& request);
+  void take(BackupNoted& event, engine::Output& out);
+  void take(UpkeepSends& event, engine::Output& out);
+  void take(UpkeepTells& event, engine::Output& out);
+  void take(StateWanted& event, engine::Output& out);
+  void take(MemoryCorrupt& event, engine::Output& out);
 
   // node_events.cpp: events of other threads
   void take_events(engine::Output& out);
@@ -232,9 +237,16 @@ class Node {
   net::LogPacer dial_errors_{std::chrono::minutes(1)};
   net::LogPacer refused_keys_{std::chrono::minutes(1)};  // a removed node tries for ever
   net::LogPacer disk_errors_;
-  Instant prune_at_;
-  Instant snapshot_after_;  // for a kv::Prune, after one has failed
-  Height urgent_first_;     // see SnapshotTasks::PruningRound
+  // It begins anew with each storage_.
+  struct UpkeepLink {
+    Instant next_tick;
+    Instant next_look;
+    upkeep::Situation last;
+    bool wants_state = false;
+    bool notes_backup = false;
+  } upkeep_link_;
+  upkeep::Status::Counters upkeep_counters_;  // of the storage that is being reopened
+  Height urgent_first_;                       // see upkeep::Situation
   DiskGrowth growth_;
   std::size_t verifications_under_way_ = 0;
   std::optional<RepairRequest> repair_wanted_;

@@ -27,6 +27,18 @@ void add_drops(std::map<std::string, std::uint64_t>& reasons, const std::string&
   }
 }
 
+void fill_in_from_upkeep(Report& report) {
+  const upkeep::Status& upkeep = report.upkeep;
+  report.derives_history = upkeep.derives_history;
+  report.first_block = upkeep.first_block;
+  report.pruned = upkeep.pruned;
+  report.disk = {upkeep.plain_bytes, upkeep.block_bytes, upkeep.index_bytes, upkeep.free_bytes};
+  report.counters.repairs += upkeep.counters.files_repaired;
+  report.counters.snapshots_written += upkeep.counters.snapshots_written;
+  report.counters.snapshot_failures += upkeep.counters.snapshot_failures;
+  report.counters.pruning_failures += upkeep.counters.pruning_failures;
+}
+
 }  // namespace
 
 void Node::take_events(engine::Output& out) {
@@ -41,8 +53,8 @@ void Node::take_events(engine::Output& out) {
       replica_->step(*raised, now_, out);
     } else if (auto* verified = std::get_if<ChainVerified>(&event)) {
       take(*verified);
-    } else if (auto* snapshot = std::get_if<SnapshotEvent>(&event)) {
-      std::visit([&](auto& one) { take(one, out); }, *snapshot);
+    } else if (auto* of_upkeep = std::get_if<UpkeepEvent>(&event)) {
+      std::visit([&](auto& one) { take(one, out); }, *of_upkeep);
     } else if (auto* state = std::get_if<StateSigned>(&event)) {
       if (state->replica == replicas_started_) replica_->step(std::move(state->result), now_, out);
     } else if (auto* lost = std::get_if<LostWritesChanged>(&event)) {
@@ -71,11 +83,10 @@ void Node::take(BlocksRead& event, engine::Output& out) {
       service_->refuse(request->connection, request->id,
                        is_pruned ? error : Error{ErrorCode::repairing, error.message});
     }
-    if (error.code == ErrorCode::damaged) {
-      repair_wanted_ = {std::nullopt, error.message, {}};
-    } else if (!is_pruned) {
+    // A peer that meets a hole gets a snapshot, if that is higher; or it asks another node.
+    if (!is_pruned && error.code != ErrorCode::repairing && error.code != ErrorCode::damaged) {
       log_disk_error("cannot read a block", error);
-    } else if (!for_client) {
+    } else if (!for_client && (is_pruned || replica_->status(now_).snapshot >= event.first)) {
       replica_->step(engine::BlocksLoaded{.to = event.to, .first = event.first, .pruned = true},
                      now_, out);
     }
@@ -97,9 +108,6 @@ void Node::take(HistoryAnswered& event) {
   if (event.is_unfinished()) read_from_disk(event.read);
   begin_client_reads();
   if (event.is_unfinished()) return;
-  if (!event.page && event.page.error().code == ErrorCode::damaged) {
-    repair_wanted_ = {std::nullopt, event.page.error().message, {}};
-  }
   const auto request = service_->take_pending(event.read.request);
   if (!request || service_->refuse_unread(request->connection, request->id)) return;
   if (!event.page) {
@@ -136,19 +144,10 @@ wire::ClientReply Node::reply_of(std::uint64_t id, Height height, HistoryPage pa
 
 void Node::take(ChainVerified& event) {
   const engine::Status status = replica_->status(now_);
-  if (event.report.ok() && event.report->intact()) {
-    // Somebody may have rewritten all files consistently, so compare with the applied head.
-    const auto applied = replica_->applied().hash_at(event.report->height);
-    if (applied && *applied != event.report->hash) {
-      event.report->problems.push_back({configuration_.node_directory(self_).string() + "/blocks",
-                                        0, event.report->height,
-                                        "the newest block is not the one that this node applied"});
-    }
-  }
   const bool intact = event.report.ok() && event.report->intact();
-  if (intact && event.while_repairing && !status.repairing && event.snapshot_problems.empty()) {
+  if (intact && event.while_repairing && !status.repairing) {
     // The repair ended meanwhile and added blocks, so read all blocks.
-    storage_->verify(event.request, false);
+    storage_->upkeep().verify(event.request, false);
     return;
   }
   --verifications_under_way_;
@@ -159,12 +158,7 @@ void Node::take(ChainVerified& event) {
       service_->refuse(request->connection, request->id,
                        Error{ErrorCode::bad_request, "cannot verify: " + error.message});
     }
-    spdlog::error("cannot verify: {}", event.report.error().message);
     return;
-  }
-  for (const storage::Problem& problem : event.snapshot_problems) {
-    spdlog::error("quarantined {}: {}", problem.file, problem.text);
-    event.report->problems.push_back(problem);
   }
   if (request) {
     RepairProgress repair;
@@ -177,15 +171,6 @@ void Node::take(ChainVerified& event) {
       repair.through = status.repair_through;
     }
     answer_json(request->connection, request->id, verify_json(*event.report, repair));
-  }
-  if (!intact) {
-    const storage::Problem& first = event.report->problems.front();
-    // Opening the directory again finds the same damage and quarantines it.
-    repair_wanted_ = {
-        std::nullopt,
-        "verification found " + std::to_string(event.report->problems.size()) + " problem(s)",
-        ", the first in " + first.file + " at offset " + std::to_string(first.offset) + ": " +
-            first.text};
   }
 }
 
@@ -259,11 +244,11 @@ Report Node::report() const {
   if (storage_) {
     report.log = storage_->log_report();
     report.block_bytes = storage_->block_bytes();
-    report.derives_history = storage_->derives_history();
-    report.first_block = storage_->snapshots().first_block();
-    report.pruned = storage_->snapshots().pruned();
-    report.disk = storage_->snapshots().disk_use();
+    report.upkeep = storage_->upkeep().status();
+  } else {
+    report.upkeep.counters = upkeep_counters_;
   }
+  fill_in_from_upkeep(report);
   report.growth_per_day = growth_.bytes_per_day();
   report.archive = configuration_.archive_directory(self_).string();
   report.pending_sends = pending_sends_.tickets();

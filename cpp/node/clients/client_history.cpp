@@ -32,6 +32,12 @@ LongRead read_of(kv::DiffQuery query, Revision newest, const config::Configurati
   return [differ, signs](history::Reader& reader) -> Result<HistoryPage> {
     const auto page = differ->advance(reader);
     if (!page) return page.error();
+    // Else the one node that this node has copied from would count twice in a majority.
+    if (signs && reader.has_used_unconfirmed()) {
+      return Error{
+          ErrorCode::repairing,
+          "this node has that part of the history from less than a majority, and does not sign it"};
+    }
     if (!*page) return HistoryPage(Unfinished{});
     if (signs) return HistoryPage(**page);
     return HistoryPage(kv::CommandResult{ErrorCode::ok, (*page)->until,

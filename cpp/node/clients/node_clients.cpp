@@ -109,6 +109,8 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
     change_voters(connection, request);
   } else if (request.action == "prune") {
     prune_urgently(connection, request);
+  } else if (request.action == "backup") {
+    note_backup(connection, request);
   } else if (request.action == "dismiss") {
     dismiss_lost_writes(connection, request);
   } else {
@@ -116,7 +118,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
         connection, request.id,
         Error{ErrorCode::bad_request, "unknown action \"" + printable(request.action) +
                                           "\", expected status, queue, verify, history, fault, "
-                                          "faults, voters, prune or dismiss"});
+                                          "faults, voters, prune, backup or dismiss"});
   }
 }
 
@@ -137,7 +139,7 @@ void Node::start_verify(net::ConnectionId connection, const wire::AdminRequest& 
   }
   if (const auto request_id = service_->add_pending({connection, request.id, false})) {
     ++verifications_under_way_;
-    storage_->verify(*request_id, replica_->status(now_).repairing);
+    storage_->upkeep().verify(*request_id, replica_->status(now_).repairing);
   }
 }
 

@@ -47,6 +47,10 @@ void Node::drain_peers(engine::Output& out) {
         counters_.catch_up_blocks_received += blocks->blocks.size();
       }
       const wire::PeerHeader& header = (*packet)->header;
+      if (auto* const for_upkeep = std::get_if<paxos::UpkeepMessage>(&message)) {
+        storage_->upkeep().receive(header.from, std::move(*for_upkeep));
+        continue;
+      }
       const auto* const piece = std::get_if<paxos::SnapshotPiece>(&message);
       if (piece != nullptr && !may_install(header.from, *piece)) continue;
       replica_->step(engine::Received{header.from, std::move(message), header.incarnation,

@@ -1,6 +1,7 @@
-// Repair of damaged or diverged history: quarantines it, reads the directory again, and starts a
+// Repair of diverged history: quarantines it, reads the directory again, and starts a
 // new replica, which fetches the missing blocks from its peers. A wrong state is rebuilt, and a
-// peer's snapshot is installed, in the same way.
+// peer's snapshot is installed, in the same way. Damage needs none of this: the upkeep repairs it
+// in place.
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
@@ -53,9 +54,9 @@ void Node::repair(RepairRequest request) {
   } else if (request.kind == RepairRequest::Kind::state) {
     spdlog::error("rebuilding the state from the disk: {}", request.reason);
   } else if (configuration_.nodes.size() == 1) {
-    return spdlog::error("cannot repair without peers: {}{}", request.reason, request.place);
+    return spdlog::error("cannot repair without peers: {}", request.reason);
   } else {
-    spdlog::error("repairing history from peers: {}{}", request.reason, request.place);
+    spdlog::error("repairing history from peers: {}", request.reason);
     last_repair_ = now_;
     if (request.first) {
       lost_writes_.through = std::max(lost_writes_.through, height());
@@ -63,6 +64,7 @@ void Node::repair(RepairRequest request) {
       request.starts_over = is_ahead_of_majority(replica_->status(now_));
     }
   }
+  upkeep_counters_ = storage_->upkeep().status().counters;
   block_reads_ = BlockReads();
   verifications_under_way_ = 0;
   service_->fail_all(ErrorCode::timeout, ErrorCode::repairing, "the node is repairing its history");
@@ -82,7 +84,7 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
   const bool of_blocks = request.kind == RepairRequest::Kind::blocks;
   // First, so that no crash leaves the blocks in the quarantine alone, which has a limit.
   if (of_blocks && request.first) old->keep_as_lost(*request.first);
-  if (request.first) old->snapshots().quarantine_from(*request.first);
+  if (request.first) old->quarantine_snapshots_from(*request.first);
   if (of_blocks && request.first && *request.first <= known) old->quarantine_from(*request.first);
   if (request.starts_over) {
     if (of_blocks) {
@@ -94,7 +96,7 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
   }
   old.reset();
   auto opened = NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open,
-                                  log_durable_event_, *events_, of_blocks && !request.first);
+                                  log_durable_event_, *events_, upkeep_counters_);
   auto* found = std::get_if<NodeStorage::Opened>(&opened);
   if (found == nullptr) return opened;
   engine::Recovered& recovered = found->recovered;
@@ -102,7 +104,7 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
   if (request.kind == RepairRequest::Kind::state) recovered.applied.check_state();
   if (of_blocks || request.kind == RepairRequest::Kind::state) {
     std::string& damage = recovered.damage;
-    damage = request.reason + (damage.empty() ? request.place : "; " + damage);
+    damage = request.reason + (damage.empty() ? "" : "; " + damage);
   }
   return opened;
 }

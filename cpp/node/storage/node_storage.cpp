@@ -18,6 +18,7 @@
 #include "storage/recovery/quarantine.hpp"
 #include "storage/recovery/recovery.hpp"
 #include "storage/sightings_file.hpp"
+#include "upkeep/history_recovery.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -89,29 +90,20 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
   return {load, [cluster, &state] { state = engine::AppliedState(cluster); }};
 }
 
-// Cuts the history back to the snapshot that a start uses, and adds the blocks after it.
-struct HistoryRecovery {
-  storage::Disk& disk;
-  std::string directory;
-  std::optional<Result<history::Store>> store;
-
-  void open(const history::Store::Head& head) {
-    if (!store) store = history::Store::open(disk, directory, head);
-  }
-  void add(const ledger::Block& block, kv::BlockRecord record) {
-    open({Height(record.height.value() - 1), block.header.previous,
-          kv::revision_before(record.outcomes)});
-    if (!*store) return;
-    const auto added = (*store)->add(std::move(record));
-    if (!added && added.error().code != ErrorCode::disk_full) store = added.error();
-  }
-};
+upkeep::Options upkeep_options(const config::Configuration& configuration, NodeId self,
+                               const upkeep::Status::Counters& counters) {
+  return {.archive = configuration.archive_directory(self).string(),
+          .scrub_interval = configuration.history.scrub_interval,
+          .reserve_bytes = 2 * configuration.service.log_segment_bytes,
+          .first_request_id = random_number() >> 1,
+          .counters = counters};
+}
 
 // This thread reads and verifies blocks while another one applies them.
 Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                           const storage::StorageOptions& options,
                                           engine::AppliedState& state, const Limits& limits,
-                                          HistoryRecovery& history) {
+                                          upkeep::HistoryRecovery& history) {
   std::future<void> applying;
   engine::Replay replay(
       state,
@@ -119,7 +111,7 @@ Result<storage::RecoveredStorage> recover(storage::Disk& disk,
         if (applying.valid()) applying.get();
         applying = std::async(kInThreadIfPossible, task);
       },
-      limits, std::bind_front(&HistoryRecovery::add, &history));
+      limits, std::bind_front(&upkeep::HistoryRecovery::add, &history));
   const auto add = [&replay](const ledger::Block& block) -> Result<void> {
     replay.add(block);
     return {};
@@ -128,9 +120,6 @@ Result<storage::RecoveredStorage> recover(storage::Disk& disk,
                                         snapshot_consumer(options.cluster, state));
   replay.flush();
   applying.get();
-  if (!found) return found;
-  history.open({state.height(), state.head().hash, state.store().revision()});
-  if (!*history.store) return history.store->error();
   return found;
 }
 
@@ -168,14 +157,15 @@ bool NodeStorage::is_empty(storage::Disk& disk, const config::Configuration& con
 std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
     storage::Disk& disk, const config::Configuration& configuration, NodeId self,
     storage::OpenMode mode, const net::Wakeup& log_durable_event, EventMailbox& events,
-    bool checks_all_blocks) {
-  auto options = storage_options(configuration, self, mode);
-  options.checks_all_blocks = checks_all_blocks;
+    const upkeep::Status::Counters& counters) {
+  const auto options = storage_options(configuration, self, mode);
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
-  HistoryRecovery history{disk, storage::DirectoryPaths{options.directory}.history(), {}};
+  upkeep::HistoryRecovery history(disk, {options.directory});
   auto found = recover(disk, options, recovered.applied, configuration.limits, history);
   if (!found.ok()) return start_failure(found.error());
+  auto index = history.finish(recovered.applied);
+  if (!index) return start_failure(index.error());
   recovered.snapshot = found->snapshots->newest();
   spdlog::info(
       "restored height {} in {} ms", recovered.applied.height().value(),
@@ -193,14 +183,13 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   std::unique_ptr<NodeStorage> opened(new NodeStorage(disk, std::move(found->directory),
                                                       log_durable_event,
                                                       events));  // NOLINT: private constructor
-  opened->history_ = std::make_unique<HistoryKeeper>(std::move(**history.store), options.cluster);
   opened->logged_ =
       LoggedBlocks(recovered.applied.head(), recovered.durable,
                    std::max(configuration.limits.window_slots, Limits().window_slots));
   opened->queued_block_bytes_max_ =
       std::min(kQueuedBlockBytesMax, configuration.limits.undurable_bytes_max());
   if (auto listed = opened->announce_lost(); !listed) return start_failure(listed.error());
-  opened->start(*found, configuration.archive_directory(self).string());
+  opened->start(*found, std::move(*index), upkeep_options(configuration, self, counters));
   return Opened{std::move(opened), std::move(recovered), std::move(found->notices)};
 }
 
@@ -215,8 +204,12 @@ NodeStorage::~NodeStorage() {
   stop();
 }
 
-void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
-  const auto extent = found.blocks->extent();
+void NodeStorage::start(storage::RecoveredStorage& found, history::Store history,
+                        upkeep::Options options) {
+  snapshots_ = std::move(found.snapshots);
+  upkeep_ =
+      std::make_unique<UpkeepHost>(upkeep::Stores{disk_, directory_, *found.blocks, *snapshots_},
+                                   std::move(history), std::move(options), events_, end_the_node);
   const auto durable = [this](Ticket ticket) {
     durable_.store(ticket.value());
     log_durable_event_.wake();
@@ -226,14 +219,9 @@ void NodeStorage::start(storage::RecoveredStorage& found, std::string archive) {
   if (identity().version >= storage::kLogReuseVersion) log_->reuse_files();
   blocks_ = std::make_unique<storage::BlockThread>(
       disk_, std::move(found.blocks),
-      storage::BlockThreadOptions{.appended =
-                                      std::bind_front(&HistoryKeeper::follow, history_.get())},
+      storage::BlockThreadOptions{.appended = std::bind_front(&UpkeepHost::follow, upkeep_.get())},
       [this](Height synced) { log_->trim(synced); }, end_the_node);
-  history_->start(*blocks_);
-  snapshots_ = std::make_unique<SnapshotTasks>(disk_, directory_.paths(), std::move(archive),
-                                               std::move(found.snapshots), *log_, *blocks_,
-                                               *history_, extent, events_);
-  compressor_ = std::make_unique<BlockCompressor>(disk_, *blocks_);
+  upkeep_->start(*log_, *blocks_);
 }
 
 void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> records) {
@@ -266,9 +254,8 @@ void NodeStorage::store_sightings(std::map<NodeId, paxos::Sighting> sightings) {
 }
 
 void NodeStorage::append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records) {
-  history_->submit(std::move(records));
+  upkeep_->submit(std::move(records));
   keep_as_lost(logged_.replaced_by(blocks));
-  snapshots_->count(blocks);
   blocks_->append(std::move(blocks));
 }
 
@@ -295,29 +282,59 @@ void NodeStorage::read_for_peer(const engine::LoadBlocks& wanted) {
 }
 
 void NodeStorage::read_for_client(ClientBlockRead read) {
-  const auto answer = [this, read = std::move(read)](storage::BlockStore& blocks) -> Event {
+  const auto answer = [this, read = std::move(read)]() -> Event {
     if (read.history) {
-      HistoryAnswered answered{read, history_->answer(blocks, *read.history)};
+      HistoryAnswered answered{read, upkeep_->answer(*read.history)};
       // Its copy of the state may take long to free, which the event loop must not do.
       if (!answered.is_unfinished()) answered.read.history->query = {};
       return answered;
     }
-    const Height from = read.first == Height(0) ? blocks.first() : read.first;
-    BlocksRead event{kNobody, read.request, from, blocks.read(from, read.bytes_max)};
+    const Height from = read.first == Height(0) ? upkeep_->upkeep().first_block() : read.first;
+    BlocksRead event{kNobody, read.request, from,
+                     upkeep_->upkeep().read_blocks(from, read.bytes_max)};
     if (event.blocks && read.with_outcomes) {
-      event.outcomes = history_->outcomes(blocks, from, event.blocks->size());
+      auto outcomes = upkeep_->upkeep().read_outcomes(from, event.blocks->size());
+      if (!outcomes) return BlocksRead{kNobody, read.request, from, outcomes.error()};
+      event.outcomes = std::move(*outcomes);
     }
     return event;
   };
-  blocks_->call([this, answer](storage::BlockStore& blocks) -> Result<void> {
-    const bool taken = events_.push(answer(blocks));
+  blocks_->call([this, answer](storage::BlockStore& /*store*/) -> Result<void> {
+    const bool taken = events_.push(answer());
     invariant(taken, "the event loop bounds the reads that it asks for");
     return {};
   });
 }
 
-void NodeStorage::verify(RequestKey request, bool while_repairing) {
-  snapshots_->verify(request, while_repairing);
+void NodeStorage::read_snapshot(const engine::LoadSnapshot& wanted) {
+  blocks_->call([this, wanted](storage::BlockStore& /*store*/) -> Result<void> {
+    const Height before = snapshots_->newest();
+    SnapshotRead event{wanted.to, snapshots_->read(wanted.height, wanted.offset)};
+    if (snapshots_->newest() < before) event.changed = {snapshots_->newest()};
+    const bool taken = events_.push(std::move(event));
+    invariant(taken, "the event loop bounds the reads that it asks for");
+    return {};
+  });
+}
+
+void NodeStorage::store_snapshot_piece(const paxos::SnapshotPiece& piece) {
+  if (is_receiving_.exchange(true)) return;
+  blocks_->call([this, piece](storage::BlockStore& /*store*/) -> Result<void> {
+    auto received = snapshots_->receive({piece.height, piece.offset, piece.bytes});
+    is_receiving_ = false;
+    const bool taken = events_.push(SnapshotReceived{piece.height, std::move(received)});
+    invariant(taken, "one piece is stored at a time");
+    return {};
+  });
+}
+
+void NodeStorage::quarantine_snapshots_from(Height first) {
+  upkeep_->stop();
+  blocks_->call([this, first](storage::BlockStore& /*store*/) -> Result<void> {
+    const auto moved = snapshots_->quarantine_from(first);
+    // Fatal also on a full disk: the next start would use the snapshot.
+    return moved ? moved : Error{ErrorCode::io, moved.error().message};
+  });
 }
 
 void NodeStorage::keep_as_lost(Height first) {
@@ -380,9 +397,7 @@ void NodeStorage::start_over() {
 }
 
 void NodeStorage::stop() {
-  if (snapshots_) snapshots_->stop();
-  if (compressor_) compressor_->stop();
-  if (history_) history_->stop();
+  if (upkeep_) upkeep_->stop();
   if (blocks_) blocks_->stop();
   if (log_) log_->stop();
 }

@@ -21,10 +21,8 @@
 #include "net/polling/wakeup.hpp"
 #include "node/clients/block_reads.hpp"
 #include "node/events.hpp"
-#include "node/storage/block_compressor.hpp"
-#include "node/storage/history_keeper.hpp"
 #include "node/storage/logged_blocks.hpp"
-#include "node/storage/snapshot_tasks.hpp"
+#include "node/storage/upkeep_host.hpp"
 #include "storage/blocks/block_thread.hpp"
 #include "storage/directory.hpp"
 #include "storage/disk/disk.hpp"
@@ -68,7 +66,7 @@ class NodeStorage {
                                                  NodeId self, storage::OpenMode mode,
                                                  const net::Wakeup& log_durable_event,
                                                  EventMailbox& events,
-                                                 bool checks_all_blocks = false);
+                                                 const upkeep::Status::Counters& counters = {});
 
   ~NodeStorage();
   NodeStorage(const NodeStorage&) = delete;
@@ -91,15 +89,21 @@ class NodeStorage {
   // Answers by a BlocksDurable event. If no blocks are missing, also cleans the quarantine.
   void sync_blocks(bool has_all_blocks);
 
-  // Each answers by a BlocksRead, HistoryAnswered or ChainVerified event.
+  // Each answers by a BlocksRead or HistoryAnswered event.
   void read_for_peer(const engine::LoadBlocks& wanted);
   // From the first block on disk if `first` is 0.
   void read_for_client(ClientBlockRead read);
-  // `while_repairing` comes back in the event.
-  void verify(RequestKey request, bool while_repairing);
 
-  [[nodiscard]] SnapshotTasks& snapshots() const { return *snapshots_; }
-  void compress_blocks() { compressor_->wake(); }
+  // Pieces of a transfer pass through the block thread, so that they do not wait for a snapshot
+  // that is being written. Answers by SnapshotRead.
+  void read_snapshot(const engine::LoadSnapshot& wanted);
+  // Answers by SnapshotReceived. Drops the piece if the last one is not stored yet.
+  void store_snapshot_piece(const paxos::SnapshotPiece& piece);
+  // Stops the upkeep, and quarantines the snapshots from `first` on before later work on the
+  // blocks.
+  void quarantine_snapshots_from(Height first);
+
+  [[nodiscard]] UpkeepHost& upkeep() const { return *upkeep_; }
 
   // Copies the blocks from `first` on to a lost file, and waits for it, on a full disk until there
   // is room. A LostWritesChanged event reports it; so does one after open() if there are such
@@ -118,13 +122,11 @@ class NodeStorage {
   [[nodiscard]] const storage::Identity& identity() const { return directory_.identity(); }
   [[nodiscard]] LogReport log_report() const;
   [[nodiscard]] std::uint64_t block_bytes() const { return blocks_->counters().bytes; }
-  void offer_state(const kv::StateMachine& state) { history_->offer_state(state); }
-  [[nodiscard]] bool derives_history() const { return history_->is_deriving(); }
 
  private:
   NodeStorage(storage::Disk& disk, storage::DataDirectory directory,
               const net::Wakeup& log_durable_event, EventMailbox& events);
-  void start(storage::RecoveredStorage& found, std::string archive);
+  void start(storage::RecoveredStorage& found, history::Store history, upkeep::Options options);
   void keep_as_lost(std::vector<ledger::Block> blocks);
   // Lists the lost files, and sends the event.
   Result<void> announce_lost(LostWritesChanged event = {});
@@ -138,11 +140,11 @@ class NodeStorage {
   std::optional<std::map<NodeId, paxos::Sighting>> sightings_;  // that wait for the disk
   LoggedBlocks logged_;
   std::size_t queued_block_bytes_max_ = 0;
+  std::atomic<bool> is_receiving_ = false;
+  std::unique_ptr<storage::SnapshotStore> snapshots_;
   std::unique_ptr<storage::LogThread> log_;  // outlives blocks_, whose thread trims it
-  std::unique_ptr<HistoryKeeper> history_;   // the same
   std::unique_ptr<storage::BlockThread> blocks_;
-  std::unique_ptr<SnapshotTasks> snapshots_;
-  std::unique_ptr<BlockCompressor> compressor_;
+  std::unique_ptr<UpkeepHost> upkeep_;
 };
 
 }  // namespace paxledger::node

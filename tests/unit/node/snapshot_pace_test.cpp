@@ -1,10 +1,10 @@
-#include "node/storage/snapshot_pace.hpp"
+#include "upkeep/chores/snapshot_pace.hpp"
 
 #include <gtest/gtest.h>
 
 #include "storage/snapshots/snapshot_file.hpp"
 
-namespace paxledger::node {
+namespace paxledger::upkeep {
 namespace {
 
 TEST(SnapshotPace, BoundsTheTimeAndTheBlocksDuringASnapshot) {
@@ -24,4 +24,4 @@ TEST(SnapshotPace, BoundsTheTimeAndTheBlocksDuringASnapshot) {
 }
 
 }  // namespace
-}  // namespace paxledger::node
+}  // namespace paxledger::upkeep

@@ -1,0 +1,106 @@
+// Connects the upkeep (node/storage/upkeep_host.hpp) with the replica, the peers and the clients.
+#include <spdlog/spdlog.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "node/clock.hpp"
+#include "node/node.hpp"
+
+namespace paxledger::node {
+
+// Ticks once a second. A change of the peers or of the node's own role is passed on sooner, so that
+// `status` follows it closely.
+void Node::tick_upkeep() {
+  constexpr Duration kLookInterval = std::chrono::milliseconds(100);
+  if (now_ < std::min(upkeep_link_.next_tick, upkeep_link_.next_look)) return;
+  upkeep_link_.next_look = now_ + kLookInterval;
+
+  auto situation = upkeep::Situation::of(*replica_, now_, wall_now());
+  const upkeep::Situation& last = upkeep_link_.last;
+  if (now_ < upkeep_link_.next_tick && situation.peers == last.peers &&
+      situation.is_catching_up == last.is_catching_up) {
+    return;
+  }
+  if (!disk_state_.full) urgent_first_ = Height(0);
+  situation.urgent_first = urgent_first_;
+  // During a restore, its user would wait for that work.
+  if (configuration_.is_incomplete()) situation.may_compress = false;
+  upkeep_link_.next_tick = now_ + upkeep::Options().tick;
+  upkeep_link_.last = situation;
+  follow_growth(situation.mark);
+  storage_->upkeep().tick(std::move(situation));
+}
+
+void Node::follow_growth(const kv::PruneMark& mark) {
+  constexpr std::uint64_t kUsualLagMax = 64;
+  const upkeep::Status status = storage_->upkeep().status();
+  // Neither a pruning nor a copy of old blocks says anything about the future.
+  if (mark.asked_at > status.pruned || status.copied_percent) growth_.restart();
+  const auto is_ahead = [this](const engine::PeerStatus& peer) {
+    return peer.head.height > height().plus(kUsualLagMax);
+  };
+  growth_.add(now_, {status.plain_bytes, status.block_bytes, status.index_bytes, status.free_bytes},
+              std::ranges::any_of(replica_->status(now_).peers, is_ahead));
+}
+
+// Only on a full disk, so that the ledger has every other pruning before it happens.
+void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request) {
+  const std::string_view text = request.argument;
+  std::uint64_t first = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), first);
+  if (error != std::errc{} || end != text.data() + text.size()) {
+    return service_->refuse(connection, request.id,
+                            {ErrorCode::bad_request, "the argument of prune is a height"});
+  }
+  // The command must be able to follow, or the ledger would never show this.
+  if (replica_->applied().store().version() < kv::Prune::need().version) {
+    return service_->refuse(
+        connection, request.id,
+        {ErrorCode::bad_request, "pruning by a command needs cluster version 3"});
+  }
+  if (!disk_state_.full) {
+    return service_->refuse(
+        connection, request.id,
+        {ErrorCode::compare_failed, "the disk has room: log the command prune"});
+  }
+  if (std::exchange(urgent_first_, Height(first)) != Height(first)) {
+    spdlog::warn("was told to free its full disk by pruning the blocks below {}", first);
+  }
+  answer_json(connection, request.id, "{}");
+}
+
+void Node::note_backup(net::ConnectionId connection, const wire::AdminRequest& request) {
+  if (upkeep_link_.notes_backup) return answer_json(connection, request.id, "{}");
+  if (const auto key = service_->add_pending({connection, request.id, false})) {
+    upkeep_link_.notes_backup = true;
+    storage_->upkeep().note_backup(*key, wall_now());
+  }
+}
+
+void Node::take(BackupNoted& event, engine::Output& /*out*/) {
+  upkeep_link_.notes_backup = false;
+  const auto request = service_->take_pending(event.request);
+  if (request) answer_json(request->connection, request->id, "{}");
+}
+
+void Node::take(UpkeepSends& event, engine::Output& out) {
+  if (std::ranges::count(configuration_.node_ids(), event.envelope.to) == 0) return;
+  out.send_now.push_back(std::move(event.envelope));
+}
+
+void Node::take(UpkeepTells& event, engine::Output& out) {
+  if (std::holds_alternative<engine::SnapshotsChanged>(event.input)) upkeep_link_.next_tick = now_;
+  replica_->step(std::move(event.input), now_, out);
+}
+
+void Node::take(StateWanted& /*event*/, engine::Output& /*out*/) {
+  upkeep_link_.wants_state = true;
+}
+
+void Node::take(MemoryCorrupt& /*event*/, engine::Output& /*out*/) {
+  repair_wanted_ = {.reason = "its memory is corrupt: the state no longer matches its hashes",
+                    .kind = RepairRequest::Kind::state};
+}
+
+}  // namespace paxledger::node
