@@ -1,0 +1,272 @@
+# shellcheck shell=bash
+# What an operator and the clients type. The drill sources this file, and so does the script of a failure.
+#
+# The shell has its own network, mounts and processes. Machine N is the folder mN with a file system of its own, and the
+# address 10.0.0.N on loopback. The caller sets PROGRAMS, LAST_RELEASE and PATIENCE. No function relies on `set -e`.
+
+export PATH=$PROGRAMS:$PATH:/usr/sbin:/sbin XDG_STATE_HOME=$PWD/state TMPDIR=$PWD LC_ALL=C
+umask 077
+declare -A pids marks
+
+fail() {
+  echo "$*" >&2
+  return 1
+}
+
+# exits_with CODE COMMAND…
+exits_with() {
+  "${@:2}"
+  local code=$?
+  ((code == $1)) || fail "the exit code is $code, not $1"
+}
+
+# eventually COMMAND…: repeats it until it succeeds. Only the last attempt prints.
+eventually() {
+  local end=$((SECONDS + PATIENCE))
+  while ((SECONDS < end)); do
+    "$@" &>/dev/null && return
+    sleep 0.25
+  done
+  "$@"
+}
+
+# ---- processes
+
+# launch NAME COMMAND…
+launch() {
+  "${@:2}" &>>"logs/$1.log" &
+  pids[$1]=$!
+}
+
+# finish NAME: waits for the process, which must succeed.
+finish() {
+  wait "${pids[$1]}" || fail "$1 has ended with $?: $(tail -n 3 "logs/$1.log")"
+}
+
+stop() {
+  kill "${pids[$1]}"
+  finish "$1"
+}
+
+crash() {
+  kill -KILL "${pids[$1]}" && exits_with 137 wait "${pids[$1]}"
+}
+
+# ---- machines
+
+make_machines() {
+  mkdir logs m1 m2 m3 && ip link set lo up || return
+  local machine
+  for machine in m1 m2 m3; do
+    ip address add "10.0.0.${machine#m}/32" dev lo || return
+    mount -t tmpfs -o size=8g,mode=700 disk "$machine" || return
+  done
+}
+
+# on MACHINE ARGUMENT…: runs paxledger as the administrator of that machine.
+on() {
+  (cd "$1" && exec paxledger "${@:2}" --timeout "${PATIENCE}s")
+}
+
+# start MACHINE [FOLDER]: runs its node as the service does.
+start() {
+  launch "$1" "${2:-$PROGRAMS}/paxledgerd" --config "$PWD/$1/cluster.yaml"
+}
+
+destroy() {
+  crash "$1" && find "$1" -mindepth 1 -delete
+}
+
+# prepare MACHINE init|join ARGUMENT…
+prepare() {
+  on "$@" --listen "10.0.0.${1#m}" --http-port "730${1#m}" --no-start -o json && cat settings.yaml >>"$1/cluster.yaml"
+}
+
+# join_by MACHINE COMMAND…: joins with the invitation that the command prints.
+join_by() {
+  local pattern="paxledger join ([^ ]+) '([^']+)'"
+  [[ $("${@:2}") =~ $pattern ]] && prepare "$1" join "${BASH_REMATCH[@]:1}"
+}
+
+# status_has MACHINE TEXT…: succeeds if the JSON of `status` has all these texts.
+status_has() {
+  local status text
+  status=$(paxledger status -f "$1/cluster.yaml" -o json)
+  for text in "${@:2}"; do
+    [[ $status == *"$text"* ]] || fail "status lacks $text: $(grep -o '"summary":"[^"]*"' <<<"$status")" || return
+  done
+}
+
+# settle: waits until `status` says that the operator may continue.
+settle() {
+  eventually status_has m1 '"takes_writes":true' '"survives":1' '"attention":[]'
+}
+
+# all_agree_on MEMBER: succeeds if this number is the same in the status of all three nodes.
+all_agree_on() {
+  local counts
+  counts=$(paxledger status -f m1/cluster.yaml -o json | grep -o "\"$1\":[0-9]*" | uniq -c)
+  [[ $counts == *' 3 "'* ]] || fail "the nodes differ: $counts"
+}
+
+scrub_times() {
+  paxledger status -f m1/cluster.yaml -o json | grep -o '"completed":[^,}]*' | cat -n
+}
+
+# all_scrubbed_since TIMES: succeeds if each node has completed a scrub since scrub_times printed this.
+all_scrubbed_since() {
+  (($(scrub_times | grep -cvxF "$1") == 3)) || fail "a scrub does not complete: $1"
+}
+
+publish_keys() {
+  on "$1" member keys >cluster.pub || return
+  [[ ! -e $1/data/client.trust ]] || on "$1" member trust ../cluster.pub
+}
+
+# update_credentials MACHINE: gives all files of credentials the present list of nodes.
+update_credentials() {
+  local file secret
+  for file in *.credentials; do
+    secret=$(grep '^secret:' "$file") && cat "$1/data/nodes.yaml" - <<<"$secret" >"$file" || return
+  done
+}
+
+# ---- faults
+
+# nth NUMBER FILE…: prints one of the files. Their names differ from run to run.
+nth() {
+  local files=("${@:2}")
+  echo "${files[$1 % ${#files[@]}]}"
+}
+
+# flip_bit FILE PERMILLE
+flip_bit() {
+  local size byte
+  size=$(stat -c %s "$1") && byte=$(od -An -tu1 -N1 -j $((size * $2 / 1000)) "$1") || return
+  printf '%b' "\\x$(printf %x $((byte ^ 1)))" | dd of="$1" bs=1 seek=$((size * $2 / 1000)) conv=notrunc,nocreat status=none
+}
+
+# cut_file FILE PERMILLE
+cut_file() {
+  local size
+  size=$(stat -c %s "$1") && truncate --no-create --size $((size * $2 / 1000)) "$1"
+}
+
+delete_file() {
+  rm "$1"
+}
+
+# shrink_disk MACHINE: leaves little room, so that little memory fills the disk.
+shrink_disk() {
+  mount -o "remount,size=$(($(df -k --output=used "$1" | tail -n 1) + 8192))k" --options-source=disable disk "$1"
+}
+
+# overflows MACHINE: takes all room on its disk, writes a block, and succeeds if its node has noticed.
+overflows() {
+  exits_with 1 cat /dev/zero >>"$1/ballast" && grow 1 && status_has "$1" '"kind":"disk_full"'
+}
+
+free_disk() {
+  mount -o remount,size=8g --options-source=disable disk "$1" && rm "$1/ballast"
+}
+
+# ---- clients
+
+app() {
+  paxledger "$@" -f app.credentials --timeout "${PATIENCE}s" -o json
+}
+
+# mark NAME: writes a key, and remembers the revision as a moment for `at`.
+mark() {
+  [[ $(app put mark "$1") =~ \"revision\":([0-9]+) ]] && marks[$1]=${BASH_REMATCH[1]} && at "$1"
+}
+
+at() {
+  echo "${marks[$1]}"
+}
+
+# grow COUNT: adds so many blocks of a third of a block file.
+grow() {
+  local i
+  for ((i = 0; i < $1; ++i)); do
+    head -c 360000 /dev/urandom | app put filler - >/dev/null || return
+  done
+}
+
+start_front() {
+  launch front paxledger-etcd -f front.credentials --listen 127.0.0.1:2379 --bcrypt-cost 4 --ignore-environment
+  eventually ask_front 'GET /health' ''
+}
+
+# ask_front REQUEST BODY [TOKEN]: prints the body of the reply, and fails unless its status is 200.
+ask_front() {
+  local reply
+  {
+    printf '%s\r\n' "$1 HTTP/1.1" 'Host: 127.0.0.1:2379' 'Connection: close' "Content-Length: ${#2}" ${3:+"Authorization: $3"} '' >&3
+    printf %s "$2" >&3
+    read -r -d '' -t "$PATIENCE" -u 3 reply || true # The reply ends with the connection.
+  } 3<>/dev/tcp/127.0.0.1/2379 || return
+  echo "${reply#*$'\r\n\r\n'}"
+  [[ $reply == 'HTTP/1.1 200'* ]] || fail "$1: ${reply#*$'\r\n\r\n'}"
+}
+
+# etcd METHOD JSON [TOKEN]
+etcd() {
+  ask_front "POST /v3/$1" "${@:2}"
+}
+
+# etcd_as USER PASSWORD METHOD JSON
+etcd_as() {
+  [[ $(etcd auth/authenticate "{\"name\":\"$1\",\"password\":\"$2\"}") =~ \"token\":\"([^\"]+) ]] &&
+    etcd "$3" "$4" "${BASH_REMATCH[1]}"
+}
+
+# keep_writing NAME PASSWORD: writes and publishes until stop_writer. Each line of `acknowledged` has a kind, two
+# arguments and the reply.
+keep_writing() {
+  local i key reply before
+  for ((i = 0; ; ++i)); do
+    key=app/live/$((i % 5))
+    reply=$(app put "$key" "$1-$i") || fail "put: $reply" || return
+    echo "put $key $1-$i $reply" >>acknowledged
+
+    key=app/shop/$((i % 3))
+    reply=$(etcd_as alice "$2" kv/put "{\"key\":\"$(printf %s "$key" | base64)\",\"value\":\"$(printf %s "$1-$i" | base64)\"}") || return
+    echo "etcd $key $1-$i $reply" >>acknowledged
+
+    before=${EPOCHREALTIME/./}
+    if ((i % 2)); then
+      reply=$(app publish jobs "$1-$i") || fail "publish: $reply" || return
+      echo "job $1-$i $before $reply" >>acknowledged
+    else
+      reply=$(app publish jobs "$1-$i" --delay 1s) || fail "publish: $reply" || return
+      echo "job $1-$i $((before + 1000000)) $reply" >>acknowledged
+    fi
+
+    for _ in 1 2 3; do
+      [[ -e writing ]] || return 0
+      sleep 0.25
+    done
+  done
+}
+
+start_writer() {
+  touch writing && launch writer keep_writing "$@"
+}
+
+stop_writer() {
+  rm writing && finish writer
+}
+
+# Each line of `worked` has a job, and the microsecond at which it ran.
+start_worker() {
+  # shellcheck disable=SC2016 # The job's shell expands it.
+  launch worker paxledger work jobs --group workers -f app.credentials --timeout "${PATIENCE}s" -- \
+    bash -c 'read -r job; echo "$job ${EPOCHREALTIME/./}" >>worked'
+}
+
+jobs_are_done() {
+  local topic
+  topic=$(app topic jobs)
+  [[ $topic == *'"messages":0,"delayed":0,'* ]] || fail "jobs are left: $topic"
+}

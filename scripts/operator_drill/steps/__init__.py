@@ -1,0 +1,39 @@
+"""All steps. Each begins and ends with three nodes, the front and the worker running."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from ..drill import Drill
+from . import damage, disasters, machines, routine
+
+
+@dataclass(frozen=True)
+class Step:
+    """Something that an operator does, or that happens to one."""
+
+    run: Callable[[Drill], None]
+    weight: int
+    suits_last_release: bool = False  # It may be drawn before the upgrade.
+
+
+STEPS = {
+    "backup": Step(disasters.backup, 2, suits_last_release=True),
+    "credentials": Step(routine.replace_credentials, 1, suits_last_release=True),
+    "damage": Step(damage.damage, 6),
+    "erase": Step(routine.erase, 2, suits_last_release=True),
+    "fill-disk": Step(machines.fill_disk, 1),
+    "outage": Step(machines.outage, 1),
+    "prune": Step(routine.prune, 2, suits_last_release=True),
+    "recover": Step(disasters.recover, 1),
+    "replace": Step(machines.replace, 2),
+    "replace-all": Step(machines.replace_all, 1),
+    "restore": Step(disasters.restore, 1),
+    "restore-at": Step(disasters.restore_at, 1),
+    "rot": Step(damage.rot, 2),
+    "scrub": Step(damage.scrub, 2),
+    "undo": Step(routine.undo, 2, suits_last_release=True),
+    "upgrade": Step(machines.upgrade, 0),  # A plan that has it begins with the last release.
+    "verify": Step(routine.verify, 1, suits_last_release=True),
+}

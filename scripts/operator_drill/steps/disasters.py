@@ -1,0 +1,106 @@
+"""Steps that prepare for the loss of the cluster, and that make a new one."""
+
+from __future__ import annotations
+
+import json
+
+from ..checks import check_jobs, expect
+from ..cluster import MACHINES, others
+from ..drill import USERS, Drill
+from ..model import Backup, Moment
+from .damage import HARMS, list_files
+
+
+def backup(drill: Drill) -> None:
+    """Back up the data, or the history."""
+    _back_up(drill, with_history=drill.random.random() < 0.5)
+
+
+def _back_up(drill: Drill, with_history: bool) -> Backup:
+    """Write a backup. One with history continues the last file, if that leaves no gap."""
+    model, machine = drill.model, drill.random.choice(MACHINES)
+    unbroken = [each for each in drill.backups if each.can_continue and each.model is model]
+    earlier = unbroken[-1] if unbroken and with_history else None
+    file = earlier.file if earlier else drill.name("backup")
+    acknowledged = max(change.revision for change in model.changes)
+    options = f"--keys ../{file}.pub{' --history' if with_history else ''} -o json"
+    with drill.traffic():
+        drill.shell.run(f"publish_keys {machine} && cp cluster.pub {file}.pub")
+        reply = json.loads(drill.shell.run(f"on {machine} backup ../{file} {options}"))
+        drill.shell.run(f"paxledger verify {file} --keys {file}.pub")
+    end = model.moment(file, reply["revision"])
+    expect(end.revision >= acknowledged, f"{file} lacks the revision {acknowledged}")
+
+    made = Backup(file, model, end, can_continue=with_history)
+    if earlier:
+        drill.backups.remove(earlier)
+        since = [each for each in model.moments if each.revision > earlier.end.revision]
+        made.moments = earlier.moments + since
+    elif with_history and model.first_block == 1:
+        made.moments = list(model.moments)
+    drill.backups.append(made)
+    return made
+
+
+def restore(drill: Drill) -> None:
+    """Lose all machines, and restore any backup."""
+    if not drill.backups:
+        backup(drill)
+        drill.deploy()
+    chosen = drill.random.choice(drill.backups)
+    _restore(drill, chosen, None)
+
+
+def restore_at(drill: Drill) -> None:
+    """Lose all machines, and restore a moment of a backup with history."""
+    chosen = _back_up(drill, with_history=True)
+    if not chosen.moments:
+        # The first backup of a pruned ledger restores no moment before its own.
+        drill.mark()
+        drill.deploy()
+        chosen = _back_up(drill, with_history=True)
+    _restore(drill, chosen, drill.random.choice(chosen.moments))
+
+
+def _restore(drill: Drill, chosen: Backup, at: Moment | None) -> None:
+    check_jobs(drill)
+    drill.disconnect()
+    drill.shell.run("destroy m1 && destroy m2 && destroy m3")
+    first = drill.random.choice(MACHINES)
+    drill.cluster.init(first)
+    options = f"--keys ../{chosen.file}.pub" + (f" --at {at.word}" if at else "")
+    drill.shell.run(f"on {first} restore ../{chosen.file} {options} && on {first} down")
+    drill.cluster.grow_from(first)
+    drill.model = chosen.model.successor(at or chosen.end)
+    for user, file in drill.model.facts.credentials.items():
+        drill.shell.run(f"cp {file} {user}.credentials")
+    _resume(drill, first)
+
+
+def recover(drill: Drill) -> None:
+    """Lose two machines and an old block of the third, and recover all data from that."""
+    survivor = drill.random.choice(MACHINES)
+    drill.pass_time(2)
+    drill.disconnect()
+    end = drill.mark()
+    drill.shell.run("eventually all_agree_on revision")
+    snapshot = drill.cluster.reports()[survivor]["snapshot"]
+    for machine in others(survivor):
+        drill.shell.run(f"destroy {machine}")
+    drill.shell.run(f"stop {survivor}")
+    old = [file for file in list_files(drill, survivor, "blocks") if file.heights.stop <= snapshot]
+    if old:
+        drill.shell.run(f"{drill.random.choice(HARMS)} {drill.random.choice(old).word} 500")
+    drill.shell.run(f"on {survivor} recover --yes && on {survivor} down")
+    drill.cluster.grow_from(survivor)
+    drill.model = drill.model.successor(end)
+    for user in USERS:
+        drill.add_user(user)
+    _resume(drill, survivor)
+
+
+def _resume(drill: Drill, machine: str) -> None:
+    drill.connect(machine)
+    drill.mark()
+    with drill.traffic():
+        drill.deploy()

@@ -1,0 +1,86 @@
+"""Steps of an ordinary day: verify, undo, prune, and replace credentials."""
+
+from __future__ import annotations
+
+import json
+
+from ..checks import expect, files_with
+from ..cluster import MACHINES, others
+from ..drill import USERS, Drill
+from ..model import Change, Moment
+
+
+def verify(drill: Drill) -> None:
+    """Verify a healthy cluster, and get its history signed by a majority."""
+    machine = drill.random.choice(MACHINES)
+    oldest = drill.model.moments[0]
+    with drill.traffic():
+        drill.shell.run(f"on {machine} verify")
+        drill.shell.run(f"publish_keys {machine}")
+        signed = drill.shell.ask(f"on {machine} diff app/ --since {oldest.word} --verify -o json")
+        expect(not signed["dissent"], f"nodes dissent: {signed['dissent']}")
+
+
+def undo(drill: Drill) -> None:
+    """Take app/config/ back to a moment."""
+    moment = drill.random.choice(drill.model.moments)
+    with drill.traffic():
+        reply = drill.shell.run(f"app undo --prefix app/config/ --since {moment.word} --yes")
+    then, now = drill.model.data(moment.revision), drill.model.data()
+    for key in then | now:
+        if key.startswith("app/config/") and then.get(key) != now.get(key):
+            change = Change(json.loads(reply)["revision"], key, then.get(key), "app")
+            drill.model.changes.append(change)
+
+
+def prune(drill: Drill) -> None:
+    """Prune the history before a moment."""
+    drill.mark()
+    moment = drill.random.choice(drill.model.moments[1:])
+    with drill.traffic():
+        first_block = _prune(drill, moment.word)
+    _note_pruning(drill, moment, first_block)
+
+
+def erase(drill: Drill) -> None:
+    """Store a secret by mistake, delete it, and prune everything."""
+    secret = f"secret-{drill.random.getrandbits(96):024x}"
+    with drill.traffic():
+        drill.write({"app/secret": secret})
+        drill.pass_time()
+        expect(files_with(drill, [secret]), "the drill cannot find a value that is stored")
+        drill.write({"app/secret": None})
+        first_block = _prune(drill, "now")
+    _note_pruning(drill, drill.mark(), first_block)
+    drill.erased.append(secret)
+
+
+def _prune(drill: Drill, before: str) -> int:
+    """Prune, at times while a node is down. Return the first block that is kept."""
+    absent = drill.random.choice(MACHINES)
+    command = f"on {others(absent)[0]} prune --before {before} --yes -o json"
+    if drill.cluster.old or drill.random.random() < 0.7:
+        return int(json.loads(drill.shell.run(command))["first_block"])
+    drill.shell.run(f"stop {absent}")
+    reply = json.loads(drill.shell.run(f"exits_with 8 {command}"))
+    drill.cluster.start(absent)
+    drill.shell.run("eventually all_agree_on pruned")
+    return int(reply["first_block"])
+
+
+def _note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
+    drill.model.prune(oldest, first_block)
+    for backup in drill.backups:
+        backup.can_continue &= backup.end.revision > oldest.revision
+
+
+def replace_credentials(drill: Drill) -> None:
+    """Replace a password and the credentials of a user, as after a leak."""
+    drill.change_password()
+    user = drill.random.choice(USERS)
+    drill.disconnect()
+    drill.shell.run(f"on m1 user remove {user}")
+    drill.add_user(user)
+    drill.connect("m1")
+    with drill.traffic():
+        drill.deploy()
