@@ -111,8 +111,10 @@ Result<std::vector<std::size_t>> Connection::select(const std::optional<std::uin
   std::iota(all.begin(), all.end(), std::size_t{0});
   if (!node) return all;
   if (configuration) {
-    if (auto known = control::check_node(*configuration, NodeId(*node)); !known)
-      return known.error();
+    // A node of another machine can be asked too, so only an unknown one is refused.
+    if (configuration->find(NodeId(*node)) == nullptr) {
+      return control::check_node(*configuration, NodeId(*node)).error();
+    }
     return std::vector{*std::find_if(all.begin(), all.end(), [&](std::size_t endpoint) {
       return configuration->nodes[endpoint].id == NodeId(*node);
     })};

@@ -179,3 +179,14 @@ def test_a_cluster_with_keys_keeps_its_promises(keyed: Cluster) -> None:
             node.start()
             keyed.wait_serving()
     check_kept(keyed, load.promise)
+
+
+def test_a_user_on_another_machine_can_ask_one_node(keyed: Cluster) -> None:
+    file, _ = add_user(keyed, "alice", "--role", "read")
+    elsewhere = keyed.root / "laptop" / file.name
+    elsewhere.parent.mkdir()
+    file.rename(elsewhere)
+    keyed.json("put", "k", "v")
+    get = [str(COMMAND), "get", "k", "--raw", "-f", str(elsewhere), "--node"]
+    assert subprocess.run([*get, "2"], capture_output=True).stdout == b"v"
+    assert b"unknown node 4" in subprocess.run([*get, "4"], capture_output=True).stderr
