@@ -1,27 +1,29 @@
-// recover: a new cluster with the data of one node, after a majority was lost.
+// recover: a new cluster with the newest state that this machine has, after a majority was lost.
 //
-// The data comes from the files of the node, because a node that does not vote or is being repaired
-// serves no reads, and one with damaged files may not start.
+// The state comes from files, because a node that does not vote or is being repaired serves no
+// reads, and one with damaged files may not start. The command first rules out everything better:
+// a majority that can still form, a node elsewhere that has more, and a running node whose memory
+// has more than the files. Only then does it stop a node.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <iostream>
 #include <memory>
-#include <tuple>
 
+#include "base/try.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/cluster/upgrade_command.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/recovery/new_cluster.hpp"
+#include "cli/recovery/stored_state.hpp"
 #include "cli/terminal.hpp"
 #include "config/credentials.hpp"
-#include "engine/checkpoints/snapshot.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
-#include "storage/disk/posix_disk.hpp"
-#include "storage/recovery/recovery.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -37,64 +39,36 @@ struct Survivor {
   bool is_here = false;
   bool runs = false;
   bool votes = false;  // or may soon; if it does not run: as its blocks say
+  bool repairs = false;
   bool disk_full = false;
   std::uint64_t height = 0;
-  Revision revision;
   std::uint64_t epoch = 0;
   std::size_t voters = 0;
+  std::vector<std::string> warnings;
 };
-
-// The state of a stopped node, up to the first damage. Changes nothing.
-Result<engine::AppliedState> read_state(const config::Configuration& configuration, NodeId node,
-                                        std::string& damage) {
-  const ClusterId cluster = configuration.cluster_id;
-  engine::AppliedState state(cluster);
-  const auto load = [&](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
-    engine::SnapshotDecoder decoder(cluster);
-    const auto read =
-        reader.read_all([&](const SharedBytes& piece) { return decoder.add(piece.view()); });
-    auto loaded = read ? decoder.finish() : read.error();
-    if (!loaded) return loaded.error();
-    state = std::move(*loaded);
-    return storage::ChainHead{state.height(), state.head().hash};
-  };
-  const auto apply = [&](const ledger::Block& block) -> Result<void> {
-    const auto applied = state.apply_block(block);
-    return applied ? Result<void>() : applied.error();
-  };
-  storage::PosixDisk disk;
-  auto read = storage::read_history(disk, configuration.node_directory(node), cluster, apply,
-                                    {load, [&] { state = engine::AppliedState(cluster); }});
-  if (!read) return read.error();
-  damage = std::move(*read);
-  return state;
-}
 
 Survivor running_survivor(NodeId node, const Json& status) {
   return {.node = node,
           .runs = true,
           .votes = !get_or(status, "non_voting", true) || get_or(status, "awaits_peers", false),
+          .repairs = get_or(status, "repairing", false),
           .disk_full = get_or(status, "disk_full", false),
           .height = get_or(status, "height", std::uint64_t{0}),
-          .revision = Revision(get_or(status, "revision", std::uint64_t{0})),
           .epoch = get_or(status, "epoch", std::uint64_t{0}),
           .voters = status.value("voters", Json::array()).size()};
 }
 
 Result<Survivor> stopped_survivor(const config::Configuration& configuration, NodeId node) {
-  std::string damage;
-  const auto state = read_state(configuration, node, damage);
-  if (!state) return state.error();
-  if (!damage.empty()) {
-    std::cerr << fmt::format("warning: node {} is readable up to height {}: {}\n", node.value(),
-                             state->height().value(), escape_message(damage));
-  }
+  ASSIGN_OR_RETURN(stored, read_state_of_node(configuration, node));
+  const auto& membership = stored.state.membership();
+  // Damage may hide the block that made it a voter.
+  const bool is_damaged = !stored.warnings.empty();
   return Survivor{.node = node,
-                  .votes = state->membership().contains(node),
-                  .height = state->height().value(),
-                  .revision = state->store().revision(),
-                  .epoch = state->membership().epoch().value(),
-                  .voters = state->membership().voters().size()};
+                  .votes = membership.contains(node) || is_damaged,
+                  .height = stored.state.height().value(),
+                  .epoch = membership.epoch().value(),
+                  .voters = membership.voters().size(),
+                  .warnings = stored.warnings};
 }
 
 // The nodes that answer, and those of this machine that have files. Errors: bad_request, if the
@@ -149,37 +123,86 @@ bool is_majority(const std::vector<Survivor>& survivors, bool with_stopped) {
          std::ranges::max(survivors, {}, &Survivor::epoch).voters / 2;
 }
 
-// The node with the longest history. Starts nodes only if they could form a majority. Errors:
-// bad_request, if the cluster serves or will, or that node is elsewhere; no_quorum.
-Result<Survivor> choose_survivor(const CommonOptions& options, control::LocalCluster& cluster) {
-  auto survivors = find_survivors(options);
-  if (survivors && is_majority(*survivors, true) && !is_majority(*survivors, false)) {
-    for (const Survivor& each : *survivors) {
+// Returns the survivors, the highest first, once it is clear that they form no majority. Starts
+// nodes only if they could form one. Errors: those of find_survivors(); bad_request.
+Result<std::vector<Survivor>> rule_out_majority(const CommonOptions& options,
+                                                control::LocalCluster& cluster) {
+  ASSIGN_OR_RETURN(survivors, find_survivors(options));
+  if (is_majority(survivors, true) && !is_majority(survivors, false)) {
+    for (const Survivor& each : survivors) {
       if (each.votes && !each.runs) (void)cluster.start(each.node);
     }
-    survivors = find_survivors(options);
+    ASSIGN_OR_RETURN(started, find_survivors(options));
+    survivors = std::move(started);
   }
-  if (!survivors) return survivors.error();
-  const auto best = std::ranges::max_element(
-      *survivors, {}, [](const Survivor& each) { return std::tuple(each.height, each.is_here); });
-  if (best == survivors->end() || best->height == 0) {
-    return Error{ErrorCode::no_quorum,
-                 "no node with data is here or answers; `paxledger status` shows them"};
+  // A node may vote again after its repair, so wait as long as that gains blocks.
+  bool gains = true;
+  while (gains && std::ranges::any_of(survivors, &Survivor::repairs)) {
+    ASSIGN_OR_RETURN(later, find_survivors(options));
+    gains = !std::ranges::equal(survivors, later, {}, &Survivor::height, &Survivor::height);
+    survivors = std::move(later);
   }
-  if (is_majority(*survivors, false)) {
+  if (is_majority(survivors, false)) {
     return Error{ErrorCode::bad_request,
                  "a majority of the nodes runs; wait until they have a leader"};
   }
-  if (!best->is_here) {
-    return Error{ErrorCode::bad_request,
-                 fmt::format("node {} has the longest history; run this command on its machine",
-                             best->node.value())};
+  std::ranges::stable_sort(survivors, std::greater(), &Survivor::height);
+  return survivors;
+}
+
+// Refuses if a running node has more than the files of this machine, which end at `height`.
+Result<void> rule_out_newer_state(const std::vector<Survivor>& survivors, Height height) {
+  for (const Survivor& each : survivors) {
+    if (!each.runs || each.height <= height.value()) continue;
+    if (!each.is_here) {
+      return Error{ErrorCode::bad_request,
+                   fmt::format("node {} has the longest history; run this command on its machine",
+                               each.node.value())};
+    }
+    if (each.disk_full) {
+      return Error{ErrorCode::bad_request,
+                   fmt::format("the disk of node {} is full, so its newest blocks may be only in "
+                               "its memory; make room, and leave it running",
+                               each.node.value())};
+    }
+    return Error{ErrorCode::damaged,
+                 fmt::format("node {0} has applied {1} blocks, but the files end at {2}. Save its "
+                             "keys with `paxledger scan --node {0} --consistency local -o jsonl`. "
+                             "Then run `paxledger down`, and repeat this command",
+                             each.node.value(), each.height, height.value())};
   }
-  if (!best->disk_full) return *best;
-  return Error{ErrorCode::bad_request,
-               fmt::format("the disk of node {} is full, so its newest blocks may be only in its "
-                           "memory; make room, and leave it running",
-                           best->node.value())};
+  if (height > Height(0)) return {};
+  return Error{ErrorCode::no_quorum,
+               "no node with data is here or answers; `paxledger status` shows them"};
+}
+
+void warn_of_damage(const std::vector<Survivor>& survivors, const StoredState& stored) {
+  std::vector<std::string> warnings = stored.warnings;
+  for (const Survivor& each : survivors) {
+    warnings.insert(warnings.end(), each.warnings.begin(), each.warnings.end());
+    if (each.is_here || !each.repairs) continue;
+    warnings.push_back(fmt::format(
+        "the files of node {} may have more than it reports; compare with `paxledger recover` on "
+        "its machine",
+        each.node.value()));
+  }
+  for (const std::string& text : warnings) std::cerr << "warning: " << escape_message(text) << '\n';
+}
+
+// Says where the state comes from, where it ends, and what is known to be lost.
+std::string describe_recovered(const std::vector<NodeId>& nodes, const StoredState& stored) {
+  std::vector<std::string> names;
+  names.reserve(nodes.size());
+  for (const NodeId node : nodes) names.push_back(fmt::format("node {}", node.value()));
+  const Height height = stored.state.height();
+  std::string text = fmt::format("{}, up to block {} and revision {}", fmt::join(names, " and "),
+                                 height.value(), stored.state.store().revision().value());
+  if (stored.known_through > height) {
+    text += fmt::format(
+        ". No file here has a usable block {0}, so AT LEAST THE BLOCKS {0} TO {1} ARE LOST",
+        height.next().value(), stored.known_through.value());
+  }
+  return text;
 }
 
 Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::size_t& keys,
@@ -203,58 +226,57 @@ Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::s
 }
 
 Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& arguments) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const config::Configuration& old = (*cluster)->configuration();
-  if (auto checked = check_upgraded(old); !checked) return checked.error();
-  const auto survivor = choose_survivor(options, **cluster);
-  if (!survivor) return survivor.error();
-  EarlierData data{.revision = survivor->revision,
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  const config::Configuration& old = cluster->configuration();
+  RETURN_IF_ERROR(check_upgraded(old));
+  ASSIGN_OR_RETURN(survivors, rule_out_majority(options, *cluster));
+  std::vector<NodeId> nodes;
+  for (const Survivor& each : survivors) {
+    if (each.is_here) nodes.push_back(each.node);
+  }
+  ASSIGN_OR_RETURN(stored, read_newest_state(old, nodes));
+  warn_of_damage(survivors, stored);
+  RETURN_IF_ERROR(rule_out_newer_state(survivors, stored.state.height()));
+
+  const kv::Tree& tree = stored.state.store().tree();
+  EarlierData data{.revision = stored.state.store().revision(),
                    .lower_revisions = arguments.lower_revisions,
                    .is_in_place = true};
-  if (auto checked = check_can_found(old, data); !checked) return checked.error();
+  data.origin = kv::Origin::of(tree);
+  RETURN_IF_ERROR(check_can_found(old, data));
+  const std::string source = describe_recovered(nodes, stored);
   if (!arguments.confirmed) {
     return Error{ErrorCode::configuration,
-                 fmt::format("this gives up the cluster, and makes a new one with the data of node "
-                             "{}, which has {} blocks. THE LAST ACKNOWLEDGED WRITES MAY BE LOST. "
-                             "If a majority of the nodes can be started again, do that. If not, "
-                             "add --yes",
-                             survivor->node.value(), survivor->height)};
+                 fmt::format("this gives up the cluster, and makes a new one with the data of {}. "
+                             "THE LAST ACKNOWLEDGED WRITES MAY BE LOST. If a majority of the nodes "
+                             "can be started again, do that. If not, add --yes",
+                             source)};
   }
-  if ((*cluster)->is_running()) {
-    if (auto stopped = (*cluster)->down(); !stopped) return stopped.error();
-  }
-  std::string damage;
-  const auto state = read_state(old, survivor->node, damage);
-  if (!state) return state.error();
-  if (state->height().value() < survivor->height) {
-    return Error{ErrorCode::damaged,
-                 fmt::format("node {} had {} blocks, but its files end at {}{}{}. The nodes are "
-                             "stopped; repeat the command to use what is left",
-                             survivor->node.value(), survivor->height, state->height().value(),
-                             damage.empty() ? "" : ": ", damage)};
+  if (cluster->is_running()) {
+    // Reading takes time, in which a majority may have returned and taken writes.
+    ASSIGN_OR_RETURN(latest, find_survivors(options));
+    RETURN_IF_ERROR(rule_out_newer_state(latest, stored.state.height()));
+    RETURN_IF_ERROR(cluster->down());
   }
   std::size_t keys = 0;
   std::size_t leased_keys = 0;
-  data.revision = state->store().revision();
-  data.origin = kv::Origin::of(state->store().tree());
   data.copy = [&](const auto& put) {
     // The etcd fronts that start with the new cluster keep their user, with its rights.
     if (const auto front = config::read_configuration(old.etcd.credentials)) {
-      const auto user = state->store().tree().find(config::user_key_of(*front));
+      const auto user = tree.find(config::user_key_of(*front));
       if (auto written = user ? put(*user, std::nullopt) : Result<void>(); !written) return written;
     }
-    return copy_keys(state->store().tree(), put, keys, leased_keys);
+    return copy_keys(tree, put, keys, leased_keys);
   };
-  const auto name = found_cluster(old, data);
-  if (!name) return name.error();
-  const auto folder = old_data_folder(old);
-  Json json{{"cluster", *name}, {"keys", keys}, {"old", folder.string()}};
+  ASSIGN_OR_RETURN(name, found_cluster(old, data));
+  const std::string folder = old_data_folder(old).string();
+  const Height height = stored.state.height();
+  Json json{{"cluster", name}, {"keys", keys}, {"old", folder}, {"height", height.value()}};
+  if (stored.known_through > height) json["lost_through"] = stored.known_through.value();
   std::string text = fmt::format(
-      "the new cluster {} has {} keys of node {}. The old data is in {}. Add "
-      "machines with `paxledger member add`, and users with `paxledger user "
-      "add`",
-      *name, keys, survivor->node.value(), folder.string());
+      "the new cluster {} has {} keys of {}. The old data is in {}. Add machines with `paxledger "
+      "member add`, and users with `paxledger user add`",
+      name, keys, source, folder);
   mention_leased_keys(leased_keys, json, text);
   return print(options, json, text);
 }
