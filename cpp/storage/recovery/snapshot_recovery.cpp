@@ -7,6 +7,7 @@
 
 #include "base/try.hpp"
 #include "storage/blocks/block_file.hpp"
+#include "storage/blocks/indexed_reader.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/recovery/quarantine.hpp"
@@ -53,6 +54,24 @@ class SnapshotRecovery {
     result_.notices.push_back({level, std::move(text)});
   }
 
+  // Whether the node has an intact block of this height, with another hash.
+  Result<bool> is_contradicted(const ChainHead& head) const {
+    ASSIGN_OR_RETURN(files, list_block_files(disk_, paths_.blocks()));
+    const auto next = std::ranges::upper_bound(files, head.height);
+    if (next == files.begin()) return false;
+    const Height first = *std::prev(next);
+    const std::string path = paths_.blocks() + "/" + block_file_name(first);
+    const SurveyPlan plan{
+        .cluster = options_.cluster, .heights = {first, head.height}, .is_closed = false};
+    ASSIGN_OR_RETURN(file, survey_block_file(disk_, path, plan));
+    if (file.damage) return false;
+    ASSIGN_OR_RETURN(source, salvage_block_file(disk_, path));
+    ASSIGN_OR_RETURN(
+        bytes, IndexedReader(*source.file, file, path).read_first({head.height, head.height}, 0));
+    ASSIGN_OR_RETURN(block, ledger::decode_block(bytes.front()));
+    return block.hash != head.hash;
+  }
+
   Result<void> try_snapshot(Height height, std::string_view suffix) {
     const std::string name = height_name(height, suffix);
     const std::string path = paths_.snapshots() + "/" + name;
@@ -65,6 +84,10 @@ class SnapshotRecovery {
       ASSIGN_OR_RETURN(files, list_block_files(disk_, paths_.blocks()));
       const auto own = std::ranges::lower_bound(files, first_);
       if (own == files.end() || *own > height) first = height.next();
+    } else if (first_ == Height(1) || !options_.blocks.has_peers) {
+      ASSIGN_OR_RETURN(is_foreign, is_contradicted(*head));
+      if (is_foreign)
+        return reject(name, {ErrorCode::damaged, "the snapshot was made after another block"});
     }
     result_.start = {first, *head};
     result_.is_received = suffix == kReceivedSuffix;

@@ -2,6 +2,8 @@
 //
 //  1. A damaged snapshot is quarantined, or removed if it is a peer's. An unreadable one stays.
 //  2. An intact snapshot is used, whatever has become of the blocks below it. Those are holes.
+//     Only an intact block of its height with another hash refutes it, unless the node has pruned
+//     and can ask its peers.
 //  3. A node without blocks that has received a snapshot begins its history after it.
 //  4. If no snapshot is usable, the history starts at block 1 again: pruned blocks count as lost,
 //     and the others are detached.
