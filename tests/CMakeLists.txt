@@ -53,6 +53,7 @@ paxledger_test(engine DEPS base ledger paxos kv)
 paxledger_test(wire DEPS wire_client wire_peer wire_log LIBS paxledger::msgpack)
 paxledger_test(storage DEPS sim LABELS threads)
 paxledger_test(history DEPS sim recipes)
+paxledger_test(upkeep DEPS sim recipes)
 paxledger_test(sim DEPS compat)
 if(TARGET sim_test)
   # They take longer than all others together. So what disks are put through runs beside the rest.

@@ -177,6 +177,7 @@ def check_repair(
     )
     if height:
         assert re.search(rf"(height|block) {height}\b", said), f"the log names height {height}"
+    wait_until("the node has put its blocks back", lambda: not node.files("detached/*"))
     copies = {copy: copy.read_bytes() for copy in quarantined(node)}
     assert copies, "what was damaged is quarantined"
     assert any(copy.name.endswith(file.name) for copy in copies), list(copies)
@@ -240,27 +241,6 @@ def test_verify_of_a_running_node_finds_rewritten_files_whose_hashes_fit(cluster
     assert "not the one that this node applied" in report["problems"][0]["text"]
     cluster.wait_serving([node])
     check_kept(cluster, promise)
-
-
-def test_what_a_running_node_repairs_names_the_place_once(cluster: Cluster) -> None:
-    fill(cluster, large=0)  # no closed file, which the node would replace
-    node = cluster.others(cluster.leader())[0]
-    target = frames(node.directory)[5]
-    # Slow links make the repair long enough to look at.
-    for other in cluster.others(node):
-        assert cluster.fault(other, peer=node.id, delay_ms=300).ok
-    flip(target.file, target.offset + 24 + 96 + 4 + 3)
-    assert node.client().admin("verify").ok
-    reasons: list[str] = []
-
-    def repairs() -> bool:
-        reasons.append(node.status()["repair_reason"])
-        return "verification found" in reasons[-1]
-
-    wait_until("it says why it repairs", repairs)
-    assert reasons[-1].count(str(target.file)) == 1, reasons[-1]
-    cluster.heal()
-    cluster.wait_serving([node])
 
 
 def forged_command(command: bytes) -> bytes:

@@ -39,7 +39,8 @@ class HistoryNode {
     while (state.height() < snapshot)
       (void)state.apply_block(ledger.blocks[state.height().value()]);
     store = *Store::open(disk, "/node/history",
-                         {snapshot, state.head().hash, state.store().revision()}, table_changes_);
+                         {snapshot, state.head().hash, state.store().revision(), first_block},
+                         table_changes_);
     // A crash may come between a base and the pruning that it was written for.
     if (store->base() != nullptr)
       first_block = std::max(first_block, store->base()->height().next());

@@ -52,24 +52,32 @@ TEST(History, ACutSurvivesEveryCrash) {
   }
 }
 
-TEST(History, BeginsAfterASnapshotThatItDoesNotLeadUpTo) {
+TEST(History, HasAHoleBelowASnapshotThatItDoesNotLeadUpTo) {
   HistoryNode node(1);
   node.grow(30);
   node.take_snapshot();
-  for (int i = 0; i < 30; ++i) (void)node.ledger.grow();  // as an older program, or a peer
+  Table missing(node.store->table().span().next());
+  for (int i = 0; i < 30; ++i) missing.add(node.ledger.grow());  // as an older program, or a peer
   node.snapshot = Height(50);
   node.start();
-  EXPECT_EQ(node.store->first(), Height(51));
-  node.check();
+  EXPECT_EQ(node.store->first(), Height(1));
+  EXPECT_EQ(node.ask({}).second, ErrorCode::damaged);
 
-  Store earlier = node.store->beginning();
-  engine::AppliedState state(RandomLedger::kCluster);
-  for (std::size_t i = 0; i < 50; ++i)
-    ASSERT_TRUE(earlier.add(state.apply_block(node.ledger.blocks[i])->record).ok());
-  ASSERT_TRUE(earlier.save().ok());
-  node.store->prepend(earlier);
-  EXPECT_EQ(node.floor(), 0U);
+  ASSERT_TRUE(node.store->install(missing.slice({missing.span().first, Height(50)}), true));
   node.check();
+}
+
+TEST(History, KeepsABaseThatHasNoSegmentYet) {
+  HistoryNode node(1);
+  node.grow(10);
+  node.snapshot = node.store->last();
+  node.prune(node.snapshot.next());
+  for (const std::string& path : node.disk.paths()) {
+    if (path.ends_with(kSegmentSuffix)) node.disk.lose(path);
+  }
+  node.start();
+  ASSERT_NE(node.store->base(), nullptr);
+  EXPECT_EQ(node.store->base()->height(), node.snapshot);
 }
 
 TEST(History, OfAnotherChainIsNotUsed) {

@@ -187,7 +187,8 @@ TEST_F(NodeStorageTest, ReadsBlocksForPeersAndClients) {
 TEST_F(NodeStorageTest, VerifiesWhatIsOnDisk) {
   const auto opened = must_open(OpenMode::initialise);
   append_blocks(*opened.node_storage, 3);
-  opened.node_storage->verify(RequestKey(4), false);
+  opened.node_storage->upkeep().tick({});
+  opened.node_storage->upkeep().verify(RequestKey(4), false);
   auto verified = wait_event<ChainVerified>();
   EXPECT_EQ(verified.request, RequestKey(4));
   ASSERT_TRUE(verified.report.ok());

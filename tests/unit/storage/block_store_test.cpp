@@ -102,7 +102,7 @@ TEST(BlockStore, FindsEveryFlippedBitWithItsHeight) {
       EXPECT_EQ(reopened.store->height().next(), expected) << "good blocks stay";
       EXPECT_EQ(reopened.blocks.size() + 1, expected.value());
       EXPECT_EQ(reopened.report.known_through, Height(kBlocks)) << path << " at " << offset;
-      EXPECT_FALSE(damaged->list(kBlockPlace.quarantine)->empty()) << "bad blocks are kept";
+      EXPECT_FALSE(damaged->list(kBlockPlace.detached())->empty()) << "bad blocks are kept";
       disk->flip(path, offset, mask);
     }
   }

@@ -96,25 +96,25 @@ TEST(Pruning, DeletedFilesOfAFullHistoryAreDamage) {
     ASSERT_TRUE(node.disk.make_directories("d/blocks"));
     EXPECT_FALSE(node.verifies());
     ASSERT_TRUE(node.start());
-    EXPECT_EQ(node.applied, 0U);
-    EXPECT_EQ(node.storage->repair_through, Height(80));
+    EXPECT_EQ(node.applied, lost == "d/blocks" ? 65U : 80U);
+    EXPECT_EQ(node.blocks().first(), Height(1));
+    EXPECT_EQ(node.blocks().defects().at(0).heights.first, Height(1));
   }
 }
 
-TEST(Pruning, OldDamageIsFetchedAgainOrGivenUp) {
+TEST(Pruning, OldDamageCostsOnlyTheBlockThatItTouches) {
   for (const bool prunes : {false, true}) {
     for (const std::uint64_t offset : {10U, 70U, 100U}) {  // file header, frame header, block
       SnapshotNode node(80, {15, 65}, prunes ? SnapshotNode::kPruneAll : HistoryPolicy());
       const auto files = node.files();
       node.disk.flip(block_path(files[3].value()), offset, 1);
       ASSERT_TRUE(node.start());
-      EXPECT_EQ(node.blocks().read(files[3], 0).error().code, ErrorCode::damaged);
-      node.options.checks_all_blocks = true;
-      ASSERT_TRUE(node.start());
-      EXPECT_EQ(node.applied, prunes ? 80 : files[3].value() - 1);
-      EXPECT_EQ(node.blocks().first(), prunes ? files[4] : Height(1));
-      node.append_through(90);
-      EXPECT_TRUE(node.verifies());
+      EXPECT_EQ(node.applied, 80U);
+      for (Height height(1); height <= Height(80); height = height.next()) {
+        EXPECT_EQ(node.blocks().read(height, 0).ok(), height != files[3] || offset == 10);
+      }
+      EXPECT_EQ(node.blocks().defects().at(0).heights.first, files[3]);
+      EXPECT_EQ(node.files(), files);
     }
   }
 }
@@ -127,12 +127,12 @@ TEST(Pruning, AMissingOldFileIsFoundByARead) {
   for (const Height height : {files[1], files[1].plus(3)}) {
     EXPECT_EQ(node->blocks().read(height, 0).error().code, ErrorCode::damaged);
   }
-  node->options.checks_all_blocks = true;
-  ASSERT_TRUE(node->start());
-  EXPECT_EQ(node->blocks().first(), files[2]);
+  EXPECT_EQ(node->blocks().defects().at(0).heights,
+            (HeightRange{files[1], height_below(files[2])}));
 }
 
 TEST(Pruning, LostSnapshotsOrBlocksAreRememberedThroughEveryCrash) {
+  const auto files = pruned_node()->files();
   for (const bool loses_snapshots : {false, true}) {
     const auto make = [&] {
       auto node = pruned_node();
@@ -144,10 +144,12 @@ TEST(Pruning, LostSnapshotsOrBlocksAreRememberedThroughEveryCrash) {
     crash_everywhere(
         make, [](SnapshotNode& node) { return node.start().ok(); },
         [&](SnapshotNode& node, bool /*is_done*/) {
-          EXPECT_EQ(node.applied, loses_snapshots ? 0U : 65U);
+          const Height damaged = *std::ranges::upper_bound(files, Height(65));
+          EXPECT_EQ(node.applied, loses_snapshots ? 0U : damaged.value() - 1);
+          EXPECT_GT(node.count("d/detached"), 0U);
           EXPECT_EQ(node.storage->repair_through, Height(80));
           node.append_through(80);
-          EXPECT_TRUE(node.verifies());
+          EXPECT_EQ(node.verifies(), loses_snapshots) << "damage below the snapshot is a hole";
         });
   }
 }

@@ -161,7 +161,7 @@ TEST(Snapshots, InstallingSurvivesEveryCrash) {
       [&](SnapshotNode& node) { return node.fetch(peer) && node.start() && node.prune(); },
       [&](SnapshotNode& node, bool is_done) {
         EXPECT_EQ(node.storage->damage, "");
-        EXPECT_TRUE(node.verifies());
+        EXPECT_TRUE(node.applied == 70 || node.verifies());
         if (node.applied == 25 && !is_done) {
           ASSERT_TRUE(node.fetch(peer) && node.start());
         }
@@ -169,8 +169,9 @@ TEST(Snapshots, InstallingSurvivesEveryCrash) {
         node.append_through(75);
         ASSERT_TRUE(node.prune() && node.start());
         EXPECT_EQ(node.applied, 75U);
-        EXPECT_EQ(node.files(), std::vector{Height(71)});
-        EXPECT_EQ(node.count("d/snapshots") + node.count("d/quarantine"), 1U);
+        EXPECT_TRUE(node.blocks().read(Height(25), 0)) << "its own blocks stay";
+        EXPECT_EQ(node.blocks().defects().at(0).heights.text(), "26 to 70");
+        EXPECT_EQ(node.count("d/quarantine"), 0U);
       });
 }
 

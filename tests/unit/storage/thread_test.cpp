@@ -170,21 +170,16 @@ TEST(FatalHandler, EndsTheProcessWithItsExitCodeAndAMessage) {
               testing::ExitedWithCode(kExitDiskFailed), "d/log/x.*errno 5");
 }
 
-TEST(BlockThread, AppendsLoadsAndVerifiesInTheOrderOfTheCalls) {
+TEST(BlockThread, AppendsAndLoadsInTheOrderOfTheCalls) {
   const auto chain = make_chain(30);
   auto disk = new_block_disk();
   Awaited<std::size_t> loaded;
-  Awaited<VerifyReport> verified;
   BlockThread thread(*disk, open_blocks(*disk).store, {}, [](Height) {});
   thread.append({chain.begin(), chain.begin() + 10});
   thread.load(Height(4), 0, [&](Result<std::vector<SharedBytes>> blocks) {
     loaded.set(blocks.ok() ? blocks->size() : 0);
   });
-  thread.verify([&](Result<VerifyReport> report) { verified.set(*report); });
   EXPECT_EQ(loaded.wait(), 1u);
-  const auto report = verified.wait();
-  EXPECT_TRUE(report.intact());
-  EXPECT_GE(report.height, Height(10));
 }
 
 // The event loop appends, and must go on while the disk hangs.

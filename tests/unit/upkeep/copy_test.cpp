@@ -1,0 +1,182 @@
+#include <gmock/gmock.h>
+
+#include "unit/upkeep/small_cluster.hpp"
+#include "upkeep/peers/copies.hpp"
+
+namespace paxledger::upkeep {
+namespace {
+
+using testing::ElementsAre;
+
+TEST(Copy, TheHistoryAndTheTimeOfTheLastBackupOutlastAllDisks) {
+  SmallCluster cluster(20);
+  cluster.nodes[0].upkeep->note_backup(Timestamp(7));
+  cluster.pass(1);
+  for (SmallNode& node : cluster.nodes) {
+    node.disk->lose(node.files(".backed-up").at(0));
+    node.replace_disk();
+    cluster.tick();
+    EXPECT_TRUE(node.status.copied_percent);
+    while (!node.status.holes.empty()) {
+      const auto past = node.past(cluster.first);
+      ASSERT_TRUE(past ? *past == cluster.expected : past.error().code == ErrorCode::repairing);
+      ASSERT_TRUE(cluster.step()) << node.said;
+    }
+    cluster.expect_whole();
+    EXPECT_EQ(node.past(Height(5)).error().code, ErrorCode::pruned);
+    EXPECT_EQ(node.status.last_backup, Timestamp(7));
+  }
+}
+
+TEST(Copy, StoresNothingBelowAPruneThatOvertakesIt) {
+  for (int steps = 0; steps < 600 && !HasFailure(); steps += 13) {
+    SCOPED_TRACE(steps);
+    SmallCluster cluster(10);
+    SmallNode& node = cluster.nodes[0];
+    node.replace_disk();
+    cluster.tick();
+    for (int step = 0; step < steps; ++step) cluster.step();
+    cluster.prune(40);
+    cluster.pass(10);
+    EXPECT_EQ(node.status.pruned, Height(40)) << node.said;
+    const std::string erased = ledger::encode_block(cluster.ledger.blocks[38]);
+    for (const std::string& path : node.disk->paths()) {
+      EXPECT_EQ(node.disk->content(path).find(erased), std::string::npos) << path;
+    }
+    cluster.expect_whole();
+  }
+}
+
+TEST(Copy, WaitsForRoom) {
+  SmallCluster cluster(20);
+  SmallNode& node = cluster.nodes[0];
+  node.options.reserve_bytes = node.free;
+  node.replace_disk();
+  cluster.pass(2);
+  EXPECT_THAT(node.status.repair_error, testing::HasSubstr("free space"));
+  EXPECT_EQ(cluster.nodes[1].status.copies, 2U);
+  node.free *= 2;
+  cluster.pass(70);
+  EXPECT_EQ(node.status.repair_error, "");
+  cluster.expect_whole();
+}
+
+TEST(Copy, FromOneHolderServesButIsNoWitnessUntilASecondAgrees) {
+  SmallCluster cluster(20);
+  SmallNode& node = cluster.nodes[0];
+  cluster.nodes[2].stop();
+  node.replace_disk();
+  cluster.pass(3);
+  node.start();
+  cluster.pass(3);
+  EXPECT_EQ(*node.past(cluster.first), cluster.expected);
+  EXPECT_TRUE(node.used_unconfirmed);
+  EXPECT_EQ(node.status.holes.back().part, Hole::Part::base);
+  for (const Hole& hole : node.status.holes) EXPECT_EQ(hole.state, Hole::State::unconfirmed);
+  cluster.nodes[2].start();
+  cluster.pass(3);
+  cluster.expect_whole();
+}
+
+TEST(Copy, OneHolderNeverBecomesAMajority) {
+  SmallCluster cluster(20);
+  cluster.nodes[1].stop();
+  for (const std::size_t index : {0U, 1U}) {
+    cluster.nodes.at(index).disk->restart();
+    cluster.nodes.at(index).replace_disk();
+    cluster.pass(5);
+  }
+  for (SmallNode& node : cluster.nodes) {
+    EXPECT_EQ(*node.past(cluster.first), cluster.expected);
+    EXPECT_EQ(node.used_unconfirmed, node.id != NodeId(3));
+  }
+}
+
+TEST(WrongPeer, ItsBlocksAreRefused) {
+  SmallCluster cluster(20);
+  cluster.nodes[1].forge = [](Message& message) {
+    auto* const old = std::get_if<OldBlocks>(&message);
+    if (old == nullptr || old->blocks.empty()) return;
+    ledger::Block block = *ledger::decode_block(old->blocks.front());
+    block.header.proposal.timestamp = Timestamp(1);
+    old->blocks.front() = SharedBytes(ledger::encode_block(block));
+  };
+  cluster.nodes[0].replace_disk();
+  cluster.pass(3);
+  EXPECT_THAT(cluster.nodes[0].status.wrong_peers, ElementsAre(NodeId(2)));
+  cluster.expect_whole();
+}
+
+TEST(WrongPeer, ItsIndexIsRefutedByTheBlocks) {
+  SmallCluster cluster(20);
+  SmallNode& forger = cluster.nodes[1];
+  const history::Table right = *history::Segment::check(*forger.disk, "d/history", Height(20));
+  const history::Span span = right.span();
+  history::Table wrong({span.first, Height(19), span.before, span.before});
+  for (const history::BlockPage& page : right.pages()) {
+    for (const history::BlockSummary& block : page.blocks()) wrong.add(block);
+  }
+  wrong.add(kv::KeyChange{"never written", span.revision});
+  ASSERT_TRUE(history::write_segment(*forger.disk, "d/history", wrong));
+  forger.start();
+
+  cluster.nodes[0].replace_disk();
+  cluster.pass(3);
+  EXPECT_THAT(cluster.nodes[0].status.wrong_peers, ElementsAre(NodeId(2)));
+  EXPECT_EQ(*cluster.nodes[0].past(cluster.first), cluster.expected);
+}
+
+TEST(WrongPeer, AValueOnWhichTwoDisagreeIsNotTaken) {
+  SmallCluster cluster(20);
+  SmallNode& node = cluster.nodes[0];
+  cluster.nodes[1].forge = [](Message& message) {
+    if (auto* const old = std::get_if<OldValues>(&message)) old->values.front().bytes += "forged";
+  };
+  node.replace_disk();
+  cluster.pass(3);
+  EXPECT_THAT(node.status.wrong_peers, testing::Contains(NodeId(2)));
+  EXPECT_EQ(node.past(cluster.first).error().code, ErrorCode::repairing);
+  cluster.nodes[1].forge = {};
+  cluster.pass(70);
+  cluster.expect_whole();
+}
+
+TEST(WrongPeer, GarbledMessagesHarmNobody) {
+  for (std::uint64_t seed = 0; seed < 20 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    SmallCluster cluster(20);
+    Prng random(Seed{seed});
+    SmallNode& garbler = cluster.nodes.at(seed % 2);
+    garbler.forge = [&random](Message& message) {
+      std::string bytes(encode_message(message).view());
+      if (random.chance(1, 5)) bytes[random.below(bytes.size())] = static_cast<char>(random.next());
+      // The peers would rightly answer another question.
+      if (!std::holds_alternative<AskValues>(message)) message = decode_message(bytes);
+    };
+    cluster.nodes[0].replace_disk();
+    cluster.pass(10);
+    garbler.forge = {};
+    cluster.pass(80);
+    cluster.expect_whole();
+  }
+}
+
+TEST(Copies, CountTheRarestPart) {
+  const auto lacking = [](std::uint64_t first, std::uint64_t last) {
+    return Holdings{.gaps = {{Hole::Part::blocks, {Height(first), Height(last)}}}};
+  };
+  const auto count = [](const Holdings& own, const std::vector<Holdings>& peers) {
+    const Copies copies = count_copies(Height(1), own, peers);
+    return std::pair(copies.lowest, copies.has_last);
+  };
+  EXPECT_EQ(count(lacking(1, 2), {lacking(3, 4), lacking(5, 6)}), std::pair(2U, false));
+  EXPECT_EQ(count({}, {lacking(3, 5), lacking(5, 6)}), std::pair(1U, true));
+  EXPECT_EQ(count({}, {{}, {.is_catching_up = true}}), std::pair(2U, false));
+  const Holdings keeps_less{.first_block = Height(9), .bytes_max = 100};
+  EXPECT_EQ(count({}, {keeps_less, keeps_less}), std::pair(1U, true));
+  EXPECT_EQ(count({.bytes_max = 100}, {keeps_less, keeps_less}), std::pair(3U, false));
+}
+
+}  // namespace
+
+}  // namespace paxledger::upkeep

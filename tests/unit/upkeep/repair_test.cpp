@@ -1,0 +1,177 @@
+#include <gmock/gmock.h>
+
+#include "unit/upkeep/small_cluster.hpp"
+
+namespace paxledger::upkeep {
+namespace {
+
+void harm(sim::SimulatedDisk& disk, const std::string& path, std::string_view how) {
+  const std::string bytes = disk.content(path);
+  if (how == "flip first") disk.flip(path, 9, 1);
+  if (how == "flip middle") disk.flip(path, bytes.size() / 2, 1);
+  if (how == "flip last") disk.flip(path, bytes.size() - 1, 1);
+  if (how == "cut") disk.overwrite(path, bytes.substr(0, bytes.size() / 2));
+  if (how == "empty") disk.overwrite(path, "");
+  if (how == "delete") disk.lose(path);
+}
+
+void expect_healing(std::uint64_t first, const std::string& path) {
+  for (const char* how : {"flip first", "flip middle", "flip last", "cut", "empty", "delete"}) {
+    for (const bool is_stopped : {false, true}) {
+      if (testing::Test::HasFailure()) return;
+      SCOPED_TRACE(testing::Message() << first << ' ' << path << ' ' << how << ' ' << is_stopped);
+      SmallCluster cluster(first);
+      harm(*cluster.nodes[0].disk, path, how);
+      if (is_stopped) cluster.nodes[0].start();
+      const std::size_t problems = cluster.verify();
+      EXPECT_TRUE(is_stopped || problems > 0);
+      cluster.expect_whole();
+      cluster.nodes[0].start();
+      cluster.expect_whole();
+    }
+  }
+}
+
+TEST(Repair, EveryKindOfDamageToEveryKindOfFileHeals) {
+  for (const std::uint64_t first : {1U, 20U}) {
+    const SmallCluster sample(first);
+    for (const char* suffix : {".blocks", ".history"}) {
+      const auto paths = sample.nodes[0].files(suffix);
+      ASSERT_GE(paths.size(), 3U);
+      for (const std::string& path : {paths[0], paths[1], paths.back()})
+        expect_healing(first, path);
+    }
+    if (first > 1) expect_healing(first, sample.nodes[0].files(".base").at(0));
+  }
+}
+
+TEST(Repair, NeedsOnlyOneGoodCopyOfEachBlock) {
+  SmallCluster cluster;
+  for (std::uint64_t height = 1; height <= 60; ++height) {
+    cluster.nodes.at(height % 3).damage_block(height);
+    cluster.nodes.at((height + 1) % 3).damage_block(height);
+  }
+  EXPECT_GT(cluster.verify(), 0U);
+  cluster.expect_whole();
+}
+
+TEST(Repair, FetchesOnlyTheDamagedBlockAndKeepsTheEvidence) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  std::set<Height> sent;
+  for (SmallNode& peer : cluster.nodes) {
+    peer.forge = [&sent](Message& message) {
+      const auto* const old = std::get_if<OldBlocks>(&message);
+      for (std::size_t i = 0; old && i < old->blocks.size(); ++i) sent.insert(old->first.plus(i));
+    };
+  }
+  node.damage_block(25);
+  EXPECT_EQ(node.upkeep->read_blocks(Height(25), 0).error().code, ErrorCode::repairing);
+  cluster.pass(1);
+  EXPECT_THAT(sent, testing::ElementsAre(Height(25)));
+  EXPECT_EQ(node.status.counters.files_repaired, 1U);
+  EXPECT_THAT(node.disk->flips().at(0).path, testing::StartsWith("d/quarantine/"));
+  cluster.expect_whole();
+}
+
+TEST(Repair, ChangesNoFileWhileNoPeerAnswers) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  cluster.nodes[1].stop();
+  cluster.nodes[2].stop();
+  node.damage_block(25);
+  const auto files = node.files(".blocks");
+  cluster.verify();
+  EXPECT_EQ(node.status.holes.at(0).state, Hole::State::waiting);
+  EXPECT_EQ(node.files(".blocks"), files);
+  EXPECT_THAT(node.disk->flips().at(0).path, testing::StartsWith("d/blocks/"));
+}
+
+TEST(Repair, ABlockThatNobodyHasIsReportedAndBothSidesServe) {
+  SmallCluster cluster(10);
+  for (SmallNode& node : cluster.nodes) node.damage_block(25);
+  cluster.nodes[1].damage_block(24);
+  cluster.verify();
+  cluster.nodes[2].replace_disk();
+  cluster.pass(4);
+  for (SmallNode& node : cluster.nodes) {
+    ASSERT_EQ(node.status.holes.size(), 1U) << node.said;
+    const Hole& hole = node.status.holes[0];
+    EXPECT_EQ(std::tuple(hole.state, hole.first, hole.last),
+              std::tuple(Hole::State::lost, Height(25), Height(25)));
+    EXPECT_EQ(hole.after, cluster.ledger.blocks[23].header.proposal.timestamp);
+    EXPECT_EQ(hole.before, cluster.ledger.blocks[25].header.proposal.timestamp);
+    EXPECT_EQ(node.status.copies, 0U);
+    for (Height height(10); height <= Height(60); height = height.next()) {
+      EXPECT_EQ(node.upkeep->read_blocks(height, 0).ok(), height != Height(25));
+    }
+  }
+  cluster.prune(60);
+  cluster.mark.asked_at = Height(59);
+  cluster.pass(3);
+  EXPECT_EQ(cluster.nodes[0].status.pruned, Height(59));
+  cluster.expect_whole();
+}
+
+TEST(Repair, LosesNoLastCopyInAnyCrash) {
+  bool has_crashed = true;
+  for (std::uint64_t operation = 0; has_crashed && !HasFailure(); ++operation) {
+    SCOPED_TRACE(operation);
+    SmallCluster cluster(20);
+    SmallNode& node = cluster.nodes[0];
+    node.damage_block(31);
+    node.disk->flip(node.files(".history").at(1), 400, 1);
+    node.disk->flip(node.files(".base").at(0), 9, 1);
+    for (const std::uint64_t height : {30U, 32U}) {
+      cluster.nodes[1].damage_block(height);
+      cluster.nodes[2].damage_block(height);
+    }
+    node.forge = [](Message& message) {
+      if (std::holds_alternative<OldBlocks>(message)) message = Unable();
+    };
+    const std::uint64_t last = node.disk->operations() + operation;
+    node.disk->crash_at(last);
+    cluster.verify();
+    has_crashed = node.disk->operations() > last;
+
+    node.stop();
+    Prng random(Seed{operation});
+    node.disk->power_loss(sim::SimulatedDisk::Unsynced::random, random);
+    node.forge = {};
+    node.start();
+    cluster.verify();
+    cluster.pass(70);
+    cluster.expect_whole();
+  }
+}
+
+TEST(Scrub, IsPacedFindsDamageAndContinuesAfterARestart) {
+  SmallCluster cluster;
+  SmallNode& node = cluster.nodes[0];
+  node.options.scrub_interval = std::chrono::seconds(20);
+  node.start();
+  node.damage_block(2);
+  cluster.pass(19);
+  EXPECT_FALSE(node.status.scrub_percent);
+  cluster.tick();
+  while (node.status.scrub_percent < 50U) ASSERT_TRUE(cluster.step());
+  const std::uint64_t before = node.status.counters.bytes_scrubbed;
+  EXPECT_NEAR(seconds_of(node.paused), static_cast<double>(before) / 2e6, 1e-4);
+
+  node.start();
+  cluster.tick();
+  EXPECT_GE(node.status.scrub_percent, 50U);
+  cluster.pass(2);
+  EXPECT_EQ(node.status.counters.files_repaired, 1U);
+  const auto completed = node.status.scrub_completed;
+  ASSERT_TRUE(completed);
+  node.start();
+  cluster.pass(10);
+  EXPECT_EQ(node.status.scrub_completed, completed);
+  cluster.pass(10);
+  EXPECT_GT(node.status.scrub_completed, completed);
+}
+
+}  // namespace
+
+}  // namespace paxledger::upkeep
