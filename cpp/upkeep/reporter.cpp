@@ -15,9 +15,9 @@ void Reporter::describe_files() {
   status.index_bytes = context_.history.bytes();
 }
 
-void Reporter::report() {
+void Reporter::report(const std::vector<Need>& needs) {
   context_.status.since = time_of(std::max(context_.blocks.first(), context_.history.first()));
-  describe_holes();
+  describe_holes(needs);
   learn_of_backups();
 
   const Holdings own = holdings();
@@ -41,9 +41,8 @@ std::optional<Timestamp> Reporter::time_of(Height height) {
   return times_[height] = block->header.proposal.timestamp;
 }
 
-void Reporter::describe_holes() {
+void Reporter::describe_holes(const std::vector<Need>& needs) {
   Status& status = context_.status;
-  const std::vector<Need> needs = find_needs(context_, peers_);
   status.holes = mender_.holes(needs);
   status.repair_error = mender_.error();
   for (Hole& hole : status.holes) {

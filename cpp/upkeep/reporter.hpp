@@ -19,11 +19,11 @@ class Reporter {
   // Updates the sizes in Context::status.
   void describe_files();
   // Updates the rest, and tells the peers of changes. Precondition: there was a tick.
-  void report();
+  void report(const std::vector<Need>& needs);
   void note_backup(Timestamp time);
 
  private:
-  void describe_holes();
+  void describe_holes(const std::vector<Need>& needs);
   [[nodiscard]] Holdings holdings() const;
   void describe_copies(const Holdings& own);
   void learn_of_backups();

@@ -8,6 +8,7 @@
 #include "upkeep/chores/scrubber.hpp"
 #include "upkeep/chores/snapshotter.hpp"
 #include "upkeep/holes/detached_feeder.hpp"
+#include "upkeep/holes/hole_marks.hpp"
 #include "upkeep/holes/mender.hpp"
 #include "upkeep/peers/answerer.hpp"
 #include "upkeep/reporter.hpp"
@@ -19,6 +20,7 @@ struct Upkeep::Chores {
       : context(host, stores, std::move(history), std::move(options), [this] { publish(); }) {}
 
   void start() {
+    hole_marks.check_marked_files();
     tasks.push_back(feed_detached_blocks(context));
     tasks.push_back(snapshotter.run());
     tasks.push_back(pruner.run());
@@ -30,7 +32,11 @@ struct Upkeep::Chores {
 
   void publish() {
     reporter.describe_files();
-    if (!tasks.empty()) reporter.report();
+    if (!tasks.empty()) {
+      const std::vector<Need> needs = find_needs(context, peers);
+      hole_marks.update(needs);
+      reporter.report(needs);
+    }
     scrubber.describe(context.status);
     context.host.publish(context.status);
   }
@@ -59,6 +65,7 @@ struct Upkeep::Chores {
   Snapshotter snapshotter{context};
   Pruner pruner{context};
   Scrubber scrubber{context};
+  HoleMarks hole_marks{context};
   Mender mender{context, peers};
   Reporter reporter{context, peers, mender};
   std::vector<Task<>> tasks;  // They refer to the members above, so they are destroyed first.

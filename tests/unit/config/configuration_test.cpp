@@ -67,6 +67,15 @@ TEST(Configuration, HistoryIsKeptOrLimitedByAgeOrSize) {
   expect_refusal(std::string(kThreeNodes) + "archive_dir: data/", "6:14", {"data_dir"});
 }
 
+TEST(Configuration, TheScrubIsWeeklyUnlessItIsSetOrOff) {
+  EXPECT_EQ(parse(kThreeNodes)->history.scrub_interval, std::chrono::hours(168));
+  EXPECT_EQ(parse_with("scrub: 12h")->history.scrub_interval, std::chrono::hours(12));
+  EXPECT_FALSE(parse_with("scrub: Off")->history.scrub_interval);
+  for (const std::string wrong : {"7", "0", "10ms", "weekly", "true"}) {
+    expect_refusal(std::string(kThreeNodes) + "scrub: " + wrong, "6:8", {"off", "7d"});
+  }
+}
+
 TEST(Configuration, ReadsTheSmallestFileWithDefaultsForTheRest) {
   const auto configuration = parse(kThreeNodes);
   ASSERT_TRUE(configuration.ok()) << configuration.error().message;

@@ -94,6 +94,8 @@ TEST(Repair, ABlockThatNobodyHasIsReportedAndBothSidesServe) {
   cluster.verify();
   cluster.nodes[2].replace_disk();
   cluster.pass(4);
+  for (SmallNode& node : cluster.nodes) node.start();
+  cluster.pass(2);
   for (SmallNode& node : cluster.nodes) {
     ASSERT_EQ(node.status.holes.size(), 1U) << node.said;
     const Hole& hole = node.status.holes[0];
