@@ -94,6 +94,8 @@ void Watch::receive(Result<wire::ChangesReply> reply) {
     doubts_since_ = doubts_since_.value_or(Clock::now());
     if (Clock::now() - *doubts_since_ > background_->client()->options().deadline)
       return end(error);
+  } else if (error.code == ErrorCode::repairing) {
+    doubts_since_.reset();
   } else if (!is_passing(error.code)) {
     return end(error);
   }

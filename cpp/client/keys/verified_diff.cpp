@@ -69,15 +69,21 @@ class Inquiry : public std::enable_shared_from_this<Inquiry> {
     const bool is_passing =
         is_refusal(error.code) || error.code == ErrorCode::timeout || error.code == ErrorCode::io;
     if (!is_passing && failure_.code != ErrorCode::pruned) failure_ = error;
+    if (is_passing) ++delayed_;
+    if (error.code == ErrorCode::repairing) is_any_repairing_ = true;
   }
 
   void fail_without_majority(std::size_t answers) {
-    const bool is_pruned = failure_.code == ErrorCode::pruned;
-    if (!is_pruned && failure_.code != ErrorCode::no_quorum) return done_(failure_);
-    done_(Error{failure_.code,
-                std::string(is_pruned ? "too few nodes keep this part of the history: " : "") +
-                    std::to_string(answers) + " of the " + std::to_string(keys_.keys.size()) +
-                    " voters answered, and a verified answer needs a majority" + failures_});
+    ErrorCode code = failure_.code;
+    if (code != ErrorCode::pruned && code != ErrorCode::no_quorum) return done_(failure_);
+    // `pruned` is final, so it is wrong while other nodes may still complete the majority.
+    if (is_majority(answers + delayed_)) code = ErrorCode::no_quorum;
+    if (is_any_repairing_) code = ErrorCode::repairing;
+    const bool is_pruned = code == ErrorCode::pruned;
+    done_(
+        Error{code, std::string(is_pruned ? "too few nodes keep this part of the history: " : "") +
+                        std::to_string(answers) + " of the " + std::to_string(keys_.keys.size()) +
+                        " voters answered, and a verified answer needs a majority" + failures_});
   }
 
   [[nodiscard]] bool is_majority(std::size_t count) const { return 2 * count > keys_.keys.size(); }
@@ -181,6 +187,8 @@ class Inquiry : public std::enable_shared_from_this<Inquiry> {
   std::size_t awaited_ = 0;
   std::map<std::size_t, kv::DiffPage> pages_;  // by endpoints
   std::string failures_;
+  std::size_t delayed_ = 0;  // This many nodes have failed in a way that may pass.
+  bool is_any_repairing_ = false;
   Error failure_{ErrorCode::no_quorum, "no quorum"};  // the most telling one
 };
 

@@ -20,8 +20,9 @@ struct VerifiedDiff {
 };
 
 // The deadline is for each request, and a node reads the whole answer before it signs.
-// Errors: unverified (the nodes disagree); pruned (too few keep that part of the history); io (the
-// file); those of the verifier and of the calls.
+// Errors: unverified (the nodes disagree); pruned (too few keep that part of the history);
+// repairing or no_quorum (too few can answer now); io (the file); those of the verifier and of the
+// calls.
 void verify_diff(const std::shared_ptr<Verifier>& verifier, kv::DiffQuery question,
                  std::optional<std::filesystem::path> proof_file, const CallOptions& call,
                  Done<VerifiedDiff> done);

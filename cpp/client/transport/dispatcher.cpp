@@ -78,8 +78,9 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   }
   const auto other = std::find_if(links_.begin(), links_.end(),
                                   [](const Link& link) { return !link.other_cluster.empty(); });
-  if (const auto inability = request.inability) {
-    fail(id, *inability, now);
+  const bool is_worth_waiting = request.may_answer_later.any() && !request.is_cluster_replaced;
+  if (request.inability && !is_worth_waiting) {
+    fail_as_unable(id, *request.inability, now);
   } else if (other != links_.end() && !request.is_unknown()) {
     fail(id, {ErrorCode::bad_request, other->other_cluster}, now);
   } else if (closing_) {
@@ -107,8 +108,8 @@ std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
   // Before the read fails: a node that was down may be back, and able to answer.
   for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
     const Link& link = links_[endpoint];
-    if (may_be_restarting(link.obstacle) && !request.unable[endpoint] && now >= link.suspect_until)
-      return endpoint;
+    if (request.unable[endpoint] || request.redialled[endpoint]) continue;
+    if (may_be_restarting(link.obstacle) && now >= link.suspect_until) return endpoint;
   }
   return std::nullopt;
 }
@@ -188,8 +189,12 @@ void Dispatcher::end_attempt(Request& request) {
 void Dispatcher::try_next_node(std::uint64_t id, Clock::time_point now) {
   Request& request = requests_.at(id);
   request.next_endpoint = after(request.endpoint);
-  // A node that has answered for itself counts more than one that is silent.
-  if (request.inability && !request.is_write()) request.unable.set(request.endpoint);
+  if (request.inability && !request.is_write()) {
+    // A slow node may have what another has pruned. But a replaced cluster does not come back.
+    if (request.is_cluster_replaced) request.unable.set(request.endpoint);
+    if (request.phase == Phase::queued && links_[request.endpoint].state == LinkState::down)
+      request.redialled.set(request.endpoint);
+  }
   if (request.phase == Phase::sent) request.silent_endpoint = request.endpoint;
   end_attempt(request);
   dispatch(id, now);

@@ -57,6 +57,8 @@ inline constexpr auto kCloseSessionTimeout = std::chrono::milliseconds(250);
 //     will have an effect (Request, invariant 2).
 //  3. A request with `only_endpoint` is sent to no other node.
 //  4. A write that may have had an effect ends with its result or with `timeout`.
+//  5. A read of the past ends with `pruned` only if every connected node has said so, or else at
+//     its deadline, if a majority has. It never does while a node's last word is `repairing`.
 class Dispatcher {
  public:
   // `public_key`: that of Options::secret_key.
@@ -205,12 +207,16 @@ class Dispatcher {
   bool pass_on(std::size_t endpoint, std::uint64_t id, const wire::ValueReply& reply,
                Clock::time_point now);
   [[nodiscard]] Error too_old(std::size_t endpoint, Version needed) const;
+  [[nodiscard]] bool is_given_up_at_deadline(const Request& request) const;
+  void fail_as_unable(std::uint64_t id, Error error, Clock::time_point now);
   void refused(std::uint64_t id, ErrorCode code, Clock::time_point now);
   void expire(std::uint64_t id, Clock::time_point now);
   void fail(std::uint64_t id, Error error, Clock::time_point now);
   void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now);
   [[nodiscard]] const Answers& answers_to(const Request& request) const;
   [[nodiscard]] Error explain(const Request& request, ErrorCode code) const;
+  // Adds the nodes that have not answered to the message of `error`.
+  [[nodiscard]] Error with_troubles(const Request& request, Error error) const;
   // What a message says before and after the endpoints that have the same trouble.
   struct Trouble {
     std::string before;

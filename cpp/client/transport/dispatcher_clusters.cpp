@@ -65,6 +65,7 @@ void Dispatcher::divert(std::uint64_t id, const KnownCluster& wanted, Clock::tim
     return move_to_new_session(id, now);
   }
   request.unable.set(endpoint);
+  request.is_cluster_replaced = true;
   request.inability = {
       ErrorCode::pruned,
       options_.endpoints[endpoint] +

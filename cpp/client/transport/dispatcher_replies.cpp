@@ -26,6 +26,26 @@ Version version_for(const Request& request) {
   return command ? kv::need_of(*command).version : Version(2);
 }
 
+// Returns whether another node may have the answer if one says `pruned`.
+bool reads_the_past(const Request& request) {
+  return request.needs_new_node() ||
+         (std::holds_alternative<wire::ChainRequest>(request.body) && !request.only_endpoint);
+}
+
+// Remembers a refusal or a timeout, for the error of a request that gets no result.
+void note_setback(Request& request, std::size_t endpoint, Error error) {
+  const ErrorCode code = error.code;
+  const bool is_delay =
+      code == ErrorCode::repairing || code == ErrorCode::overloaded || code == ErrorCode::timeout;
+  if (is_delay && reads_the_past(request)) request.may_answer_later.set(endpoint);
+  // The last attempt of a read has hardly any time, so its failure must not hide the real reason.
+  const bool is_hurried = request.deadline - request.since < request.attempt_timeout;
+  std::optional<Error>& last = request.answers.last;
+  const bool is_repairing = last && last->code == ErrorCode::repairing;
+  if (is_repairing && is_hurried && !request.is_write()) return;
+  last = std::move(error);
+}
+
 }  // namespace
 
 void Dispatcher::replied(std::size_t endpoint, wire::ClientReply reply, Clock::time_point now) {
@@ -82,8 +102,8 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
     if (request.unanswered > 0) --request.unanswered;
   }
   if (is_refused || reply.code == ErrorCode::timeout) {
-    request.answers.last =
-        Error{reply.code, text_of(reply) + " (" + options_.endpoints[endpoint] + ")"};
+    note_setback(request, endpoint,
+                 {reply.code, text_of(reply) + " (" + options_.endpoints[endpoint] + ")"});
   }
   if (reply.code == ErrorCode::session_expired) {
     if (is_current || !request.may_have_effect()) session_expired(id, now);
@@ -125,17 +145,19 @@ bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::Val
                          Clock::time_point now) {
   Request& request = requests_.at(id);
   const bool is_old = reply.reason == Reason::node_too_old;
+  const bool is_left_over = request.is_cluster_replaced && reply.code == ErrorCode::no_quorum;
   const bool lacks_it =
-      request.needs_new_node() && (reply.code == ErrorCode::pruned ||
-                                   (request.inability && reply.code == ErrorCode::no_quorum));
+      reads_the_past(request) && (reply.code == ErrorCode::pruned || is_left_over);
   if (!is_old && !lacks_it) return false;
   // Its caller has another way, which needs no node that may be down.
   if (std::holds_alternative<wire::TopicsRequest>(request.body)) return false;
   if (request.unanswered > 0) --request.unanswered;
   const Version needed = version_for(request);
   if (is_old && needed == Version(2)) links_[endpoint].is_old = true;
-  if (!std::holds_alternative<wire::ChainRequest>(request.body)) {
+  // An old node gets a request for blocks again, without their outcomes.
+  if (lacks_it || !std::holds_alternative<wire::ChainRequest>(request.body)) {
     request.unable.set(endpoint);
+    request.may_answer_later.reset(endpoint);
     if (reply.code == ErrorCode::pruned) request.inability = {reply.code, reply.message};
     if (!request.inability) request.inability = too_old(endpoint, needed);
   }
@@ -144,6 +166,21 @@ bool Dispatcher::pass_on(std::size_t endpoint, std::uint64_t id, const wire::Val
     dispatch(id, now);
   }
   return true;
+}
+
+// One node that hangs or is cut off must not keep a watch from ever learning that its changes are
+// gone. So a minority counts as down once it has had the time of a busy node.
+bool Dispatcher::is_given_up_at_deadline(const Request& request) const {
+  if (request.is_write() || request.may_answer_later.any()) return false;
+  return 2 * request.unable.count() > links_.size() &&
+         request.deadline - request.first_sent > kBusyNodeFactor * options_.attempt_timeout;
+}
+
+void Dispatcher::fail_as_unable(std::uint64_t id, Error error, Clock::time_point now) {
+  const Request& request = requests_.at(id);
+  if (error.code == ErrorCode::pruned && !request.is_cluster_replaced)
+    error = with_troubles(request, std::move(error));
+  fail(id, std::move(error), now);
 }
 
 void Dispatcher::refused(std::uint64_t id, ErrorCode code, Clock::time_point now) {
@@ -231,6 +268,13 @@ Dispatcher::Trouble Dispatcher::trouble_of(const Link& link) const {
 // Why a request has no result, e.g. "no quorum: hears nobody (tcp://a:1); no answer from
 // tcp://b:1".
 Error Dispatcher::explain(const Request& request, ErrorCode code) const {
+  const std::optional<Error>& last = answers_to(request).last;
+  Error error = with_troubles(request, {code, last ? last->message : ""});
+  if (error.message.empty()) error.message = "no node could be asked in time";
+  return error;
+}
+
+Error Dispatcher::with_troubles(const Request& request, Error error) const {
   const Answers& answers = answers_to(request);
   std::vector<std::pair<Trouble, std::string>> troubles;  // each with its endpoints
   for (const bool unreachable : {false, true}) {
@@ -250,16 +294,18 @@ Error Dispatcher::explain(const Request& request, ErrorCode code) const {
       }
     }
   }
-  std::string text = answers.last ? answers.last->message : "";
+  std::string& text = error.message;
+  if (text.empty() && !troubles.empty()) error.reason = troubles.front().first.reason;
   for (const auto& [trouble, endpoints] : troubles) {
     text.append(text.empty() ? "" : "; ").append(trouble.before + endpoints + trouble.after);
   }
-  if (text.empty()) return {code, "no node could be asked in time"};
-  return {code, text, answers.last ? Reason::none : troubles.front().first.reason};
+  return error;
 }
 
 void Dispatcher::expire(std::uint64_t id, Clock::time_point now) {
   const Request& request = requests_.at(id);
+  if (request.inability && is_given_up_at_deadline(request))
+    return fail_as_unable(id, *request.inability, now);
   const std::optional<Error>& last = answers_to(request).last;
   auto [code, message, reason] = explain(request, ErrorCode::timeout);
   if (last && is_refusal(last->code)) {

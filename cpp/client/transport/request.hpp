@@ -129,6 +129,11 @@ struct Request {
   // Nodes that are not asked again, for they are too old or have pruned what it needs; and why.
   std::bitset<kEndpointsMax> unable;
   std::optional<Error> inability;
+  // These nodes have said that they are repairing or busy. Each may have what the others lack.
+  std::bitset<kEndpointsMax> may_answer_later;
+  // These nodes were down, and the one try to connect before `inability` ends a read has failed.
+  std::bitset<kEndpointsMax> redialled;
+  bool is_cluster_replaced = false;  // `inability` says so.
 
   // Whether nodes of version 0.1 lack its kind, and another node may have what one has pruned.
   [[nodiscard]] bool needs_new_node() const {
