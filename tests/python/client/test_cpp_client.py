@@ -33,7 +33,11 @@ def test_the_example_of_the_guide_needs_nothing_but_the_installation(
     prefix: Path, tmp_path: Path, make_cluster: MakeCluster
 ) -> None:
     folder = tmp_path / "app"
-    app = build_project(example_of_the_guide(), folder, prefix, "-DCMAKE_EXPORT_COMPILE_COMMANDS=1")
+    files = example_of_the_guide()
+    # A project that was written for an earlier release names that version.
+    start, rest = files["CMakeLists.txt"].split("find_package(paxledger")
+    files["CMakeLists.txt"] = f"{start}find_package(paxledger 0.2{rest}"
+    app = build_project(files, folder, prefix, "-DCMAKE_EXPORT_COMPILE_COMMANDS=1")
     (unit,) = json.loads((folder / "build/compile_commands.json").read_text(encoding="utf-8"))
     assert not re.search(r" -[WDf]", unit["command"]), "flags of ours"
     assert output(app, cwd=make_cluster(1).start().root) == block_of_the_guide("text")
