@@ -170,6 +170,12 @@ void Node::take(ChainVerified& event) {
       repair.from = repair_from_;
       repair.through = status.repair_through;
     }
+    const std::vector<upkeep::Hole> holes = storage_->upkeep().status().holes;
+    const auto hole = std::ranges::find(holes, upkeep::Hole::State::filling, &upkeep::Hole::state);
+    if (intact && !status.repairing && hole != holes.end()) {
+      repair.under_way = true;
+      repair.reason = "votes and serves, and still fetches a part of its history";
+    }
     answer_json(request->connection, request->id, verify_json(*event.report, repair));
   }
 }

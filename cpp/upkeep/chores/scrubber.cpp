@@ -46,6 +46,11 @@ bool Scrubber::is_due() const {
   return distance >= static_cast<std::uint64_t>(*interval / std::chrono::microseconds(1));
 }
 
+bool Scrubber::is_mending() const {
+  return !context_.situation.is_catching_up &&
+         std::ranges::count(context_.status.holes, Hole::State::filling, &Hole::state) > 0;
+}
+
 // A start has read the log. A renewal writes what still counts to a new segment.
 void Scrubber::renew_log_if_due() {
   const auto& interval = context_.options.scrub_interval;
@@ -121,6 +126,11 @@ Task<> Scrubber::run() {
   constexpr int kTicksAfterFailure = 60;
   for (;;) {
     while (requests_.empty() && !is_due()) co_await context_.next_event();
+    // Most repairs take a moment, and a verdict on their result is more useful than "repairing".
+    const Instant deadline = context_.after_ticks(3);
+    while (!requests_.empty() && is_mending() && context_.host.now() < deadline) {
+      co_await context_.next_event();
+    }
     const std::vector<Upkeep::Verified> requests = std::exchange(requests_, {});
     const bool is_scrub = requests.empty();
     hurries_ = !is_scrub;

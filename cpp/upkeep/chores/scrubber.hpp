@@ -25,6 +25,7 @@ class Scrubber {
 
  private:
   [[nodiscard]] bool is_due() const;
+  [[nodiscard]] bool is_mending() const;
   Task<bool> check_all(FileChecks& checks, bool is_scrub);
   Result<void> pause_for(std::uint64_t bytes);
   void set_pace();

@@ -239,7 +239,7 @@ def test_verify_of_a_running_node_finds_rewritten_files_whose_hashes_fit(cluster
     report = json.loads(node.client().admin("verify").value)
     assert not report["ok"]
     assert "not the one that this node applied" in report["problems"][0]["text"]
-    cluster.wait_serving([node])
+    node.wait_status("it has repaired", lambda status: status["counters"]["files_repaired"])
     check_kept(cluster, promise)
 
 
@@ -299,9 +299,9 @@ def test_a_node_in_the_middle_of_its_repair_is_never_called_intact(cluster: Clus
     assert node.stop() == 0
     target = frames(node.directory)[5]
     flip(target.file, target.end - 1)
-    # Slow links make the repair long enough to look at.
+    # The repair takes one answer of a peer, so they stay silent until it has been seen.
     for other in cluster.others(node):
-        assert cluster.fault(other, peer=node.id, delay_ms=300).ok
+        assert cluster.fault(other, peer=node.id, block=True).ok
     node.start()
     node.wait_status("it repairs", lambda status: bool(status["repairing"]))
 
@@ -324,6 +324,8 @@ def test_a_node_in_the_middle_of_its_repair_is_never_called_intact(cluster: Clus
         assert chain["repair"]["through"] >= whole, chain
         assert chain["height"] <= chain["repair"]["restored"], chain
         assert str(target.file) in chain["error"], chain
+        if len(seen) == 2:
+            cluster.heal()
         return False
 
     # Not wait_until, which would take a false verdict for "not yet".

@@ -46,12 +46,12 @@ def test_a_failing_disk_ends_the_node_with_clear_words_and_not_the_cluster(
 FIRST_BLOCK_FILE = "blocks/00000000000000000001.blocks"
 
 
-def test_a_failed_read_of_a_block_is_refused_and_starts_no_repair(
+def test_a_read_that_fails_for_lack_of_memory_is_refused_and_starts_no_repair(
     make_cluster: MakeCluster, tmp_path: Path
 ) -> None:
     cluster = make_cluster()
     for node in cluster.nodes:
-        unreadable = strace(node, "pread64:error=EIO", tmp_path / "strace.log", FIRST_BLOCK_FILE)
+        unreadable = strace(node, "pread64:error=ENOMEM", tmp_path / "strace.log", FIRST_BLOCK_FILE)
         node.start("--initialise", wrapper=unreadable)
     leader = cluster.leader()
     cluster.wait_serving([leader])  # a node that missed the first block cannot get it from anybody
@@ -59,9 +59,9 @@ def test_a_failed_read_of_a_block_is_refused_and_starts_no_repair(
     assert client.put(b"k", b"v").ok
     ballot = leader.status()["ballot"]
     refused = client.chain(1)
-    assert refused.code == REPAIRING and "Input/output error" in refused.message
+    assert refused.code == REPAIRING and "Cannot allocate memory" in refused.message
     assert client.get(b"k").value == b"v"
-    assert leader.metric("repairs_total") == 0
+    assert leader.metric("repairs_total") == 0 and not leader.status()["holes"]
     assert leader.status()["ballot"] == ballot, "it leads as before"
 
 

@@ -245,7 +245,7 @@ def test_damage_below_the_snapshot_is_repaired(make_cluster: MakeCluster, histor
     assert files[1].name in cluster.command("verify", "--node", 2).stdout
     node.wait_status("has repaired", lambda status: status["counters"]["repairs"])
     check_kept(cluster, promise)
-    assert node.status()["first_block"] == (1 if history == "keep" else int(files[2].stem))
+    assert node.status()["first_block"] == 1
 
 
 def test_forged_blocks_below_the_snapshot_are_replaced(make_cluster: MakeCluster) -> None:
