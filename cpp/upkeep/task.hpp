@@ -5,7 +5,6 @@
 #pragma once
 
 #include <coroutine>
-#include <exception>
 #include <optional>
 #include <utility>
 
@@ -31,7 +30,8 @@ class Task {
     std::suspend_always initial_suspend() noexcept { return {}; }
     ResumeCaller final_suspend() noexcept { return {}; }
     void return_value(Result<Value> returned) { result.emplace(std::move(returned)); }
-    void unhandled_exception() { std::terminate(); }
+    // The simulator turns a broken invariant into an exception, and catches it.
+    void unhandled_exception() { throw; }
   };
 
   Task(Task&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
