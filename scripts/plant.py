@@ -14,7 +14,19 @@ import sys
 from pathlib import Path
 from typing import TypedDict
 
-MODULES = ("base", "ledger", "paxos", "kv", "recipes", "engine", "wire", "storage", "sim")
+MODULES = (
+    "base",
+    "ledger",
+    "paxos",
+    "kv",
+    "recipes",
+    "engine",
+    "wire",
+    "storage",
+    "history",
+    "upkeep",
+    "sim",
+)
 IS = "::paxledger::planted::is"
 
 

@@ -1,2 +1,3 @@
 paxledger_module(sim FOLDERS disk checks world faults plan run explore
-                 DEPS base ledger paxos kv recipes engine wire_client wire_peer storage LIBS paxledger::json)
+                 DEPS base ledger paxos kv recipes engine wire_client wire_peer storage history upkeep
+                 LIBS paxledger::json)

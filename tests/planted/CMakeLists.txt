@@ -4,7 +4,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/planted)
 set(originals)
-foreach(module base ledger paxos kv recipes engine wire storage sim)
+foreach(module base ledger paxos kv recipes engine wire storage history upkeep sim)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/${module}/*.[ch]pp)
   list(APPEND originals ${sources})
 endforeach()

@@ -98,7 +98,7 @@ TEST(FullDisk, StopsTheNodeFromWritingUntilThereIsRoom) {
 // --- flipped bits -----------------------------------------------------------------------------
 
 // Nodes that serve blocks to another one find that a block is not what was written. They serve
-// none of it, repair from each other, and the one that asked gets what it asked for.
+// none of it, and the one that asked gets what it asked for.
 TEST(FlippedBit, IsFoundWhenTheBlockIsReadForAPeer) {
   Serving play(nodes(3));
   for (std::uint64_t sequence = 1; sequence <= 20; ++sequence) {

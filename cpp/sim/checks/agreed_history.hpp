@@ -19,6 +19,8 @@ namespace paxledger::sim {
 
 // Of the keys of sim/run/bank.hpp.
 inline constexpr std::string_view kBankPrefix = "bank/";
+// Of those of sim/run/operator.hpp.
+inline constexpr std::string_view kSecretsPrefix = "secret/";
 
 // What one key held from a height on.
 struct KeyVersion {

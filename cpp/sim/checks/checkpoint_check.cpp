@@ -9,9 +9,10 @@ namespace paxledger::sim {
 std::string CheckpointCheck::follow(const AgreedHistory& history) {
   if (replayed_.height() == history.height()) return {};
   const ledger::Block& block = history.block(replayed_.height().next());
-  if (const auto applied = replayed_.apply_block(block); !applied) {
-    return "chain: " + applied.error().message;
-  }
+  const auto applied = replayed_.apply_block(block);
+  if (!applied) return "chain: " + applied.error().message;
+  records_.push_back({applied->record.revision, applied->record.outcomes,
+                      kv::PruneMark::of(replayed_.store().tree())});
   chain_.append(ledger::merkle_leaf(block.hash.view()));
   const auto& open = replayed_.open_checkpoint();
   if (open && open->height() == block.header.height) {

@@ -8,6 +8,7 @@
 
 #include "engine/io.hpp"
 #include "engine/state/applied_state.hpp"
+#include "kv/commands/prune.hpp"
 #include "ledger/merkle.hpp"
 #include "sim/checks/agreed_history.hpp"
 
@@ -42,7 +43,17 @@ class CheckpointCheck {
   // The state after all decided blocks.
   [[nodiscard]] const engine::AppliedState& replayed() const { return replayed_; }
 
+  // What a decided block came to. Height 0 has an empty one.
+  struct Record {
+    Revision revision;
+    std::string outcomes;
+    kv::PruneMark mark;
+  };
+  [[nodiscard]] const Record& record(Height height) const { return records_.at(height.value()); }
+  [[nodiscard]] kv::PruneMark prune_mark(Height height) const { return record(height).mark; }
+
  private:
+  std::vector<Record> records_{Record()};
   engine::AppliedState replayed_;
   ledger::MerkleFrontier chain_;
   std::map<Height, ledger::Checkpoint> checkpoints_;

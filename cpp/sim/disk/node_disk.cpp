@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "engine/state/replay.hpp"
 #include "ledger/chain.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/blocks/unwritten_blocks.hpp"
 #include "storage/recovery/verify.hpp"
 #include "storage/sightings_file.hpp"
+#include "upkeep/history_recovery.hpp"
+#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 
@@ -66,7 +69,10 @@ storage::BlockPlace NodeDisk::block_place() const {
 // --- starting ---------------------------------------------------------------------------------
 
 Result<storage::RecoveredStorage> NodeDisk::recover(engine::AppliedState& state) {
-  engine::Replay replay(state, [](const auto& task) { task(); });
+  upkeep::HistoryRecovery index(*disk_, paths(), options_.index_changes);
+  engine::Replay replay(
+      state, [](const auto& task) { task(); }, {},
+      std::bind_front(&upkeep::HistoryRecovery::add, &index));
   const auto add = [&replay](const ledger::Block& block) -> Result<void> {
     replay.add(block);
     return {};
@@ -74,6 +80,9 @@ Result<storage::RecoveredStorage> NodeDisk::recover(engine::AppliedState& state)
   const auto reset = [&] { state = engine::AppliedState(cluster_); };
   auto found = storage::recover_storage(*disk_, storage_options(), add, {}, {loader(state), reset});
   replay.flush();
+  if (!found) return found;
+  ASSIGN_OR_RETURN(store, index.finish(state));
+  history_ = std::make_unique<history::Store>(std::move(store));
   return found;
 }
 
@@ -81,8 +90,8 @@ Result<engine::Recovered> NodeDisk::start() {
   invariant(!open(), "a node starts after it ended");
   engine::Recovered recovered(cluster_);
   bool verified_intact = false;
-  if (has_flipped_bits()) {
-    note_flips();
+  if (is_damaged()) note_flips();
+  if (has_flipped_bits() && !has_rot_) {
     const auto report = storage::verify_directory(*disk_, root_, {});
     verified_intact = report.ok() && report->intact();
   }
@@ -108,7 +117,8 @@ Result<engine::Recovered> NodeDisk::start() {
   if (wanted_version_ > kFirstVersion)
     recovered.sightings = storage::read_sightings(*disk_, paths());
   failure_.reset();
-  has_received_ = checks_all_blocks_ = false;
+  has_received_ = false;
+  forgotten_ = Height(0);
   remembered_.snapshot = snapshot_;
   note_snapshots();
   recovered.snapshot = snapshot_;
@@ -135,18 +145,27 @@ Result<engine::Recovered> NodeDisk::start() {
   return recovered;
 }
 
+void NodeDisk::start_upkeep(upkeep::Host& host, const upkeep::Options& options) {
+  const upkeep::Stores stores{*disk_, storage_->directory, *storage_->blocks, *storage_->snapshots};
+  upkeep_ = std::make_unique<upkeep::Upkeep>(host, stores, std::move(*history_), options);
+}
+
 // Notes what the next start may lose.
 void NodeDisk::note_flips() {
+  was_ever_damaged_ = true;
   blocks_lost_ = blocks_lost_ || lacks_snapshot_;
+  if (has_rot_) {
+    snapshot_ = Height(0);
+    blocks_lost_ = looks_torn_ = true;  // A file that was cut looks like one that was never longer.
+  }
   for (const auto& flip : disk_->flips()) {
     log_flipped_ = log_flipped_ || flip.path == paths().identity() ||
                    flip.path.starts_with(paths().log() + "/");
     if (flip.path.starts_with(paths().snapshots() + "/")) {
       snapshot_ = Height(0);
-      blocks_lost_ = blocks_lost_ || options_.prunes();
+      blocks_lost_ = blocks_lost_ || has_ever_received_ || inventory().first_block > Height(1);
     }
     if (!flip.path.starts_with(paths().blocks() + "/")) continue;
-    snapshot_ = Height(0);  // it is given up if blocks below it are damaged
     blocks_lost_ = true;
     looks_torn_ = looks_torn_ || has_zero_sector(disk_->content(flip.path));
   }
@@ -207,9 +226,10 @@ std::vector<engine::Persist> NodeDisk::complete_writes(std::size_t count) {
   return done;
 }
 
-void NodeDisk::append_block(const ledger::Block& block) {
+void NodeDisk::append_block(const ledger::Block& block, kv::BlockRecord record) {
   invariant(block.header.height.value() == block_count() + 1, "blocks are appended in order");
   unwritten_.push_back(block);
+  if (upkeep_) records_.push_back(std::move(record));
 }
 
 bool NodeDisk::raise_version() {
@@ -226,14 +246,17 @@ void NodeDisk::start_over() {
   if (!failure_) check(storage_->directory.renew(*disk_, storage_options().fresh_incarnation));
 }
 
-// Blocks that do not fit on the disk wait.
 bool NodeDisk::flush_blocks() {
+  if (failure_) return false;
   if (!raise_version()) return !failure_;
   if (unwritten_.empty()) return true;
   const Height before = storage_->blocks->height();
   check(storage_->blocks->append(unwritten_));
   const auto written = storage_->blocks->height().value() - before.value();
   unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(written));
+  for (; !failure_ && records_.size() > unwritten_.size(); records_.pop_front()) {
+    check(upkeep_->add(std::move(records_.front())));
+  }
   return !failure_;
 }
 
@@ -249,6 +272,16 @@ void NodeDisk::sync_blocks() {
   if (!work_.records.empty()) return;
   work_ = queue_.take(0, 0);
   write_group();
+}
+
+void NodeDisk::forget(Height mark) {
+  sync_blocks();
+  if (failure_ || full_) return;
+  const auto is_done = storage_->log->forget(mark);
+  if (!is_done && is_done.error().code != ErrorCode::disk_full) return fail(is_done.error());
+  if (is_done && *is_done) forgotten_ = mark;
+  trimmed_ = std::max(trimmed_, storage_->log->complete_above());
+  durable_.trim(trimmed_);
 }
 
 void NodeDisk::trim_log() {
@@ -268,9 +301,7 @@ Result<std::vector<SharedBytes>> NodeDisk::load(Height first, std::size_t bytes_
   if (!flush_blocks()) return *failure_;
   if (first > storage_->blocks->height())
     return storage::read_unwritten(unwritten_, first, bytes_max);
-  auto blocks = storage_->blocks->read(first, bytes_max);
-  if (!blocks && blocks.error().code == ErrorCode::damaged) suspect_old_blocks();
-  return blocks;
+  return storage_->blocks->read(first, bytes_max);
 }
 
 void NodeDisk::quarantine_blocks(Height first) {
@@ -287,6 +318,9 @@ void NodeDisk::quarantine_blocks(Height first) {
 // --- ends -------------------------------------------------------------------------------------
 
 void NodeDisk::close() {
+  upkeep_.reset();
+  history_.reset();
+  records_.clear();
   storage_.reset();
   disk_->fail_no_reads();
   queue_ = storage::LogQueue();
@@ -353,43 +387,6 @@ void NodeDisk::kill(Prng* chaos) {
   if (chaos != nullptr) return end(*chaos, {});
   close();
   disk_->restart();
-}
-
-// --- looking ----------------------------------------------------------------------------------
-
-std::vector<ledger::Block> NodeDisk::read_blocks() const {
-  std::vector<ledger::Block> blocks;
-  const storage::BlockPlace place = block_place();
-  const storage::BlockConsumer consume = [&](const ledger::Block& block) -> Result<void> {
-    blocks.push_back(block);
-    return {};
-  };
-  storage::BlockStart start;
-  const auto first = storage::read_first_block(*disk_, place.directory);
-  if (first && *first > Height(1)) {
-    const std::string path = place.directory + "/" + storage::block_file_name(*first);
-    if (!*disk_->exists(path)) return {};
-    const auto header = storage::decode_block_file_header(disk_->content(path));
-    if (!header) return {};
-    start = {*first, storage::ChainHead{Height(first->value() - 1), header->previous}};
-  }
-  const auto found = storage::recover_blocks(*disk_, place, Height(0), consume, {}, 0, start);
-  return found ? blocks : std::vector<ledger::Block>();
-}
-
-std::size_t NodeDisk::block_count() const {
-  if (open()) return storage_->blocks->height().value() + unwritten_.size();
-  const std::vector<ledger::Block> blocks = read_blocks();
-  return (blocks.empty() ? snapshot_ : blocks.back().header.height).value();
-}
-
-std::vector<SharedBytes> NodeDisk::blocks() const {
-  std::vector<ledger::Block> blocks = read_blocks();
-  blocks.insert(blocks.end(), unwritten_.begin(), unwritten_.end());
-  std::vector<SharedBytes> encoded;
-  encoded.reserve(blocks.size());
-  for (const auto& block : blocks) encoded.emplace_back(ledger::encode_block(block));
-  return encoded;
 }
 
 }  // namespace paxledger::sim

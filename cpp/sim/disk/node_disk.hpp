@@ -22,10 +22,23 @@
 #include "engine/replica.hpp"
 #include "paxos/records.hpp"
 #include "sim/checks/agreed_history.hpp"
+#include "sim/disk/inventory.hpp"
+#include "sim/disk/rot.hpp"
 #include "sim/disk/simulated_disk.hpp"
 #include "storage/log/log_queue.hpp"
 #include "storage/recovery/block_recovery.hpp"
 #include "storage/recovery/recovery.hpp"
+
+namespace paxledger::history {
+class Store;
+}
+
+namespace paxledger::upkeep {
+class Host;
+class Upkeep;
+struct Options;
+struct Status;
+}  // namespace paxledger::upkeep
 
 namespace paxledger::sim {
 
@@ -37,6 +50,10 @@ struct DiskOptions {
   // How much history a node keeps; 0: no limit.
   std::uint64_t history_bytes = 0;
   Duration history_age{0};
+  std::size_t index_changes = std::size_t{1} << 17;  // in one segment of the index
+  std::size_t repair_message_bytes = std::size_t{256} << 10;
+  std::uint64_t compressed_piece_bytes = 0;  // 0: no compression
+  Duration scrub_interval{0};                // 0: no scrub
 
   [[nodiscard]] bool prunes() const { return history_bytes > 0 || history_age > Duration(0); }
 };
@@ -111,30 +128,41 @@ class NodeDisk {
   // The next start finds a new incarnation.
   void start_over();
 
-  void append_block(const ledger::Block& block);
+  // Only the upkeep needs the record.
+  void append_block(const ledger::Block& block, kv::BlockRecord record = {});
+  // Writes the blocks that wait, as far as there is room. False if the disk has failed.
+  bool flush_blocks();
   // Syncs the blocks and trims the log segments that they cover.
   void sync_blocks();
   // The same with a full log segment, so that all covered acceptances are trimmed.
   void trim_log();
   // Encoded blocks of `first` and above, at least one if there is one, about `bytes_max` bytes.
-  // Errors: damaged; the node repairs. io: it may be tried again.
+  // Errors: pruned; damaged; io, and then it may be tried again.
   Result<std::vector<SharedBytes>> load(Height first, std::size_t bytes_max);
   // Quarantines the blocks from `first` on, as they are not the cluster's.
   void quarantine_blocks(Height first);
 
-  // The next start also reads the blocks below the snapshot.
-  void suspect_old_blocks() { checks_all_blocks_ = true; }
+  // --- the upkeep. Precondition: open().
+  // It ends with the process. The host must live as long.
+  void start_upkeep(upkeep::Host& host, const upkeep::Options& options);
+  [[nodiscard]] upkeep::Upkeep& upkeep() { return *upkeep_; }
+  // Syncs the blocks, and calls Log::forget().
+  void forget(Height mark);
+  [[nodiscard]] Height forgotten() const { return forgotten_; }
+  void fail(const Error& error) { failure_ = failure_.value_or(error); }
 
   // --- snapshots. Precondition: open().
-
-  // Syncs the blocks first. snapshot() tells whether it succeeded.
-  void write_snapshot(const engine::StateCopy& copy);
+  // Syncs the blocks, and hands the copy to the upkeep. False if there was no room.
+  bool begin_snapshot(const engine::StateCopy& copy);
+  // Updates snapshot().
+  void note_snapshots();
+  // Those that the node has reason to count on: it cannot know of rot before it has looked.
+  [[nodiscard]] std::vector<Height> trusted_snapshots() const;
   Result<paxos::SnapshotPiece> load_piece(Height height, std::uint64_t offset);
   // Returns the offset that is wanted next.
   Result<std::uint64_t> store_piece(const paxos::SnapshotPiece& piece);
   // The last piece is stored. The next start installs the snapshot.
   [[nodiscard]] bool has_received() const { return has_received_; }
-  void prune(const engine::Retention& retention, Timestamp now);
   void quarantine_snapshots(Height first);
   [[nodiscard]] Height first_block() const { return storage_->blocks->first(); }
 
@@ -163,6 +191,12 @@ class NodeDisk {
   // Whether a bit is flipped in a file that counts, and no start has quarantined that file. Or the
   // only snapshot of a pruned history had one.
   [[nodiscard]] bool has_flipped_bits() const;
+  void suffer(const Rot& rot);
+  // Whether it has flipped bits, or rot that is not known to be healed.
+  [[nodiscard]] bool is_damaged() const { return has_rot_ || has_flipped_bits(); }
+  [[nodiscard]] bool was_ever_damaged() const { return was_ever_damaged_; }
+  // Reads the files, if that may change is_damaged().
+  void forget_healed_rot();
   // A bit of the block above `keep` flips, if there is one. Precondition: !open().
   void damage_blocks(Height keep);
   // Replaces the blocks from `from` on by others that link correctly, and removes the snapshots of
@@ -182,6 +216,9 @@ class NodeDisk {
   [[nodiscard]] std::vector<Height> snapshots() const;         // the files, rising
   // The first problem that a verification of all files finds, or nothing.
   [[nodiscard]] std::string find_damage() const;
+  [[nodiscard]] Inventory inventory() const;
+  // Describes a hole in the blocks that neither damage nor the snapshot of a peer explains.
+  [[nodiscard]] std::string unexplained_hole() const;
   [[nodiscard]] Height synced() const { return synced_; }
   // The encoded blocks that are not pruned. Reads all files.
   [[nodiscard]] std::vector<SharedBytes> blocks() const;
@@ -195,11 +232,9 @@ class NodeDisk {
   [[nodiscard]] storage::BlockPlace block_place() const;
   Result<storage::RecoveredStorage> recover(engine::AppliedState& state);
   [[nodiscard]] storage::SnapshotLoader loader(engine::AppliedState& state) const;
-  void note_snapshots();
   bool check(const Result<void>& result);
   bool prepare_spare();
   void write_group();
-  bool flush_blocks();
   void work_until_end(Prng& chaos);
   void close();
   // How it ends: the machine loses power, with what was not synced, or only the process ends.
@@ -219,6 +254,8 @@ class NodeDisk {
   DiskOptions options_;
   std::unique_ptr<SimulatedDisk> disk_;
   std::optional<storage::RecoveredStorage> storage_;  // while the node runs
+  std::unique_ptr<history::Store> history_;           // until the upkeep takes it
+  std::unique_ptr<upkeep::Upkeep> upkeep_;
   std::vector<storage::Notice> notices_;
   Incarnation incarnation_;  // of the last start; 0 before the first
   std::uint64_t drawn_ = 0;  // how many incarnations
@@ -230,9 +267,10 @@ class NodeDisk {
   std::deque<engine::Persist> pending_;  // what both hold, with what leaves after it
   std::size_t writes_without_spare_ = 0;
   std::vector<ledger::Block> unwritten_;  // handed over, not yet in a file
+  std::deque<kv::BlockRecord> records_;   // of those blocks
   Version wanted_version_;
   bool has_received_ = false;
-  bool checks_all_blocks_ = false;
+  Height forgotten_;
 
   // For the checker only; the node does not see this.
   paxos::DurableState durable_;
@@ -241,6 +279,9 @@ class NodeDisk {
   Height decided_at_start_;
   Height snapshot_;
   bool lacks_snapshot_ = false;  // for its pruned blocks
+  bool has_rot_ = false;         // or other damage that SimulatedDisk::flips() does not show
+  bool was_ever_damaged_ = false;
+  bool has_ever_received_ = false;
   bool log_lost_ = false;
   bool blocks_lost_ = false;
   bool log_flipped_ = false;  // a start may find the log damaged

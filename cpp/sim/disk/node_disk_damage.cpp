@@ -33,7 +33,7 @@ void NodeDisk::replace(std::unique_ptr<SimulatedDisk> disk) {
   disk_ = std::move(disk);
   log_lost_ = blocks_lost_ = true;
   repair_through_ = snapshot_ = Height(0);
-  has_received_ = lacks_snapshot_ = false;
+  has_received_ = lacks_snapshot_ = has_rot_ = false;
 }
 
 std::optional<SimulatedDisk::Flip> NodeDisk::flip_bit(Prng& random) {
@@ -66,6 +66,9 @@ std::optional<SimulatedDisk::Flip> NodeDisk::flip_bit(Prng& random) {
   }
   const auto mask = static_cast<unsigned char>(1U << random.below(8));
   disk_->flip(path, offset, mask);
+  was_ever_damaged_ = true;
+  // Compression carries the flip into a new file.
+  if (options_.compressed_piece_bytes > 0 && path.starts_with(paths().blocks())) has_rot_ = true;
   return SimulatedDisk::Flip{path, offset, mask};
 }
 
@@ -77,6 +80,17 @@ bool NodeDisk::has_flipped_bits() const {
            return flip.path == paths().identity() || flip.path.starts_with(log) ||
                   flip.path.starts_with(blocks) || flip.path.starts_with(paths().snapshots() + "/");
          });
+}
+
+void NodeDisk::suffer(const Rot& rot) {
+  has_rot_ = was_ever_damaged_ = true;
+  rot.apply(*disk_);
+}
+
+void NodeDisk::forget_healed_rot() {
+  if (!has_rot_) return;
+  const Inventory files = inventory();
+  has_rot_ = !files.is_whole() || files.snapshot < snapshot_;
 }
 
 void NodeDisk::damage_blocks(Height keep) {
@@ -91,12 +105,13 @@ void NodeDisk::damage_blocks(Height keep) {
     const std::size_t found = disk_->content(path).find(damaged);
     if (found != std::string::npos) disk_->flip(path, found + 8, 1);
   }
-  blocks_lost_ = true;
+  blocks_lost_ = was_ever_damaged_ = true;
+  if (options_.compressed_piece_bytes > 0) has_rot_ = true;
 }
 
 void NodeDisk::forge_blocks(Height from, const AgreedHistory& history) {
   invariant(!open(), "history is forged while the node is down");
-  const Height last(block_count());
+  const Height last = std::max(Height(block_count()), synced_);
   std::vector<ledger::Block> forged;
   ledger::Chain chain(cluster_);
   while (chain.height() < last) {
@@ -127,7 +142,7 @@ void NodeDisk::forge_blocks(Height from, const AgreedHistory& history) {
     if (height >= from) disk_->lose(snapshot_path(paths(), height));
   }
   const std::vector<Height> kept = snapshots();
-  if (kept.empty() || has_flipped_bits()) return;
+  if (kept.empty() || is_damaged()) return;
   invariant(opened->store->prune(kept.front(), {}).ok(), "history is forged while the disk works");
 }
 

@@ -1,11 +1,11 @@
-// Snapshots and pruning on the disk of a node, in the order of node/storage/snapshot_tasks.cpp.
+// The snapshots on the disk of a node.
 #include <algorithm>
 #include <utility>
 
 #include "engine/checkpoints/snapshot.hpp"
 #include "sim/disk/node_disk.hpp"
-#include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
+#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 
@@ -22,6 +22,8 @@ storage::SnapshotLoader NodeDisk::loader(engine::AppliedState& state) const {
 }
 
 void NodeDisk::note_snapshots() {
+  // A start from an older snapshot may meet holes that the lost one has covered.
+  if (storage_->snapshots->newest() < snapshot_ && has_ever_received_) has_rot_ = true;
   snapshot_ = storage_->snapshots->newest();
   lacks_snapshot_ = snapshot_.next() < first_block();
 }
@@ -31,12 +33,15 @@ std::vector<Height> NodeDisk::snapshots() const {
   return heights ? *heights : std::vector<Height>();
 }
 
-void NodeDisk::write_snapshot(const engine::StateCopy& copy) {
+std::vector<Height> NodeDisk::trusted_snapshots() const {
+  if (!was_ever_damaged_) return snapshots();
+  const std::set<Height> known = storage_->snapshots->heights();
+  return {known.begin(), known.end()};
+}
+
+bool NodeDisk::begin_snapshot(const engine::StateCopy& copy) {
   sync_blocks();
-  if (failure_ || synced_ < copy.height()) return;
-  engine::SnapshotEncoder encoder(copy, options_.snapshot_piece_bytes);
-  if (storage_->snapshots->write(copy.height(), [&] { return encoder.next(); })) note_snapshots();
-  invariant(encoder.is_intact(), "later commands do not change a copy of the tree");
+  return !failure_ && synced_ >= copy.height() && check(upkeep_->write_snapshot(copy));
 }
 
 Result<paxos::SnapshotPiece> NodeDisk::load_piece(Height height, std::uint64_t offset) {
@@ -47,18 +52,12 @@ Result<paxos::SnapshotPiece> NodeDisk::load_piece(Height height, std::uint64_t o
 }
 
 Result<std::uint64_t> NodeDisk::store_piece(const paxos::SnapshotPiece& piece) {
+  has_ever_received_ = true;
   const auto stored = storage_->snapshots->receive({piece.height, piece.offset, piece.bytes});
   if (!stored) return stored.error();
   has_received_ = stored->complete;
   if (has_received_) snapshot_ = std::max(snapshot_, piece.height);
   return stored->next;
-}
-
-void NodeDisk::prune(const engine::Retention& retention, Timestamp now) {
-  const auto unneeded = storage_->snapshots->trim(retention.in_use);
-  if (!unneeded || !flush_blocks()) return;
-  if (!check(storage_->blocks->prune(std::min(*unneeded, retention.majority), now))) return;
-  static_cast<void>(storage::sweep_blocks(*disk_, paths().blocks(), first_block(), {}).ok());
 }
 
 void NodeDisk::quarantine_snapshots(Height first) {
@@ -77,14 +76,6 @@ bool NodeDisk::interrupt(const std::function<void()>& work, Prng& chaos) {
   if (disk_->operations() <= last && !has_received_) return false;
   failure_ = Error{ErrorCode::io, "the machine crashed"};
   return true;
-}
-
-std::string NodeDisk::find_damage() const {
-  engine::AppliedState state(cluster_);
-  const auto report = storage::verify_directory(*disk_->copy(), root_, {}, loader(state));
-  if (!report) return report.error().message;
-  return report->intact() ? ""
-                          : report->problems.front().file + ": " + report->problems.front().text;
 }
 
 }  // namespace paxledger::sim

@@ -13,7 +13,7 @@ Error refused(const std::string& what, const std::string& path, const std::strin
   return {ErrorCode::io, what + " " + path + ": " + why};
 }
 
-std::string directory_of(const std::string& path) {
+std::string_view directory_of(std::string_view path) {
   const std::size_t slash = path.find_last_of('/');
   return slash == std::string::npos ? "." : path.substr(0, slash);
 }
@@ -43,6 +43,10 @@ class SimulatedFile final : public storage::File {
     if (disk_.fail_reads_of_ && path_.find(*disk_.fail_reads_of_) != std::string::npos &&
         offset + count > disk_.fail_reads_from_) {
       return refused("read of", path_, "Input/output error");
+    }
+    if (inode_->unreadable.lower_bound(offset) != inode_->unreadable.lower_bound(offset + count)) {
+      return Error{ErrorCode::io, refused("read of", path_, "Input/output error").message,
+                   Reason::bad_sector};
     }
     std::copy_n(inode_->seen.data() + offset, count, into.data());
     return count;
@@ -93,6 +97,7 @@ class SimulatedFile final : public storage::File {
     const std::uint64_t end = offset + bytes.size();
     const bool limited = disk_.bytes_max_ != UINT64_MAX && end > inode_->seen.size();
     if (limited && disk_.sum_of_sizes() + end - inode_->seen.size() > disk_.bytes_max_) {
+      disk_.was_full_ = true;
       return Error{ErrorCode::disk_full,
                    refused("write to", path_, "No space left on device").message};
     }
@@ -145,6 +150,12 @@ std::uint64_t SimulatedDisk::bytes_used() const {
   return sum_of_sizes();
 }
 
+std::uint64_t SimulatedDisk::bytes_free() const {
+  const std::lock_guard lock(mutex_);
+  if (bytes_max_ == UINT64_MAX) return bytes_max_;
+  return bytes_max_ - std::min(bytes_max_, sum_of_sizes());
+}
+
 std::uint64_t SimulatedDisk::sum_of_sizes() const {
   std::uint64_t bytes = 0;
   for (const auto& [path, inode] : seen_) bytes += inode->seen.size();
@@ -166,7 +177,7 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::open(const std::string& pa
   const auto found = seen_.find(path);
   if (access == Access::create) {
     if (found != seen_.end()) return refused("creation of", path, "File exists");
-    if (!directories_.contains(directory_of(path))) {
+    if (!directories_.contains(std::string(directory_of(path)))) {
       return refused("creation of", path, "No such file or directory");
     }
     auto stepped = step("creation of", path);
@@ -189,7 +200,9 @@ Result<std::vector<std::string>> SimulatedDisk::list(const std::string& path) {
   const std::lock_guard lock(mutex_);
   if (!directories_.contains(path)) return refused("listing of", path, "No such directory");
   std::vector<std::string> names;
-  for (const auto& [file, inode] : seen_) {
+  for (auto entry = seen_.lower_bound(path); entry != seen_.end(); ++entry) {
+    const std::string& file = entry->first;
+    if (!file.starts_with(path)) break;
     if (directory_of(file) == path) names.push_back(file.substr(path.size() + 1));
   }
   for (const std::string& directory : directories_) {

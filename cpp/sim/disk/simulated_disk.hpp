@@ -61,6 +61,9 @@ class SimulatedDisk final : public storage::Disk {
     bytes_max_ = bytes;
   }
   [[nodiscard]] std::uint64_t bytes_used() const;
+  [[nodiscard]] std::uint64_t bytes_free() const;
+  // Whether a write has ever failed for lack of room.
+  [[nodiscard]] bool was_full() const { return was_full_; }
 
   // What happens to unsynced data.
   enum class Unsynced : std::uint8_t { lost, kept, random, torn };  // torn: within sectors, too
@@ -83,6 +86,8 @@ class SimulatedDisk final : public storage::Disk {
     unsigned char mask = 0;
   };
   [[nodiscard]] std::vector<Flip> flips() const;
+  // Reads of this byte fail with Reason::bad_sector, until it is written again.
+  void break_sector(const std::string& path, std::uint64_t offset);
   // Removes a file, or a directory with all that it holds, durably.
   void lose(const std::string& path);
   [[nodiscard]] std::vector<std::string> paths() const;
@@ -104,6 +109,7 @@ class SimulatedDisk final : public storage::Disk {
     };
     std::vector<Range> dirty;
     bool resized = false;
+    std::set<std::uint64_t> unreadable;  // offsets
     struct Flipped {
       unsigned char mask = 0;
       bool durable = false;  // on the disk, and not only in the cache
@@ -144,6 +150,7 @@ class SimulatedDisk final : public storage::Disk {
   std::uint64_t crash_at_ = UINT64_MAX;
   bool applies_ = true;  // whether the operation under way still has an effect
   std::uint64_t bytes_max_ = UINT64_MAX;
+  bool was_full_ = false;
   std::optional<std::string> fail_sync_of_;
   std::optional<std::string> fail_write_of_;
   std::optional<std::string> fail_reads_of_;

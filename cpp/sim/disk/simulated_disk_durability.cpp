@@ -34,6 +34,7 @@ void SimulatedDisk::Inode::write(std::uint64_t offset, std::string_view bytes) {
 
 // A write removes earlier flips, whatever happens to the write.
 void SimulatedDisk::Inode::forget_flips(std::uint64_t from, std::uint64_t to) {
+  unreadable.erase(unreadable.lower_bound(from), unreadable.lower_bound(to));
   auto flip = flips.lower_bound(from);
   while (flip != flips.end() && flip->first < to) {
     if (flip->second.durable) flip_bits(durable[flip->first], flip->second.mask);
@@ -151,6 +152,11 @@ std::vector<SimulatedDisk::Flip> SimulatedDisk::flips() const {
     for (const auto& [offset, flip] : inode->flips) flips.push_back({path, offset, flip.mask});
   }
   return flips;
+}
+
+void SimulatedDisk::break_sector(const std::string& path, std::uint64_t offset) {
+  const std::lock_guard lock(mutex_);
+  seen_.at(path)->unreadable.insert(offset);
 }
 
 void SimulatedDisk::lose(const std::string& path) {

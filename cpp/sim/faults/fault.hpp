@@ -45,6 +45,7 @@ enum class FaultKind : std::uint8_t {
   lose_disk,    // the disk of `node` is empty; the node goes down
   damage,       // blocks of `node` are damaged, as `draw` says; the node goes down
   flip_bit,     // a bit of a file of `node` flips, as `draw` says
+  rot,          // a file of `node` is damaged, as `draw` says, if its peers have good copies
   fail_sync,    // the next sync of a file of `node` fails, which ends the node
   fail_write,   // the same for a write, half of which is done
   fail_reads,   // `node` cannot read its blocks for `duration`; zero: until it ends

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/faults/random_faults.hpp"
+#include "upkeep/status.hpp"
 
 namespace paxledger::sim {
 
@@ -203,6 +204,23 @@ void RandomFaults::decide_and_go_down(NodeId leads, NodeId forgetful, NodeId run
         cut(around(runs, all_but({runs, forgetful, late})), "");
         set_clock_rate(runs, 0);
       });
+}
+
+// An operator replaces one disk after the other, each as soon as all nodes report all copies.
+void RandomFaults::replace_disks_from(std::size_t index) {
+  constexpr int kLooks = 1500;
+  if (index == world_.nodes().size()) return;
+  const NodeId next = world_.nodes()[index];
+  const auto is_content = [this](NodeId node) {
+    return world_.running(node) && world_.upkeep_status(node).copies == world_.nodes().size();
+  };
+  when([=, this] { return std::ranges::all_of(world_.nodes(), is_content) && may_lose(next); },
+       [=, this] {
+         act(FaultKind::lose_disk, next);
+         act(FaultKind::start, next);
+         replace_disks_from(index + 1);
+       },
+       kLooks);
 }
 
 // How many undecided values the node has accepted.

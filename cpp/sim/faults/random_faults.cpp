@@ -50,7 +50,7 @@ void RandomFaults::act_for(FaultKind kind, NodeId node, Duration duration) {
 }
 
 bool RandomFaults::is_healthy(NodeId node) const {
-  if (!world_.running(node) || world_.disk(node).has_flipped_bits()) return false;
+  if (!world_.running(node) || world_.disk(node).is_damaged()) return false;
   const auto status = world_.status(node);
   return !status.non_voting && !status.repairing;
 }
@@ -78,6 +78,9 @@ NodeId RandomFaults::choose_node() {
 void RandomFaults::inject() {
   const NodeId node = choose_node();
   const FaultProfile& faults = profile_.faults;
+  const bool can_heal = world_.versions().newest() >= paxos::UpkeepMessage::kProgramMin;
+  if (can_heal && faults.rot && prng_.chance(1, 4)) return rot_files();
+  if (can_heal && faults.replacements && prng_.chance(1, 8)) return replace_disks_from(0);
   if (faults.disks && prng_.chance(faults.sequences_in_ten, 10)) {
     switch (prng_.below(3)) {
       case 0:
@@ -334,7 +337,7 @@ bool RandomFaults::may_lose(NodeId chosen) const {
 bool RandomFaults::tolerates(const std::vector<NodeId>& voters, NodeId lost) const {
   const auto& newest = world_.history().newest_epoch().membership;
   const auto sound = std::count_if(voters.begin(), voters.end(), [&](NodeId node) {
-    if (node == lost || !world_.running(node) || world_.disk(node).has_flipped_bits()) return false;
+    if (node == lost || !world_.running(node) || world_.disk(node).is_damaged()) return false;
     if (newest.contains(node)) return is_healthy(node);
     // The leader may take it for the incarnation that it was before a start.
     const auto started = world_.restarted_at(node);
@@ -406,6 +409,19 @@ void RandomFaults::flip_bits() {
   if (prng_.chance(1, 2)) return;
   act(prng_.chance(1, 2) ? FaultKind::crash : FaultKind::kill, chosen);
   after_(milliseconds(prng_.between(1, 500)), [this, chosen] { act(FaultKind::start, chosen); });
+}
+
+// Some nodes start again before they have found the damage.
+void RandomFaults::rot_files() {
+  const NodeId chosen = choose_node();
+  const bool hits_all = prng_.chance(1, 2);
+  const bool restarts = prng_.chance(1, 4);
+  for (const NodeId node : world_.nodes()) {
+    if (!hits_all && node != chosen) continue;
+    if (restarts) act(FaultKind::kill, node);
+    act(FaultKind::rot, node);
+    if (restarts) act(FaultKind::start, node);
+  }
 }
 
 void RandomFaults::fill_disk(NodeId node) {

@@ -17,7 +17,7 @@ namespace paxledger::sim {
 // Draws faults and hands them to `act`.
 //
 // Invariant: at most a minority of disks is lost or damaged at any time, known or not. All other
-// faults may affect all nodes at once.
+// faults may affect all nodes at once. So may rot, which leaves a good copy of each part.
 class RandomFaults {
  public:
   // Runs something after a while, in the world's time.
@@ -45,6 +45,7 @@ class RandomFaults {
   void lose_disk_for_a_while();
   bool disturb_disk(NodeId node);
   void flip_bits();
+  void rot_files();
   void fill_disk(NodeId node);
   void disturb_clock(NodeId node);
   void change_members();
@@ -56,6 +57,7 @@ class RandomFaults {
   void restart_unheard();
   void lose_disks_after_decision();
   void forget_a_vote();
+  void replace_disks_from(std::size_t index);
   void interrupt_an_election();
   void forget_a_report(NodeId runs, NodeId forgetful);
   void decide_and_go_down(NodeId leads, NodeId forgetful, NodeId runs);
@@ -75,7 +77,7 @@ class RandomFaults {
   [[nodiscard]] NodeId leader() const;
   [[nodiscard]] bool has_role(NodeId node, engine::Role role) const;
   [[nodiscard]] bool votes(NodeId node) const;
-  // Whether it votes, repairs nothing, and has no flipped bits on its disk.
+  // Whether it votes, repairs nothing, and has no damage on its disk.
   [[nodiscard]] bool is_healthy(NodeId node) const;
   [[nodiscard]] bool may_lose(NodeId chosen) const;
   // Whether enough of these voters would keep their data without the disk of `lost`.

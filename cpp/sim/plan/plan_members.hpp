@@ -49,6 +49,8 @@ void visit(In& in, WorkProfile& work) {
             kv::kSessionMillisecondsMax);
   in.number("close_permille", work.close_permille, 0, 1000);
   in.number("timeout_ms_max", work.timeout_ms_max, 5, kDayMs);
+  in.number("prunes_permille", work.prunes_permille, 0, 1000);
+  in.number("audits_permille", work.audits_permille, 0, 1000);
 }
 
 template <class In>
@@ -135,6 +137,10 @@ void visit(In& in, Plan& plan) {
   in.number("snapshot_piece_bytes", options.disk.snapshot_piece_bytes, 1, 1 << 20);
   in.number("history_bytes", options.disk.history_bytes, 0, kAny);
   in.time("history_ms", options.disk.history_age, std::chrono::milliseconds(1), 0, kDayMs);
+  in.number("index_changes", options.disk.index_changes, 1, 1 << 20);
+  in.number("repair_message_bytes", options.disk.repair_message_bytes, 16, 1 << 20);
+  in.number("compressed_piece_bytes", options.disk.compressed_piece_bytes, 0, 1 << 20);
+  in.time("scrub_ms", options.disk.scrub_interval, std::chrono::milliseconds(1), 0, kDayMs);
   in.number("task_us_max", profile.task_us_max, 1, kHourUs);
   in.part("faults", profile.faults);
   in.part("work", profile.work);

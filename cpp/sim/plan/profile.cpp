@@ -136,19 +136,55 @@ void draw_checkpoints(Prng& prng, std::uint64_t heartbeat_us, Profile& profile) 
   }
 }
 
+// Runs that keep the upkeep busy. Most keep their history until the operator prunes it.
+void draw_upkeep(Prng& prng, Profile& profile) {
+  profile.options.nodes = std::min(profile.options.nodes, std::uint32_t{5});
+  DiskOptions& disk = profile.options.disk;
+  disk.index_changes = prng.between(2, 40);
+  disk.repair_message_bytes = prng.between(100, 4000);
+  if (prng.chance(1, 2)) disk.compressed_piece_bytes = prng.between(500, 4000);
+  if (prng.chance(1, 2)) {
+    disk.scrub_interval =
+        profile.options.timing.election_timeout * static_cast<std::int64_t>(prng.between(5, 20));
+  }
+  if (prng.chance(2, 3)) {
+    disk.history_bytes = prng.chance(1, 4) ? prng.between(5000, 30'000) : 0;
+    disk.history_age = {};
+  }
+  profile.faults.rot = prng.chance(3, 4);
+  profile.faults.replacements = !profile.faults.rot || prng.chance(1, 3);
+
+  WorkProfile& work = profile.work;
+  work.audits_permille = prng.between(10, 200);
+  if (prng.chance(1, 3)) return;
+  work.prunes_permille = prng.between(10, 100);
+  // A prune drops the kept results, which these clients need when they retry.
+  work.tellers = work.workers = work.members = 0;
+}
+
 struct FaultName {
   std::string_view name;
   bool FaultProfile::*flag;
 };
 constexpr FaultName kFaultNames[] = {
-    {"crashes", &FaultProfile::crashes},       {"kills", &FaultProfile::kills},
-    {"partitions", &FaultProfile::partitions}, {"links", &FaultProfile::links},
-    {"disks", &FaultProfile::disks},           {"pauses", &FaultProfile::pauses},
-    {"slow_disks", &FaultProfile::slow_disks}, {"clocks", &FaultProfile::clocks},
-    {"bit_flips", &FaultProfile::bit_flips},   {"disk_errors", &FaultProfile::disk_errors},
-    {"full_disks", &FaultProfile::full_disks}, {"forgery", &FaultProfile::forgery},
-    {"members", &FaultProfile::members},       {"slow_links", &FaultProfile::slow_links},
-    {"versions", &FaultProfile::versions},     {"restores", &FaultProfile::restores},
+    {"crashes", &FaultProfile::crashes},
+    {"kills", &FaultProfile::kills},
+    {"partitions", &FaultProfile::partitions},
+    {"links", &FaultProfile::links},
+    {"disks", &FaultProfile::disks},
+    {"pauses", &FaultProfile::pauses},
+    {"slow_disks", &FaultProfile::slow_disks},
+    {"clocks", &FaultProfile::clocks},
+    {"bit_flips", &FaultProfile::bit_flips},
+    {"disk_errors", &FaultProfile::disk_errors},
+    {"full_disks", &FaultProfile::full_disks},
+    {"forgery", &FaultProfile::forgery},
+    {"members", &FaultProfile::members},
+    {"slow_links", &FaultProfile::slow_links},
+    {"versions", &FaultProfile::versions},
+    {"restores", &FaultProfile::restores},
+    {"rot", &FaultProfile::rot},
+    {"replacements", &FaultProfile::replacements},
 };
 
 }  // namespace
@@ -211,7 +247,8 @@ Profile Profile::draw(Prng& prng) {
   profile.faults.disk_errors = prng.chance(1, 4);
   profile.faults.full_disks = prng.chance(1, 6);
   profile.faults.members = prng.chance(1, 3);
-  if (prng.chance(1, 2)) draw_checkpoints(prng, heartbeat_us, profile);
+  const bool has_checkpoints = prng.chance(1, 2);
+  if (has_checkpoints) draw_checkpoints(prng, heartbeat_us, profile);
   profile.network.closes = prng.chance(1, 2);
   profile.faults.slow_links = prng.chance(1, 5);
   if (!profile.faults.forgery && !profile.faults.slow_links && prng.chance(1, 6)) {
@@ -229,6 +266,9 @@ Profile Profile::draw(Prng& prng) {
   }
   if (prng.chance(1, 5) && profile.options.limits.data_bytes_max == 0)
     profile.work.members = prng.between(1, 4);
+  if (has_checkpoints && profile.options.program_version == kv::kVersionMax && prng.chance(2, 3)) {
+    draw_upkeep(prng, profile);
+  }
   return profile;
 }
 
@@ -277,6 +317,9 @@ std::string Profile::describe() const {
   if (options.limits.checkpoint_bytes < Limits().checkpoint_bytes) text += ", snapshots";
   if (options.limits.data_bytes_max > 0) text += ", data limit";
   if (options.disk.prunes()) text += ", pruning";
+  if (work.prunes_permille > 0) text += ", prune commands";
+  if (options.disk.compressed_piece_bytes > 0) text += ", compression";
+  if (options.disk.scrub_interval > Duration(0)) text += ", scrub";
   if (work.proofs_permille > 0) text += ", proofs";
   if (work.tellers > 0) text += ", transfers";
   if (work.watchers > 0) text += ", watches";

@@ -42,6 +42,8 @@ struct FaultProfile {
   bool slow_links = false;   // links get a bandwidth, and at the end a large value crosses them
   bool versions = false;     // nodes restart with newer and older programs; at the end, the newest
   bool restores = false;  // at the end the disk of a node is put back; then the cluster is replaced
+  bool rot = false;       // files of the history are damaged on all nodes
+  bool replacements = false;  // all disks are replaced in turn
 
   [[nodiscard]] static FaultProfile none() { return {}; }
   [[nodiscard]] static FaultProfile all();
@@ -69,6 +71,9 @@ struct WorkProfile {
   std::uint64_t session_ms = 0;
   std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
   std::uint64_t timeout_ms_max = 1000;
+  // Of the turns of the operator (run/operator.hpp). If both are 0, there is none.
+  std::uint64_t prunes_permille = 0;
+  std::uint64_t audits_permille = 0;
 };
 
 struct Profile {

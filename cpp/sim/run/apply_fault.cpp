@@ -48,9 +48,12 @@ void Simulation::carry_out(const Fault& fault) {
       break;
     case FaultKind::crash:
     case FaultKind::kill:
+      stop_node(fault, random);
+      break;
     case FaultKind::lose_disk:
     case FaultKind::damage:
-      stop_node(fault, random);
+      sync_others(node);
+      world_->destroy(node, [&] { stop_node(fault, random); });
       break;
     case FaultKind::start:
       start_node(node);
@@ -64,7 +67,11 @@ void Simulation::carry_out(const Fault& fault) {
       break;
     case FaultKind::flip_bit:
       sync_others(node);
-      world_->disk(node).flip_bit(random);
+      world_->destroy(node, [&] { world_->disk(node).flip_bit(random); });
+      break;
+    case FaultKind::rot:
+      sync_others(node);
+      world_->rot(node, random);
       break;
     case FaultKind::fail_sync:
       world_->disk(node).disk().fail_sync_of(random_directory(random, world_->disk(node)));
@@ -129,7 +136,6 @@ void Simulation::stop_node(const Fault& fault, Prng& random) {
   hosts_[node].held.clear();
   // A node that runs forgets the requests that wait for it when it ends.
   if (!world_->running(node)) world_->set_paused(node, false);
-  if (fault.kind == FaultKind::lose_disk || fault.kind == FaultKind::damage) sync_others(node);
   if (fault.kind == FaultKind::lose_disk) {
     world_->wipe(node);
     return;

@@ -15,6 +15,7 @@ using std::chrono::milliseconds;
 
 constexpr std::uint64_t kTimerLagUsMax = 5000;  // the most that an event loop comes late
 constexpr std::uint64_t kCalmDiskUsMax = 300;
+constexpr std::uint64_t kJobsPerTask = 4;
 constexpr auto kFullDiskRetryInterval = milliseconds(10);
 constexpr std::uint64_t kCalmThinkUsMax = 20'000;
 
@@ -34,8 +35,10 @@ Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
       texts_(texts),
       timing_(stream(plan_.seed, 1)),
       disks_(stream(plan_.seed, 2)),
+      jobs_(stream(plan_.seed, 6)),
       network_(plan_.profile.network, stream(plan_.seed, 3)),
-      clients_(plan_.profile.work, stream(plan_.seed, 4)) {
+      clients_(plan_.profile.work, stream(plan_.seed, 4)),
+      operator_(plan_.profile.work, stream(plan_.seed, 7)) {
   plan_.profile.options.seed = Seed{plan_.seed};
   world_ = std::make_unique<World>(plan_.profile.options, listeners());
   began_ = world_->now();
@@ -51,6 +54,7 @@ Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
     after(microseconds(timing_.between(1, plan_.profile.work.think_us_max)),
           [this, i] { wake_client(i); });
   }
+  if (operator_.has_work()) after(milliseconds(1), [this] { wake_operator(); });
   for (const TimedFault& timed : plan_.script) at(timed.at - began_, timed.fault);
   // Without random faults too, so that a script of all faults of a run gives the same run.
   if (plan_.profile.faults.any()) {
@@ -90,7 +94,15 @@ Listeners Simulation::listeners() {
   };
   listeners.task_added = [this](NodeId node, std::uint64_t task) {
     const std::uint64_t most = calm_ ? kCalmDiskUsMax : plan_.profile.task_us_max;
-    after(microseconds(disks_.between(1, most)), [this, node, task] { run_task(node, task); });
+    after(microseconds(disks_.between(1, most)),
+          [this, node, task] { run_task(node, task, false); });
+  };
+  // A chore takes many jobs, so most of them are quick.
+  listeners.job_added = [this](NodeId node, std::uint64_t task, Duration delay) {
+    const bool is_slow = !calm_ && jobs_.chance(1, kJobsPerTask);
+    const std::uint64_t most = is_slow ? plan_.profile.task_us_max : kCalmDiskUsMax;
+    after(delay + microseconds(jobs_.between(1, most)),
+          [this, node, task] { run_task(node, task, true); });
   };
   listeners.answered = [this](const Answered& reply) { answered(reply); };
   return listeners;
@@ -225,11 +237,13 @@ void Simulation::serve_sync(NodeId node) {
   }
 }
 
-void Simulation::run_task(NodeId node, std::uint64_t task) {
-  if (hold_while_paused(node, [this, node, task] { run_task(node, task); })) return;
+void Simulation::run_task(NodeId node, std::uint64_t task, bool is_job) {
+  if (hold_while_paused(node, [=, this] { run_task(node, task, is_job); })) return;
   if (!world_->running(node)) return;
-  const bool interrupts = !calm_ && disks_.chance(plan_.profile.faults.interrupt_permille, 1000);
-  world_->run_task(node, task, interrupts ? &disks_ : nullptr);
+  Prng& random = is_job ? jobs_ : disks_;
+  const bool interrupts = !calm_ && random.chance(plan_.profile.faults.interrupt_permille,
+                                                  is_job ? 1000 * kJobsPerTask : 1000);
+  world_->run_task(node, task, interrupts ? &random : nullptr);
   if (!interrupts || world_->running(node)) return;
   after(milliseconds(disks_.between(1, 100)), [this, node] {
     if (!calm_) start_node(node);
@@ -252,6 +266,7 @@ std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string k
 
 void Simulation::answered(const Answered& answered) {
   if (on_answer_) return on_answer_(answered);
+  if (operator_.answered(answered)) return;
   const auto probe = probes_.extract(answered.request.key);
   if (probe.empty()) {
     clients_.answered(answered, *world_);

@@ -20,6 +20,7 @@
 #include "sim/run/clients.hpp"
 #include "sim/run/event_queue.hpp"
 #include "sim/run/network.hpp"
+#include "sim/run/operator.hpp"
 #include "sim/world/world.hpp"
 
 namespace paxledger::sim {
@@ -104,7 +105,7 @@ class Simulation {
   void complete(NodeId node);
   void serve_load(NodeId node);
   void serve_sync(NodeId node);
-  void run_task(NodeId node, std::uint64_t task);
+  void run_task(NodeId node, std::uint64_t task, bool is_job);
   void wake_client(std::size_t client);
   void answered(const Answered& answered);
   [[nodiscard]] Duration disk_time();
@@ -146,6 +147,14 @@ class Simulation {
   void read_often(NodeId forged);
   void crash_honest_node(NodeId forged, NodeId behind, Duration within);
   [[nodiscard]] bool is_outvoted(NodeId forged, Height height) const;
+  // --- healing and pruning (simulation_history.cpp)
+  void wake_operator();
+  void await_history();
+  void await_prune(Height first);
+  void await_nodes(const std::string& rule, const std::function<std::string(NodeId)>& lack);
+  // Returns what the node lacks of the history that it should keep; empty if nothing.
+  std::string lack_of(NodeId node);
+
   // --- upgrades and restored directories (simulation_versions.cpp)
   void install(NodeId node, Version program, Prng* chaos = nullptr);
   void upgrade_left_behind();
@@ -170,8 +179,10 @@ class Simulation {
   bool texts_;
   Prng timing_;  // of the event loops: lags, and what comes in one turn
   Prng disks_;
+  Prng jobs_;  // of the upkeep
   Network network_;
   Clients clients_;
+  Operator operator_;
   EventQueue events_;
   std::map<NodeId, Host> hosts_;
   std::map<NodeId, Height> confirmed_;   // of its history, by the newest heartbeat of each node

@@ -29,6 +29,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
   if (!failed()) await_recovery();
   if (!failed()) await_clients();
   if (!failed()) await_upgrade();
+  if (!failed()) await_history();
   if (!failed() && plan_.profile.faults.restores) await_restore();
   if (!failed() && plan_.profile.faults.slow_links && has_room) await_slow_links();
   if (world_->checkpoints().replayed().checkpoint_height() > Height(0)) {
@@ -142,7 +143,7 @@ bool Simulation::serves(std::string* why) const {
 
 Duration Simulation::recovery_limit(std::uint64_t missing_blocks) const {
   const Options& options = plan_.profile.options;
-  if (options.disk.prunes()) {
+  if (options.disk.prunes() || operator_.has_work() || plan_.profile.faults.rot) {
     // A piece of a snapshot takes as long as a block.
     missing_blocks += world_->checkpoints().replayed().store().tree().encoded_bytes() /
                       options.disk.snapshot_piece_bytes;
@@ -162,7 +163,6 @@ void Simulation::await_recovery() {
   for (const NodeId node : world_->nodes()) {
     if (!world_->disk(node).has_flipped_bits()) continue;
     world_->kill(node, nullptr);
-    world_->disk(node).suspect_old_blocks();
     world_->restart(node);
   }
   // By then the leader knows who has lost a disk.
@@ -170,6 +170,7 @@ void Simulation::await_recovery() {
   clients_.finish();
   std::uint64_t missing = 0;
   for (const NodeId node : world_->nodes()) {
+    if (!world_->running(node)) continue;
     const Height height = world_->replica(node).applied().height();
     missing = std::max(missing, world_->history().height().value() - height.value());
   }
@@ -207,7 +208,7 @@ void Simulation::await_checkpoint() {
 void Simulation::verify_files() {
   const auto& nodes = world_->nodes();
   const NodeId node = nodes[timing_.below(nodes.size())];
-  if (world_->disk(node).has_flipped_bits()) return;
+  if (world_->disk(node).is_damaged()) return;
   const std::string damage = world_->disk(node).find_damage();
   if (!damage.empty()) fail(RunVerdict::correctness, "damage: node " + name(node) + ": " + damage);
 }
@@ -220,7 +221,7 @@ void Simulation::await_rebuild() {
   const auto& nodes = world_->nodes();
   const NodeId wrong = nodes[timing_.below(nodes.size())];
   const NodeDisk& disk = world_->disk(wrong);
-  if (disk.snapshot() > Height(0) && !disk.has_flipped_bits() && timing_.chance(1, 2)) {
+  if (disk.snapshot() > Height(0) && !disk.is_damaged() && timing_.chance(1, 2)) {
     world_->kill(wrong, nullptr);
     world_->forge_snapshot(wrong, "key0");
     world_->restart(wrong);

@@ -14,12 +14,18 @@ constexpr std::size_t kLargeValueBytes = 20'000;
 constexpr std::uint64_t kSlowestElectionTimeouts = 4;  // for the value on one link
 constexpr Duration kSlowLinksLimit = std::chrono::seconds(60);
 
+// The upkeep asks several peers for the same bytes on purpose, in order to compare them.
+bool has_large_value(const InFlight& flight) {
+  return !std::holds_alternative<paxos::UpkeepMessage>(flight.message) &&
+         wire::payload_bytes(flight.message) >= kLargeValueBytes;
+}
+
 }  // namespace
 
 void Simulation::await_slow_links() {
   const auto& nodes = world_->nodes();
   // Such a node may find its damage only now.
-  const auto is_damaged = [this](NodeId node) { return world_->disk(node).has_flipped_bits(); };
+  const auto is_damaged = [this](NodeId node) { return world_->disk(node).is_damaged(); };
   if (nodes.size() == 1 || std::any_of(nodes.begin(), nodes.end(), is_damaged)) return;
   const paxos::Ballot ballot = await_steady_leader();
   if (failed()) return;
@@ -89,10 +95,10 @@ void Simulation::slow_down_links() {
 }
 
 void Simulation::check_not_resent(const InFlight& flight) {
-  if (wire::payload_bytes(flight.message) < kLargeValueBytes) return;
+  if (!has_large_value(flight)) return;
   for (const auto& [id, other] : world_->in_flight()) {
     if (other.to != flight.to || other.due <= world_->now()) continue;
-    if (wire::payload_bytes(other.message) < kLargeValueBytes) continue;
+    if (!has_large_value(other)) continue;
     fail(RunVerdict::liveness,
          "resent: node " + name(flight.from) + " sends a large value to node " + name(flight.to) +
              " in " + paxos::name_of(flight.message) + ", while it is on its way there from node " +

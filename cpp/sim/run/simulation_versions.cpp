@@ -97,7 +97,7 @@ void Simulation::await_sighting(NodeId seen) {
 
 void Simulation::await_restore() {
   const auto& nodes = world_->nodes();
-  const auto is_damaged = [this](NodeId node) { return world_->disk(node).has_flipped_bits(); };
+  const auto is_damaged = [this](NodeId node) { return world_->disk(node).is_damaged(); };
   if (nodes.size() < 3 || std::ranges::any_of(nodes, is_damaged)) return;
   if (world_->versions().newest() == kFirstVersion) return;
   await_steady_leader();

@@ -122,7 +122,7 @@ void World::fire(NodeId id) {
   const std::uint64_t starts = n.starts;
   step(n, {engine::TimerFired{wall(n)}});
   if (n.replica && n.starts == starts) check_promptness(n, led);
-  if (n.replica) prune_if_due(n);
+  if (n.replica && n.host->tick_if_due()) follow_upkeep(n);
   // A timer that stays due would make the event loop spin.
   n.overdue_fires = n.replica && deadline(id) <= now_ ? n.overdue_fires + 1 : 0;
   if (n.overdue_fires == 100) safety_.violated("timer", id, "stays due after it was fired");
@@ -206,10 +206,15 @@ void World::deliver_together(const std::vector<std::uint64_t>& ids) {
       continue;
     }
     note_message(Event::Kind::arrived, flight, "");
+    if (const auto* const for_upkeep = std::get_if<paxos::UpkeepMessage>(&flight.message)) {
+      node(to).host->receive(flight.from, *for_upkeep);
+      follow_upkeep(node(to));
+      continue;
+    }
     inputs.emplace_back(engine::Received{flight.from, std::move(flight.message), flight.incarnation,
                                          flight.log_position});
   }
-  if (!inputs.empty()) step(node(to), std::move(inputs));
+  if (!inputs.empty() && running(to)) step(node(to), std::move(inputs));
 }
 
 void World::drop(std::uint64_t id) {
@@ -314,7 +319,8 @@ void World::handle(Node& n, engine::Output out) {
   for (auto& envelope : out.send_now) leave(n, std::move(envelope));
   hand_over(n, std::move(out.persist));
   if (out.raise_directory) raise_directory(n, *out.raise_directory);
-  for (const auto& block : out.new_blocks) {
+  for (std::size_t i = 0; i < out.new_blocks.size(); ++i) {
+    const ledger::Block& block = out.new_blocks[i];
     const Height height = block.header.height;
     hash_.add(block.hash.view());
     note({.kind = Event::Kind::block, .node = n.id, .slot = slot_of(height)}, [&] {
@@ -327,7 +333,9 @@ void World::handle(Node& n, engine::Output out) {
     coordination_.follow(history().model(), now_);
     report_violation(n, coordination_.violation());
     if (!n.forged) report_violation(n, versions_.stores(height, n.disk.wanted_version()));
-    if (block.header.height.value() == n.disk.block_count() + 1) n.disk.append_block(block);
+    if (height.value() == n.disk.block_count() + 1) {
+      n.disk.append_block(block, std::move(out.records[i]));
+    }
   }
   for (auto& reply : out.replies) answer(n, std::move(reply));
   for (const auto& load : out.loads) {

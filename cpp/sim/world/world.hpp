@@ -99,6 +99,8 @@ struct Listeners {
   std::function<void(NodeId)> load_asked;     // the node waits for one more BlocksLoaded
   std::function<void(NodeId)> sync_asked;     // the node waits for BlocksSynced
   std::function<void(NodeId, std::uint64_t)> task_added;  // for run_task()
+  // The same for a job of the upkeep, which wants to wait for so long first.
+  std::function<void(NodeId, std::uint64_t, Duration)> job_added;
   std::function<void(const Answered&)> answered;
 };
 
@@ -189,6 +191,28 @@ class World {
   [[nodiscard]] bool running(NodeId node) const;
   [[nodiscard]] std::optional<Instant> restarted_at(NodeId node) const;
 
+  // --- the history on the disks (world_history.cpp)
+  [[nodiscard]] Duration upkeep_tick() const { return options_.timing.election_timeout; }
+  // Precondition: the node runs.
+  [[nodiscard]] const upkeep::Status& upkeep_status(NodeId node) const;
+  // The node begins to read all its files, and repairs what it finds.
+  void verify(NodeId node);
+  // Damages one file of the node, if other nodes have good copies and can be asked for them.
+  void rot(NodeId node, Prng& random);
+  // Runs a fault that may take a last copy from the node's disk. The nodes are not blamed for that.
+  void destroy(NodeId node, const std::function<void()>& fault);
+  [[nodiscard]] bool is_loss_excused() const { return is_loss_excused_; }
+  // No node has pruned this block, or was told to.
+  [[nodiscard]] Height first_kept() const;
+  [[nodiscard]] std::vector<Inventory> inventories() const;
+  // Some disk must have each part of the history from first_kept() on.
+  void check_copies(const std::vector<Inventory>& disks);
+  // No file may have a value that the node claims to have pruned. Precondition: it runs.
+  void check_erasure(NodeId node);
+  // Reads blocks, outcomes and changes from block `first` on, and compares them with the model.
+  // Errors: the node's refusal.
+  Result<void> read_history(NodeId node, Height first, bool with_previous);
+
   // --- clients
   // The key of the next request. Its answer may come before the call that makes it returns.
   [[nodiscard]] RequestKey next_request() const { return RequestKey(next_request_ + 1); }
@@ -236,6 +260,7 @@ class World {
 
  private:
   struct Node;
+  class UpkeepHost;
 
   // Why a node restarts itself, and up to which height it knew blocks.
   struct Repair {
@@ -299,13 +324,20 @@ class World {
 
   // --- world_background.cpp
   void add_task(Node& node, Task task);
+  void add_job(Node& node, Duration delay, Task task);
   void add_tasks(Node& node, engine::Output& out);
   void note_task(const Node& node, std::string_view kind, const char* text, Height height);
   engine::StateHashed hash_state(Node& node, const engine::StateCopy& copy);
-  engine::SnapshotsChanged write_snapshot(Node& node, const engine::StateCopy& copy);
-  void prune_if_due(Node& node);
+  void write_snapshot(Node& node, const engine::StateCopy& copy);
   void check_history_is_kept(const Node& node);
   void rebuild_state(Node& node, Height at);
+
+  // --- world_history.cpp
+  void follow_upkeep(Node& node);
+  [[nodiscard]] std::string lost_part(const std::vector<Inventory>& disks) const;
+  void excuse_loss(const std::string& why);
+  Result<void> compare_blocks(Node& node, Height first);
+  Result<void> compare_changes(Node& node, Height first, bool with_previous);
 
   Options options_;
   Listeners listeners_;
@@ -328,6 +360,8 @@ class World {
   std::uint64_t next_request_ = 0;
   std::uint64_t next_task_ = 0;
   bool accusations_allowed_ = false;  // blocks were rewritten, or messages made up
+  Height pruned_below_{1};            // by any node
+  bool is_loss_excused_ = false;
   TraceHash hash_;
 };
 

@@ -1,4 +1,4 @@
-// The background work of the nodes: hashing, writing and fetching snapshots, and pruning.
+// The background work of the nodes: hashing, fetching snapshots, and the jobs of the upkeep.
 #include <algorithm>
 #include <utility>
 
@@ -13,12 +13,21 @@ void World::add_task(Node& n, Task task) {
   if (listeners_.task_added) listeners_.task_added(n.id, next_task_);
 }
 
+void World::add_job(Node& n, Duration delay, Task task) {
+  if (!n.replica) return;  // The disk writes its last blocks while the node ends.
+  n.tasks.emplace(++next_task_, std::move(task));
+  if (listeners_.job_added) listeners_.job_added(n.id, next_task_, delay);
+}
+
 void World::add_tasks(Node& n, engine::Output& out) {
   if (out.hash) {
     add_task(n, [this, &n, copy = std::move(*out.hash)] { return hash_state(n, copy); });
   }
   if (out.snapshot) {
-    add_task(n, [this, &n, copy = std::move(*out.snapshot)] { return write_snapshot(n, copy); });
+    add_task(n, [this, &n, copy = std::move(*out.snapshot)] {
+      write_snapshot(n, copy);
+      return std::nullopt;
+    });
   }
   for (const engine::LoadSnapshot& load : out.snapshot_loads) {
     add_task(n, [&n, load]() -> std::optional<engine::Input> {
@@ -48,8 +57,10 @@ void World::run_task(NodeId id, std::uint64_t number, Prng* chaos) {
   if (chaos == nullptr) {
     work();
   } else if (n.disk.interrupt(work, *chaos)) {
+    if (!n.disk.has_received()) n.host->check();
     return chaos->chance(2, 3) ? crash(id, chaos) : kill(id, chaos);
   }
+  if (!n.disk.has_received()) n.host->check();
   if (end_if_failed(n)) return;
   if (n.disk.has_received()) {
     // A forged snapshot may have any version.
@@ -81,39 +92,22 @@ engine::StateHashed World::hash_state(Node& n, const engine::StateCopy& copy) {
   return {checkpoint, {n.id, key, key + key}};
 }
 
-engine::SnapshotsChanged World::write_snapshot(Node& n, const engine::StateCopy& copy) {
+void World::write_snapshot(Node& n, const engine::StateCopy& copy) {
   ledger::Checkpoint checkpoint = copy.record.checkpoint;
   checkpoint.state = copy.tree.digest();
   if (!n.forged) report_violation(n, checkpoints_.compare(checkpoint));
-  n.disk.write_snapshot(copy);
-  if (n.disk.snapshot() == copy.height()) {
-    note_task(n, "snapshot", "writes the snapshot of height", copy.height());
-    checkpoints_.has_snapshot(n.id, copy.height());
-    n.retention.reset();
-  }
-  return {n.disk.snapshot()};
+  n.host->write_snapshot(copy);
 }
 
-// A real node tries once a second. This one tries when that may give another result.
-void World::prune_if_due(Node& n) {
-  if (n.disk.snapshot() == Height(0)) return;
-  const engine::Retention retention = n.replica->retention(local_now(n));
-  if (std::exchange(n.retention, retention) == retention) return;
-  add_task(n, [this, &n, retention, voters = n.replica->membership()] {
-    const Height before = n.disk.first_block();
-    n.disk.prune(retention, wall(n));
-    const Height first = n.disk.first_block();
-    if (first == before) return std::nullopt;
-    note_task(n, "prune", "prunes the blocks below", first);
-    report_violation(n, checkpoints_.prunes(first, n.disk.snapshots(), voters));
-    check_history_is_kept(n);
-    return std::nullopt;
-  });
-  settle(n);
-}
-
+// A node that has got the snapshot of a peer copies the older blocks later.
 void World::check_history_is_kept(const Node& n) {
-  if (options_.disk.prunes() || n.disk.first_block() == Height(1)) return;
+  const Height first = n.disk.first_block();
+  if (options_.disk.prunes()) {
+    // A crash may have hidden a pruning from the host.
+    if (first > n.received.next()) pruned_below_ = std::max(pruned_below_, first);
+    return;
+  }
+  if (first <= first_kept() || n.received > Height(0)) return;
   safety_.violated("pruning", n.id, "gives up blocks although it is to keep all");
 }
 

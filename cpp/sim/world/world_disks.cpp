@@ -47,16 +47,16 @@ void World::serve_load(NodeId id) {
   n.loads.pop_front();
   auto blocks = n.disk.load(load.first, load.bytes_max);
   if (end_if_failed(n)) return;
-  if (!blocks && blocks.error().code == ErrorCode::pruned) {
-    return step(n, {engine::BlocksLoaded{.to = load.to, .first = load.first, .pruned = true}});
-  }
-  if (!blocks && blocks.error().code != ErrorCode::damaged) {
-    note_fault(n.id, "read failed", "node " + name(n.id) + ": " + blocks.error().message);
-    return;
-  }
   if (!blocks) {
-    note_fault(n.id, "repair", "node " + name(n.id) + " repairs: " + blocks.error().message);
-    return repair(n, blocks.error().message);
+    const Error& error = blocks.error();
+    if (error.code != ErrorCode::pruned) {
+      note_fault(n.id, error.code == ErrorCode::damaged ? "repair" : "read failed",
+                 "node " + name(n.id) + ": " + error.message);
+    }
+    // A peer that meets a hole gets a snapshot, if that is higher; or it asks another node.
+    const bool is_covered = error.code == ErrorCode::damaged && status(id).snapshot >= load.first;
+    if (error.code != ErrorCode::pruned && !is_covered) return;
+    return step(n, {engine::BlocksLoaded{.to = load.to, .first = load.first, .pruned = true}});
   }
   Height height = load.first;
   for (const SharedBytes& block : *blocks) {
@@ -133,7 +133,6 @@ void World::go_down(Node& n) {
   n.deadline = Instant::never();
   n.loads.clear();
   n.tasks.clear();
-  n.retention.reset();
   n.wants_sync = n.told_full = n.corrupt_memory = false;
   n.paused = false;
   n.waiting.clear();
@@ -219,6 +218,7 @@ void World::start(Node& n, const Repair& repair) {
   const bool founds = !identity.founders.empty() && recovered->applied.height() == Height(0);
   n.replica.emplace(founds ? first_ : paxos::Membership::unknown(nodes()), settings,
                     std::move(*recovered), seed, local_now(n));
+  n.host = std::make_unique<UpkeepHost>(*this, n);
   check_node(n);
   n.deadline = n.to_world(n.replica->next_deadline());
 }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 
+#include "sim/world/upkeep_host.hpp"
 #include "sim/world/world.hpp"
 
 namespace paxledger::sim {
@@ -16,6 +17,7 @@ struct World::Node {
   static constexpr const char* kClusterName = "a simulated cluster";
 
   NodeId id;
+  std::unique_ptr<UpkeepHost> host;  // of the last start; it outlives the upkeep on the disk
   NodeDisk disk;
   std::optional<engine::Replica> replica;  // nothing while the node is down
   std::uint64_t starts = 0;
@@ -42,7 +44,6 @@ struct World::Node {
   bool forged_snapshot = false;
   bool corrupt_memory = false;
   std::map<std::uint64_t, Task> tasks;
-  std::optional<engine::Retention> retention;  // of the last attempt to prune
   std::deque<engine::LoadBlocks> loads;
   bool told_full = false;   // that its disk is
   bool wants_sync = false;  // of its blocks, and to be told of it

@@ -115,6 +115,17 @@ class Network:
         }
 
 
+def _upkeep_plan() -> dict[str, Any]:
+    """Return the settings under which a short run has many files, and nodes repair them."""
+    return {
+        "program_version": 4,
+        "limits": {"checkpoint_bytes": 20_000},
+        "block_file_bytes": 20_000,
+        "index_changes": 200,
+        "scrub_ms": 5000,
+    }
+
+
 def make_plan(
     *,
     seed: int,
@@ -127,9 +138,11 @@ def make_plan(
     disk: float,
 ) -> dict[str, Any]:
     """Return a plan for `_core.Simulation`."""
-    if faults == "all":
+    names_kinds = faults != "all"
+    if not names_kinds:
         faults = _core.random_fault_kinds()
     chosen = [faults] if isinstance(faults, str) else list(faults or ())
+    has_upkeep = names_kinds and not {"rot", "replacements"}.isdisjoint(chosen)
     return {
         "seed": seed,
         "random_faults": bool(chosen),
@@ -141,6 +154,7 @@ def make_plan(
         "faults": {"every_ms": round(faults_every * 1000), **dict.fromkeys(chosen, True)},
         "work": clients._to_plan(),
         **({"program_version": 2} if clients.workers else {}),  # the first has no leases
+        **(_upkeep_plan() if has_upkeep else {}),
     }
 
 

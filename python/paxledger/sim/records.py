@@ -104,7 +104,17 @@ WRITES = ("put", "delete", "compare_and_put")
 DOWN = ("crash", "kill", "lose_disk", "damage")
 _FAILING = ("fail_sync", "fail_write")
 # Those that the table of faults leaves out: they end other faults, or nothing ends them.
-_UNLISTED = ("mend", "start", "resume", "heal", "flip_bit", "clock_jump", "clock_rate", "reset")
+_UNLISTED = (
+    "mend",
+    "start",
+    "resume",
+    "heal",
+    "flip_bit",
+    "rot",
+    "clock_jump",
+    "clock_rate",
+    "reset",
+)
 
 RawFault = tuple[float, str, str]
 

@@ -79,8 +79,8 @@ class World(BaseCluster):
             seed: Determines everything that is random.
             faults: Random faults: "all", or some of "crashes", "kills", "partitions", "links",
                 "disks", "pauses", "slow_disks", "clocks", "bit_flips", "disk_errors", "full_disks",
-                "forgery", "slow_links", "versions", "restores" and "members",
-                which changes the voters and the leader.
+                "forgery", "slow_links", "versions", "restores", "rot", "replacements" and
+                "members", which changes the voters and the leader.
             faults_every: Seconds between two random faults, at most.
             clients: Clients that send random requests; by default there are none.
             timing: The timeouts of the nodes.

@@ -24,10 +24,11 @@ TEST(SimulatedRun, DoesTheSameWhetherItIsWatchedOrNot) {
 }
 
 TEST(SimulatedRun, SoonReachesEveryKindOfBackgroundWork) {
-  std::set<std::string_view> missing{"hash", "snapshot", "prune", "install", "rebuild"};
+  std::set<std::string_view> missing{"hash",    "snapshot", "prune", "install",
+                                     "rebuild", "rotten",   "verify"};
   for (std::uint64_t seed = 1; seed <= 60 && !missing.empty(); ++seed) {
     const Plan plan = Plan::draw(seed);
-    if (!plan.profile.options.disk.prunes()) continue;
+    if (!plan.profile.options.disk.prunes() && !plan.profile.faults.rot) continue;
     (void)sim::run(plan, [&](const Event& event) { missing.erase(event.name); });
   }
   EXPECT_EQ(missing, std::set<std::string_view>());

@@ -23,7 +23,10 @@ std::string table() {
   std::stringstream text;
   text << "# seed, trace hash, height (tests/unit/sim/trace_hash_test.cpp)\n";
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    const RunResult result = run(Plan::draw(seed)).result;
+    Plan plan = Plan::draw(seed);
+    // The size of a compressed file depends on the version of zstd.
+    plan.profile.options.disk.compressed_piece_bytes = 0;
+    const RunResult result = run(plan).result;
     text << std::dec << seed << ' ' << std::hex << result.trace_hash << ' ' << std::dec
          << result.height << '\n';
   }

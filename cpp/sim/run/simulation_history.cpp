@@ -1,0 +1,161 @@
+// A phase at the end of a run: all holes heal, and each node has the history that it should keep.
+// Then some runs prune, and no pruned value may be left.
+#include <algorithm>
+
+#include "sim/run/simulation.hpp"
+#include "sim/world/describe.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "upkeep/status.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+// The longest back-off of the upkeep has 64 ticks, and one repair may wait for another.
+constexpr int kHealingTicks = 300;
+
+std::string hole_text(const upkeep::Hole& hole) {
+  static constexpr const char* kParts[] = {"blocks ", "index ", "base "};
+  static constexpr const char* kStates[] = {" (filling)", " (waiting)", " (lost)",
+                                            " (unconfirmed)"};
+  return kParts[static_cast<std::size_t>(hole.part)] +
+         storage::HeightRange{hole.first, hole.last}.text() +
+         kStates[static_cast<std::size_t>(hole.state)];
+}
+
+std::string upkeep_text(const upkeep::Status& status) {
+  std::string text;
+  for (const upkeep::Hole& hole : status.holes) text += "; lacks " + hole_text(hole);
+  for (const std::string& error :
+       {status.snapshot_error, status.pruning_error, status.repair_error, status.scrub_error}) {
+    if (!error.empty()) text += "; " + error;
+  }
+  return text;
+}
+
+// Returns a block from which the setting keeps all, wherever the files of a node end. A limit by
+// age promises nothing here, because clocks jump.
+Height first_kept_by(const DiskOptions& setting, const AgreedHistory& history) {
+  if (!setting.prunes()) return Height(1);
+  Height first = history.height().next();
+  if (setting.history_age > Duration(0)) return first;
+  for (std::uint64_t bytes = 2 * setting.block_file_bytes; first > Height(1);) {
+    const Height below = storage::height_below(first);
+    bytes +=
+        storage::kBlockFileHeaderBytes + storage::kFrameBytesMin + history.block(below).ops.size();
+    if (bytes > setting.history_bytes) break;
+    first = below;
+  }
+  return first;
+}
+
+}  // namespace
+
+void Simulation::wake_operator() {
+  if (!calm_) after(operator_.wake(*world_), [this] { wake_operator(); });
+}
+
+void Simulation::await_history() {
+  world_->check_copies(world_->inventories());
+  if (!check() || world_->versions().newest() < paxos::UpkeepMessage::kProgramMin) return;
+  if (plan_.profile.options.disk.scrub_interval == Duration(0)) {
+    for (const NodeId node : world_->nodes()) {
+      if (world_->disk(node).was_ever_damaged()) world_->verify(node);
+    }
+  }
+  const auto lack = [this](NodeId node) { return lack_of(node); };
+  const bool is_lost = world_->is_loss_excused();
+  if (!is_lost) await_nodes("healing", lack);
+  if (failed() || (!is_lost && plan_.profile.work.prunes_permille == 0)) return;
+
+  // An operator prunes past what is lost.
+  const bool prunes_all = is_lost || plan_.profile.options.disk.prunes();
+  const std::uint64_t height = world_->history().height().value();
+  await_prune(Height(prunes_all ? UINT64_MAX : timing_.between(1, height + 1)));
+  if (!failed()) await_nodes("healing", lack);
+  for (const NodeId node : world_->nodes()) {
+    if (check()) world_->check_erasure(node);
+  }
+}
+
+void Simulation::await_prune(Height first) {
+  const auto mark = [this] { return world_->checkpoints().prune_mark(world_->history().height()); };
+  const Height before = world_->history().height();
+  wait_for("long after a prune was sent", kHealingTicks * world_->upkeep_tick(), [&](auto* why) {
+    if (mark().asked_at > before && mark().first >= std::min(first, before)) return true;
+    operator_.prune(*world_, first);
+    *why = "it is not decided";
+    return false;
+  });
+  if (failed()) return;
+  await_nodes("erasure", [&](NodeId node) {
+    const bool is_done = world_->upkeep_status(node).pruned == mark().asked_at;
+    return is_done ? ""
+                   : "has not carried out the prune of block " +
+                         std::to_string(mark().asked_at.value());
+  });
+}
+
+// Runs until `lack` has given an empty text for each node.
+void Simulation::await_nodes(const std::string& rule,
+                             const std::function<std::string(NodeId)>& lack) {
+  std::string why;
+  int ticks = 0;
+  for (const NodeId node : world_->nodes()) {
+    for (; check(); ++ticks) {
+      if (poll_) poll_();
+      why = world_->running(node) ? lack(node) : "is down";
+      if (why.empty() || ticks >= kHealingTicks) break;
+      run_until(now() + world_->upkeep_tick());
+    }
+    if (!check()) return;
+    if (why.empty()) continue;
+
+    std::string text = rule + ": node " + name(node) + ": ";
+    text +=
+        why + "; the history is kept from block " + std::to_string(world_->first_kept().value());
+    for (const NodeId each : world_->nodes()) {
+      text += "\n  " + name(each) + ": " + world_->disk(each).inventory().text();
+      if (world_->running(each)) text += upkeep_text(world_->upkeep_status(each));
+    }
+    return fail(RunVerdict::liveness, std::move(text));
+  }
+}
+
+// Below World::first_kept(), a node may hold what its peers have pruned by their setting. Damage
+// there cannot heal, and without that index the node cannot write its base either.
+std::string Simulation::lack_of(NodeId node) {
+  const DiskOptions& setting = plan_.profile.options.disk;
+  const upkeep::Status& status = world_->upkeep_status(node);
+  const Height kept = world_->first_kept();
+  const Height first = std::max(kept, status.first_block);
+  if (first > std::max(kept, first_kept_by(setting, world_->history()))) {
+    return "lacks the blocks below " + std::to_string(first.value());
+  }
+  bool has_base = true;
+  for (const upkeep::Hole& hole : status.holes) {
+    if (hole.state == upkeep::Hole::State::unconfirmed) continue;
+    const bool is_base = hole.part == upkeep::Hole::Part::base;
+    const bool is_old = (is_base ? hole.last.next() : hole.last) < kept;
+    if (!setting.prunes() || !is_old || hole.state == upkeep::Hole::State::filling) {
+      return "has a hole: " + hole_text(hole);
+    }
+    has_base = false;
+  }
+
+  // The files come before the reads, which would show the node damage that its scrub has missed.
+  if (world_->disk(node).was_ever_damaged()) {
+    const Inventory files = world_->disk(node).inventory();
+    if (files.damage.first >= first) return "has not repaired " + files.damage.second;
+    if (files.snapshot.next() < files.first_block) return "has no snapshot to start from";
+    for (Height height = first; height <= files.synced; height = height.next()) {
+      const bool has_index = height > files.snapshot || files.index.contains(height);
+      if (has_index && files.blocks.contains(height)) continue;
+      return "has no file for block " + std::to_string(height.value()) + " or its index";
+    }
+    world_->disk(node).forget_healed_rot();
+  }
+  const auto read = world_->read_history(node, first, has_base);
+  return read ? "" : "cannot read its history: " + read.error().message;
+}
+
+}  // namespace paxledger::sim

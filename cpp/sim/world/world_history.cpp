@@ -1,0 +1,157 @@
+// The history on the disks of the nodes: how it rots, and the checks that it survives.
+#include <algorithm>
+
+#include "base/try.hpp"
+#include "kv/user.hpp"
+#include "sim/checks/erasure.hpp"
+#include "sim/checks/last_copy.hpp"
+#include "sim/checks/model_changes.hpp"
+#include "sim/world/describe.hpp"
+#include "sim/world/world_node.hpp"
+#include "upkeep/upkeep.hpp"
+
+namespace paxledger::sim {
+
+const upkeep::Status& World::upkeep_status(NodeId id) const {
+  return node(id).host->status();
+}
+
+void World::verify(NodeId id) {
+  Node& n = node(id);
+  if (!n.replica || n.paused) return;
+  n.host->verify();
+  follow_upkeep(n);
+}
+
+// Call it after each call of the upkeep outside of a task.
+void World::follow_upkeep(Node& n) {
+  n.host->check();
+  if (end_if_failed(n)) return;
+  tell_disk(n);
+  settle(n);
+}
+
+// --- copies --------------------------------------------------------------------------------------
+
+Height World::first_kept() const {
+  return std::max(pruned_below_, checkpoints_.prune_mark(history().height()).first);
+}
+
+std::vector<Inventory> World::inventories() const {
+  std::vector<Inventory> disks;
+  disks.reserve(nodes_.size());
+  for (const auto& each : nodes_) disks.push_back(each->disk.inventory());
+  return disks;
+}
+
+std::string World::lost_part(const std::vector<Inventory>& disks) const {
+  const Height first = first_kept();
+  std::vector<OldValue> values;
+  for (const auto& [key, versions] : history().versions()) {
+    const KeyVersion old = history().at(key, storage::height_below(first));
+    if (old.value && !kv::is_system_key(key)) values.push_back({{key, old.revision}, old.height});
+  }
+  return find_lost_part(disks, first, values);
+}
+
+void World::check_copies(const std::vector<Inventory>& disks) {
+  if (is_loss_excused_ || accusations_allowed_) return;
+  std::string lost = lost_part(disks);
+  if (lost.empty()) return;
+  lost += ", although no fault took the last copy";
+  for (const NodeId id : nodes()) lost += "\n  " + name(id) + ": " + disks[id.value() - 1].text();
+  safety_.violated("last copy", nodes().front(), "neither it nor a peer has " + lost);
+}
+
+void World::excuse_loss(const std::string& why) {
+  if (std::exchange(is_loss_excused_, true)) return;
+  note({.kind = Event::Kind::notice, .name = "loss"},
+       [&] { return "history may be lost: " + why; });
+}
+
+void World::destroy(NodeId id, const std::function<void()>& fault) {
+  // Without a snapshot, the replicas alone keep the blocks, and SafetyCheck judges them.
+  if (is_loss_excused_ || checkpoints_.logged() == Height(0)) return fault();
+  std::vector<Inventory> disks = inventories();
+  check_copies(disks);
+  fault();
+  disks[id.value() - 1] = disk(id).inventory();
+  const std::string lost = lost_part(disks);
+  if (!lost.empty()) excuse_loss("a fault took the last copy of " + lost);
+}
+
+void World::rot(NodeId id, Prng& random) {
+  constexpr int kAttempts = 4;
+  if (versions_.newest() < paxos::UpkeepMessage::kProgramMin) return;
+  std::vector<Inventory> others = inventories();
+  check_copies(others);
+  const Inventory before = std::exchange(others[id.value() - 1], {});
+  NodeDisk& own = disk(id);
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const auto drawn = Rot::draw(own.disk(), own.paths(), running(id), random);
+    if (!drawn) continue;
+    const auto trial = own.disk().copy();
+    drawn->apply(*trial);
+    if (!has_other_copies(before, Inventory::of(*trial, own.paths(), cluster_), others)) continue;
+    own.suffer(*drawn);
+    return note({.kind = Event::Kind::notice, .node = id, .name = "rotten"},
+                [&] { return drawn->text(); });
+  }
+}
+
+// --- what a node holds ---------------------------------------------------------------------------
+
+void World::check_erasure(NodeId id) {
+  const Height first = checkpoints_.prune_mark(upkeep_status(id).pruned).first;
+  const std::string left = find_pruned_secret(disk(id).disk(), history(), first);
+  if (left.empty()) return;
+  safety_.violated("erasure", id,
+                   "says that it has pruned the blocks below " + std::to_string(first.value()) +
+                       ", but " + left);
+}
+
+Result<void> World::read_history(NodeId id, Height first, bool with_previous) {
+  Node& n = node(id);
+  if (!n.replica || n.paused) return Error{ErrorCode::timeout, "the node does not answer"};
+  auto read = compare_blocks(n, first);
+  if (read) read = compare_changes(n, first, with_previous);
+  follow_upkeep(n);
+  return read;
+}
+
+Result<void> World::compare_blocks(Node& n, Height first) {
+  if (!n.disk.flush_blocks()) return *n.disk.failure();
+  upkeep::Upkeep& keeper = n.disk.upkeep();
+  for (Height height = first; height <= keeper.history().last();) {
+    ASSIGN_OR_RETURN(blocks, keeper.read_blocks(height, options_.disk.block_file_bytes));
+    ASSIGN_OR_RETURN(outcomes, keeper.read_outcomes(height, blocks.size()));
+    invariant(!blocks.empty(), "a node gives a block that it has, or an error");
+    for (std::size_t i = 0; i < blocks.size(); ++i, height = height.next()) {
+      safety_.block_read(n.id, height, blocks[i]);
+      if (outcomes[i].view() == checkpoints_.record(height).outcomes) continue;
+      const std::string text = "the outcomes of block " + std::to_string(height.value());
+      if (outcomes[i].view().empty()) return Error{ErrorCode::repairing, text + " are unknown"};
+      safety_.violated("history", n.id, text + " are not those of the decided blocks");
+    }
+  }
+  return {};
+}
+
+Result<void> World::compare_changes(Node& n, Height first, bool with_previous) {
+  const Revision newest = n.replica->applied().store().revision();
+  kv::PastPlace place{checkpoints_.record(storage::height_below(first)).revision.next(), {}};
+  const auto compare_next_page = [&](history::Reader& reader) -> Result<void> {
+    const kv::ChangeQuery query{.from = place, .previous = with_previous};
+    ASSIGN_OR_RETURN(page, reader.follow(query, newest));
+    const std::string wrong = compare_page(history().model(), query, page);
+    if (!wrong.empty()) safety_.violated("history", n.id, wrong);
+    place = page.next;
+    return {};
+  };
+  while (place.revision <= newest && violations().empty()) {
+    RETURN_IF_ERROR(n.disk.upkeep().read_history(newest, compare_next_page));
+  }
+  return {};
+}
+
+}  // namespace paxledger::sim

@@ -1,0 +1,92 @@
+// The history survives damage on all nodes, and disks that are replaced in turn.
+#include <gtest/gtest.h>
+
+#include "scenario/play.hpp"
+#include "sim/checks/last_copy.hpp"
+#include "upkeep/status.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+// Three nodes with many small files, which have pruned their first blocks.
+class KeptHistory : public Play {
+ public:
+  static constexpr Height kFirst{20};
+
+  KeptHistory() : Play(options()) {
+    elect(kOne);
+    run(std::chrono::seconds(2));
+    const auto opened = reply_to(propose({kv::OpenSession{kv::kSessionMillisecondsMax}, kSession}));
+    session_ = kv::decode_session_id(std::get<kv::CommandResult>(opened.what).value.view());
+    for (int i = 0; i < 60; ++i) send(kv::Put{"key" + std::to_string(i % 7), std::to_string(i)});
+    send(kv::Prune{kFirst});
+    run(std::chrono::seconds(20));
+  }
+
+  void expect_whole_history() {
+    for (const NodeId node : world().nodes()) {
+      EXPECT_EQ(world().disk(node).first_block(), kFirst);
+      EXPECT_EQ(world().upkeep_status(node).copies, 3U);
+      const Inventory files = world().disk(node).inventory();
+      EXPECT_EQ(files.damage.second, "");
+      EXPECT_TRUE(world().read_history(node, kFirst, true).ok()) << files.text();
+    }
+    expect_no_violations();
+  }
+
+ private:
+  static Options options() {
+    Options options = nodes(3);
+    options.program_version = kv::kVersionMax;
+    options.limits.checkpoint_bytes = 1000;
+    options.disk = {.block_file_bytes = 1000, .index_changes = 8, .compressed_piece_bytes = 500};
+    return options;
+  }
+
+  RequestKey propose(const kv::Command& command) {
+    return world().propose(kOne, command, std::chrono::seconds(5));
+  }
+
+  void send(const kv::Operation& operation) {
+    sequence_ = sequence_.next();
+    EXPECT_TRUE(done(propose({operation, session_, sequence_})));
+  }
+
+  SessionId session_;
+  Sequence sequence_;
+};
+
+TEST(PrunedHistory, HealsAfterDamageOnAllNodes) {
+  KeptHistory play;
+  Prng random(Seed{1});
+  for (const NodeId node : play.world().nodes()) {
+    for (int i = 0; i < 5; ++i) play.world().rot(node, random);
+    ASSERT_TRUE(play.world().disk(node).is_damaged());
+  }
+  for (const NodeId node : play.world().nodes()) play.world().verify(node);
+  play.run(std::chrono::seconds(20));
+  play.expect_whole_history();
+}
+
+TEST(PrunedHistory, OutlivesAllDisks) {
+  KeptHistory play;
+  for (const NodeId node : play.world().nodes()) {
+    play.lose_disk(node);
+    ASSERT_TRUE(play.votes_again(node));
+    play.run(std::chrono::seconds(10));
+  }
+  play.expect_whole_history();
+}
+
+TEST(PrunedHistory, IsMissedByTheCheckerWhenNoDiskHasAPart) {
+  KeptHistory play;
+  std::vector<Inventory> disks = play.world().inventories();
+  for (Inventory& disk : disks) {
+    EXPECT_EQ(find_lost_part(disks, KeptHistory::kFirst, {}), "");
+    disk.blocks.erase(Height(30));
+  }
+  EXPECT_EQ(find_lost_part(disks, KeptHistory::kFirst, {}), "block 30");
+}
+
+}  // namespace
+}  // namespace paxledger::sim
