@@ -53,7 +53,7 @@ class Shell:
             bufsize=0,
         )
         self._journal = folder / "commands.log"
-        self._limit_s = 5 * setup.patience_s
+        self._limit_s = 3 * setup.patience_s + 120
         self._lines: list[str] = []
         self._question = ""
         # This is the folder as the shell sees it, with the machines' file systems.
