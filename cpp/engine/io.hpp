@@ -50,6 +50,8 @@ struct Prove {
   Height at;     // as in Scan
   std::size_t bytes_max = 0;
   std::string prefix;  // of all keys that the user may see
+  // Asks for the applied state with this node's signature alone, while the log takes no checkpoint.
+  bool is_unlogged = false;
 };
 
 // The reply is as that of a kv::Transaction, with the revision of the state that was read.

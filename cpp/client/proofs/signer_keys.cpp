@@ -150,6 +150,12 @@ Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call) 
       [&](const auto& done) { fetch_keys(client, call, done); });
 }
 
+Result<ledger::ClusterKeys> fetch_keys_without_checkpoint(Client& client) {
+  return await<Result<ledger::ClusterKeys>>([&](const auto& done) {
+    std::make_shared<KeyFetch>(client, CallOptions(), done)->ask_nodes({.code = ErrorCode::ok});
+  });
+}
+
 std::vector<NodeId> missing_keys(const ledger::ClusterKeys& keys) {
   std::vector<NodeId> missing;
   for (const auto& [node, key] : keys.keys) {

@@ -18,6 +18,8 @@ namespace paxledger::client {
 // few endpoints answer), those of the calls.
 void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKeys> done);
 [[nodiscard]] Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call = {});
+// Does the same with nodes that cannot write.
+[[nodiscard]] Result<ledger::ClusterKeys> fetch_keys_without_checkpoint(Client& client);
 
 // The voters that have a placeholder.
 [[nodiscard]] std::vector<NodeId> missing_keys(const ledger::ClusterKeys& keys);

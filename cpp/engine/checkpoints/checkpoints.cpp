@@ -17,6 +17,7 @@ Checkpoints::Checkpoints(const Settings& settings, Instant now)
 // --- every node ------------------------------------------------------------------------------
 
 void Checkpoints::hash_next(const AppliedState& applied, Output& out) {
+  if (hashing_unlogged_) return;
   for (const auto* copy : {&applied.logged_checkpoint(), &applied.open_checkpoint()}) {
     if (!hashing_ && *copy && (*copy)->height() > hashed_height()) out.hash = hashing_ = *copy;
   }
@@ -24,6 +25,14 @@ void Checkpoints::hash_next(const AppliedState& applied, Output& out) {
 
 Checkpoints::Finding Checkpoints::on_hashed(StateHashed hashed, const AppliedState& applied,
                                             Output& out) {
+  if (hashing_unlogged_) {
+    invariant(hashing_unlogged_->height() == hashed.checkpoint.height,
+              "one state is hashed at a time");
+    if (unlogged_) out.released.push_back(std::move(unlogged_->tree));
+    unlogged_ = std::exchange(hashing_unlogged_, std::nullopt);
+    unlogged_->record = {hashed.checkpoint, {std::move(hashed.signature)}};
+    return Finding::nothing;
+  }
   invariant(hashing_ && hashing_->height() == hashed.checkpoint.height,
             "the state that was handed out is hashed once");
   StateCopy copy = *std::exchange(hashing_, std::nullopt);
@@ -103,6 +112,20 @@ void Checkpoints::drop_unused_tree(AppliedState& applied, Output& out) {
   out.released.push_back(std::exchange(verified_->tree, {}));
 }
 
+// --- without the log -------------------------------------------------------------------------
+
+void Checkpoints::hash_unlogged(const AppliedState& applied, Output& out) {
+  if (hashing_ || hashing_unlogged_) return;
+  hashing_unlogged_ = applied.unlogged_checkpoint();
+  out.hash = hashing_unlogged_;
+}
+
+void Checkpoints::drop_outdated_unlogged(const AppliedState& applied, Output& out) {
+  if (!unlogged_ || applied.changed_at() <= unlogged_->height()) return;
+  out.released.push_back(std::move(unlogged_->tree));
+  unlogged_.reset();
+}
+
 // --- the leader ------------------------------------------------------------------------------
 
 bool Checkpoints::on_vote(NodeId from, const paxos::CheckpointVote& message,
@@ -155,7 +178,7 @@ std::optional<SharedBytes> Checkpoints::propose(const AppliedState& applied,
   return kv::leader_command(kv::BeginCheckpoint{});
 }
 
-// Nothing that an exploration does makes a state wrong.
+// Nothing that an exploration does makes a state wrong, or asks for an unlogged one.
 void Checkpoints::hash_into(StateHasher& hasher) const {
   hasher.add(hashing_, hashed_height(), verified_, has_tree(), wanted_, announce_key_after_,
              wrong_at_, pause_until_, votes_.size());

@@ -7,6 +7,9 @@
 //     made from it. If not, the node stops serving and rebuilds its state.
 //  5. The copy holds every value that is overwritten later. So a node under load soon drops its
 //     tree, unless clients ask for proofs. The next proof then needs a new checkpoint.
+//
+// Full disks stop all of this at step 1. For a backup, each node then signs its applied state
+// without the log, and the client collects the signatures (docs/decisions/0069).
 #pragma once
 
 #include <map>
@@ -58,6 +61,14 @@ class Checkpoints {
 
   void drop_unused_tree(AppliedState& applied, Output& out);
 
+  // --- without the log ---
+
+  // Hands out a copy of the applied state, unless another copy is being hashed.
+  void hash_unlogged(const AppliedState& applied, Output& out);
+  // Holds that copy once this node has signed it, until a key changes.
+  [[nodiscard]] const std::optional<StateCopy>& unlogged() const { return unlogged_; }
+  void drop_outdated_unlogged(const AppliedState& applied, Output& out);
+
   // --- the leader ---
 
   // Returns whether the vote is new, and has other digests than this node.
@@ -84,6 +95,8 @@ class Checkpoints {
   std::size_t interval_bytes_;
 
   std::optional<StateCopy> hashing_;
+  std::optional<StateCopy> hashing_unlogged_;  // never together with `hashing_`
+  std::optional<StateCopy> unlogged_;
   std::optional<StateHashed> hashed_;  // the newest result
   std::optional<StateCopy> verified_;
   Height wanted_;

@@ -15,6 +15,7 @@ void Replica::Impl::watch_checkpoints() {
   act_on(checkpoints_.compare(applied_, *out_));
   if (checkpoints_.wrong_at()) return checkpoints_.ask_for_rebuild(now_, *out_);
   checkpoints_.hash_next(applied_, *out_);
+  checkpoints_.drop_outdated_unlogged(applied_, *out_);
   if (applied_.is_unconfirmed()) {
     // Find out if the log has no checkpoint for the snapshot. A leader has seen the whole log.
     if (leader_ && applied_slot() >= leader_->barrier()) {

@@ -66,8 +66,12 @@ Answers::Missing Answers::answer(const ClientRead& read, const Step& step) {
 Answers::Missing Answers::answer_now(const ClientRead& read, bool has_checkpoint,
                                      const Step& step) {
   const auto* const prove = std::get_if<Prove>(&read.what);
-  if (prove != nullptr && prove->at == Height(0) &&
-      !(has_checkpoint && step.checkpoints.has_tree())) {
+  if (prove != nullptr && prove->is_unlogged) {
+    const auto& state = step.checkpoints.unlogged();
+    const bool is_current = state && state->height() == step.applied.height();
+    if (prove->at == Height(0) && !is_current) return step.applied.height();
+  } else if (prove != nullptr && prove->at == Height(0) &&
+             !(has_checkpoint && step.checkpoints.has_tree())) {
     const Height needed = checkpoint_needed(*prove, step);
     if (step.checkpoints.verified_height() < needed) return needed;
   }
@@ -106,6 +110,12 @@ void Answers::answer(const ClientRead& read, const Scan& scan, const Step& step)
 }
 
 void Answers::answer(const ClientRead& read, const Prove& prove, const Step& step) {
+  if (prove.is_unlogged) {
+    const auto& state = step.checkpoints.unlogged();
+    const bool is_kept = state && (prove.at == Height(0) || prove.at == state->height());
+    if (is_kept) return answer_proof(read, *state, step);
+    return step.refuse(read, ErrorCode::pruned, no_longer_kept(prove.at));
+  }
   const auto& verified = step.checkpoints.verified();
   if (prove.at == Height(0)) return answer_proof(read, *verified, step);
   const bool is_newest = step.checkpoints.has_tree() && prove.at == verified->height();
@@ -169,6 +179,8 @@ void Answers::answer_proof(const ClientRead& read, const StateCopy& state, const
   backlog_.charge(proof.size() / kProofBytesPerWork, step.now);
   step.out.replies.push_back(
       {read.request, kv::CommandResult{ErrorCode::ok, {}, std::move(proof)}, state.height(), {}});
+  // Other readers must not get a state that only this node has signed.
+  if (prove.is_unlogged) return;
   // The client may ask for the next page, or for another range.
   if (page != kv::KeyRange::of_key(page.from) || page != prove.range) {
     paged_states_.keep(state, page_of(prove.at, page != prove.range), step.now, step.out.released);

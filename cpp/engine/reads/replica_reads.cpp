@@ -3,6 +3,7 @@
 // A poll is answered from the applied state at once, for changes are the same at every node. But
 // "nothing has changed" is said only after a majority has confirmed that this node is up to date.
 // So a node that is cut off refuses its polls, and their clients go to another one.
+#include <algorithm>
 #include <utility>
 
 #include "engine/replica_impl.hpp"
@@ -119,6 +120,16 @@ void Replica::Impl::answer_read(const ClientRead& read) {
 }
 
 void Replica::Impl::await_checkpoint(const ClientRead& read, Height needed) {
+  if (std::get<Prove>(read.what).is_unlogged) {
+    // One full disk stops the writes if another node is down.
+    const auto is_full = [this](NodeId node) { return election_.peers().at(node).last.disk_full; };
+    if (!log_.disk().full && std::ranges::none_of(voters_, is_full)) {
+      return this_step().refuse(read, ErrorCode::compare_failed,
+                                "the disks have room: ask for a logged checkpoint");
+    }
+    checkpoints_.hash_unlogged(applied_, *out_);
+    return this_step().refuse(read, ErrorCode::overloaded, "the node is still hashing its state");
+  }
   if (full_disks() > 0) {
     return this_step().refuse(read, ErrorCode::overloaded,
                               "a proof needs a new checkpoint, but " + describe_full_disks());

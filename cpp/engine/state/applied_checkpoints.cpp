@@ -37,6 +37,24 @@ void AppliedState::begin_checkpoint() {
   checkpoint_time_ = clock_.now();
 }
 
+StateCopy AppliedState::unlogged_checkpoint() const {
+  StateCopy copy{{{cluster_, height(), history_.root(), {}}, {}}, store_.tree(), history_bytes_};
+  // A node must never sign two states for one height. This tree is that of the open checkpoint.
+  if (height() == checkpoint_height()) return copy;
+
+  const std::string summary = ledger::HistoryTree(history_).checkpoint();
+  copy.tree.put({kv::numbered_key(kv::kChainPrefix, height().value()), summary});
+  // The sessions are not saved. Both values end early, so that no node can start from this state.
+  std::string counters;
+  append_le(counters, store_.revision().value());
+  copy.tree.put({kv::kCountersKey, counters});
+  std::string value(chain_.hash().view());
+  append_le(value, history_bytes_);
+  append_le(value, checkpoints_);
+  copy.tree.put({kv::kEngineKey, value});
+  return copy;
+}
+
 Result<AppliedState> AppliedState::restore(StateCopy copy) {
   const ledger::Checkpoint& checkpoint = copy.record.checkpoint;
   AppliedState state(checkpoint.cluster);

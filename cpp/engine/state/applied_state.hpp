@@ -76,6 +76,9 @@ class AppliedState {
   // The checkpoint that was begun and whose digests the log does not have yet, and the one before.
   [[nodiscard]] const std::optional<StateCopy>& open_checkpoint() const { return open_; }
   [[nodiscard]] const std::optional<StateCopy>& logged_checkpoint() const { return logged_; }
+  // Copies the applied state for a checkpoint that the log will not get. The copy is equal at all
+  // nodes of this height. It serves a backup, but restore() may refuse it.
+  [[nodiscard]] StateCopy unlogged_checkpoint() const;
   // Precondition: the block that logs checkpoint `height` is applied before these are used again.
   void drop_trees_below(Height height);
   // Empties the tree of the logged checkpoint if it has this height. Rules out check_state().

@@ -7,6 +7,7 @@
 
 #include "kv/transactions/evaluation.hpp"
 #include "node/clients/access.hpp"
+#include "node/clients/prove_argument.hpp"
 #include "wire/client/client_codec.hpp"
 
 namespace paxledger::node {
@@ -100,8 +101,12 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
       take(call, each);
       return false;
     } else {
-      const bool is_admin = std::holds_alternative<wire::AdminRequest>(request);
-      ++(is_admin ? counters_->admin_requests : counters_->chain_requests);
+      const auto* const admin = std::get_if<wire::AdminRequest>(&request);
+      ++(admin != nullptr ? counters_->admin_requests : counters_->chain_requests);
+      if (admin != nullptr && admin->action == "prove") {
+        prove_unlogged(call, admin->argument);
+        return false;
+      }
       return !refuse_unread(connection, call.id);
     }
   };
@@ -149,6 +154,15 @@ void ClientService::take(const Call& call, wire::ProveRequest& request) {
   const auto consistency =
       request.at == Height(0) ? kv::Consistency::linearizable : kv::Consistency::local;
   add_read(call, cost, consistency, std::move(prove));
+}
+
+void ClientService::prove_unlogged(const Call& call, std::string_view argument) {
+  auto prove = parse_prove_argument(argument);
+  if (!prove) return refuse(call.connection, call.id, prove.error());
+  prove->bytes_max = kScanBytesMax;
+  const auto consistency =
+      prove->at == Height(0) ? kv::Consistency::linearizable : kv::Consistency::local;
+  add_read(call, kScanBytesMax, consistency, std::move(*prove));
 }
 
 void ClientService::take(const Call& call, wire::ViewRequest& request) {

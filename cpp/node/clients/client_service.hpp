@@ -125,6 +125,7 @@ class ClientService {
   void take(const Call& call, wire::ScanRequest& request);
   void take(const Call& call, wire::ProveRequest& request);
   void take(const Call& call, wire::ViewRequest& request);
+  void prove_unlogged(const Call& call, std::string_view argument);
   // client_history.cpp
   void take(const Call& call, wire::HistoryRequest& request);
   void take(const Call& call, wire::DiffRequest& request);
