@@ -6,9 +6,12 @@
 #include <memory>
 #include <thread>
 
+#include "base/try.hpp"
+#include "cli/cluster/full_disks.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/history/longest_chain.hpp"
 #include "cli/history/past_options.hpp"
+#include "cli/history/pruning_watch.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
 #include "config/moments.hpp"
@@ -94,7 +97,7 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
 // of a node, if waiting would not help.
 Result<void> free_full_disks(Connection& connection, const std::vector<Json>& nodes, Height first) {
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    if (!get_or(nodes[endpoint], "disk_full", false)) continue;
+    if (!has_full_disk(nodes[endpoint])) continue;
     const std::string argument = std::to_string(first.value());
     const client::Outcome told =
         connection.client->admin("prune", argument, {connection.status_timeout, endpoint}).get();
@@ -104,16 +107,39 @@ Result<void> free_full_disks(Connection& connection, const std::vector<Json>& no
   return {};
 }
 
-Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon,
+// Errors: disk_full, if waiting cannot give a majority of the nodes room.
+Result<void> check_can_make_room(const Connection& connection, const std::vector<Json>& nodes,
+                                 PruningWatch& watch) {
+  std::vector<Json> at_best = nodes;
+  std::string reasons;
+  for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+    const std::string obstacle = watch.obstacle(endpoint, nodes[endpoint]);
+    if (obstacle.empty()) {
+      at_best[endpoint]["disk_full"] = false;
+    } else {
+      reasons += fmt::format("{}: {}. ", connection.name(endpoint), obstacle);
+    }
+  }
+  if (!lacks_room(at_best)) return {};
+  return Error{ErrorCode::disk_full, "pruning cannot make room. " + reasons +
+                                         "Enlarge the disks or free other space, and prune again"};
+}
+
+Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, PruningWatch& watch,
                                 Clock::time_point until) {
   for (;;) {
     const std::vector<Json> nodes = node_status(connection);
-    if (auto told = free_full_disks(connection, nodes, horizon.first); !told) return told.error();
-    const kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first};
-    const client::Outcome logged = connection.client->execute(command).get();
-    if (logged.ok()) break;
-    const auto is_full = [](const Json& node) { return get_or(node, "disk_full", false); };
-    if (std::ranges::none_of(nodes, is_full) || Clock::now() >= until) return logged.error();
+    RETURN_IF_ERROR(free_full_disks(connection, nodes, horizon.first));
+    if (lacks_room(nodes) && Clock::now() < until) {
+      RETURN_IF_ERROR(check_can_make_room(connection, nodes, watch));
+    } else {
+      const kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first};
+      const client::Outcome logged = connection.client->execute(command).get();
+      if (logged.ok()) break;
+      const bool was_full =
+          std::ranges::any_of(nodes, has_full_disk) || lacks_room(node_status(connection));
+      if (!was_full || Clock::now() >= until) return logged.error();
+    }
     show_progress("waiting for room on the disks");
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
   }
@@ -126,18 +152,35 @@ bool has_pruned(const Json& node, const kv::PruneMark& mark) {
   return get_or(node, "pruned", std::uint64_t{0}) >= mark.asked_at.value();
 }
 
+// Returns the status of each node. One that is not done also has its `obstacle`.
 std::vector<Json> await_nodes(Connection& connection, const kv::PruneMark& mark,
-                              Clock::time_point until) {
+                              PruningWatch& watch, Clock::time_point until) {
   for (;;) {
     std::vector<Json> nodes = node_status(connection);
-    const auto working = std::ranges::count_if(nodes, [&](const Json& node) {
-      return get_or(node, "reachable", false) && !has_pruned(node, mark);
-    });
+    std::size_t working = 0;
+    for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+      Json& node = nodes[endpoint];
+      if (!get_or(node, "reachable", false) || has_pruned(node, mark)) continue;
+      const std::string obstacle = watch.obstacle(endpoint, node);
+      node["obstacle"] = obstacle;
+      if (obstacle.empty()) ++working;
+    }
     if (working == 0 || Clock::now() >= until) return nodes;
     (void)free_full_disks(connection, nodes, mark.first);  // the report names such a node
     show_progress(fmt::format("waiting for {} of {} nodes", working, nodes.size()));
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
   }
+}
+
+// The result is empty if the node is done.
+std::string why_not_pruned(const Json& node, const kv::PruneMark& mark) {
+  if (!get_or(node, "reachable", false)) return "does not answer; it prunes when it is back";
+  const auto obstacle = get_or(node, "obstacle", std::string());
+  if (!obstacle.empty()) return "not done: " + obstacle + ". It keeps trying";
+  if (!has_pruned(node, mark)) return "not done; it goes on, and its log names any failure";
+  if (node.value("lost_writes", Json()).is_null()) return {};
+  return "keeps blocks that the majority lacks; see `paxledger lost show`, dismiss them, and "
+         "prune again";
 }
 
 // Says which nodes are done, and where the old values may still be.
@@ -158,12 +201,7 @@ ExitCode report_pruning(const CommonOptions& options, const Connection& connecti
     const Json& node = nodes[endpoint];
     const auto id = get_or(node, "node", std::uint32_t{0});
     const std::string name = id == 0 ? connection.name(endpoint) : fmt::format("node {}", id);
-    states[name] = !get_or(node, "reachable", false) ? "does not answer; it prunes when it is back"
-                   : !has_pruned(node, mark) ? "not done; it goes on, and its log names any failure"
-                   : !node.value("lost_writes", Json()).is_null()
-                       ? "keeps blocks that the majority lacks; see `paxledger lost show`, dismiss "
-                         "them, and prune again"
-                       : "";
+    states[name] = why_not_pruned(node, mark);
     if (const auto archive = get_or(node, "archive", std::string()); !archive.empty()) {
       json["archives"].push_back({{"name", name}, {"folder", archive}});
       copies += fmt::format("{} has moved its blocks to the archive {}\n", name, escape(archive));
@@ -213,9 +251,10 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
 
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
-  const auto mark = log_prune(*connection, *horizon, until);
+  PruningWatch watch;
+  const auto mark = log_prune(*connection, *horizon, watch, until);
   if (!mark) return mark.error();
-  return report_pruning(options, *connection, await_nodes(*connection, *mark, until), *mark);
+  return report_pruning(options, *connection, await_nodes(*connection, *mark, watch, until), *mark);
 }
 
 }  // namespace
