@@ -183,11 +183,13 @@ Result<ExitCode> show_backup_history(const CommonOptions& options,
   if (!answer) return answer.error();
   HistoryList list(options, arguments);
   for (const auto& [before, change] : answer->rows) {
-    const auto added = list.add({change, before ? std::optional(before->value) : std::nullopt});
+    const bool is_lost = answer->lost.contains({change.revision, std::string(change.key.view())});
+    const auto added =
+        list.add({change, before ? std::optional(before->value) : std::nullopt, is_lost});
     if (!added) return list.fail(added.error());
   }
   return answer->is_complete ? list.finish(Json::object())
-                             : list.end_with(before_backup(answer->backup));
+                             : list.end_with(before_backup(answer->since));
 }
 
 Result<ExitCode> show_history(const CommonOptions& options, const HistoryArguments& arguments) {

@@ -3,18 +3,18 @@
 
 #include <memory>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/file_kind.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/recovery/backup_file.hpp"
+#include "cli/recovery/backup_folder.hpp"
 #include "cli/recovery/backup_replay.hpp"
 #include "cli/recovery/continue_backup.hpp"
 #include "cli/recovery/etcd_snapshot.hpp"
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/terminal.hpp"
-#include "client/keys/scan.hpp"
-#include "client/proofs/trust.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 
@@ -25,6 +25,7 @@ struct BackupArguments {
   std::string file;
   std::string keys;  // a cluster.pub, or empty
   bool history = false;
+  Rotation rotation;
   std::optional<std::string> at;
   RevisionChoice revisions;
 };
@@ -48,22 +49,6 @@ std::string backup_text(const BackupSummary& summary, bool signatures_checked) {
                      summary.checkpoint.height.value(), signatures_text(signatures_checked));
 }
 
-// Checks that the history continues the remembered checkpoint. Errors: pruned, only if more than
-// half of the endpoints say so; those of a verified read.
-Result<client::Proven> check_history(client::Verifier& verifier) {
-  auto first = verifier.get(kv::kCountersKey);
-  if (first || first.error().code != ErrorCode::pruned) return first;
-  const std::size_t endpoints = verifier.client().options().endpoints.size();
-  std::size_t pruned = 0;
-  for (std::size_t endpoint = 0; endpoint < endpoints; ++endpoint) {
-    auto proven = verifier.get(kv::kCountersKey, {.endpoint = endpoint});
-    if (proven || proven.error().code == ErrorCode::unverified) return proven;
-    if (proven.error().code == ErrorCode::pruned) ++pruned;
-  }
-  if (pruned > endpoints / 2) return first;
-  return Error{ErrorCode::no_quorum, "too few nodes confirm this: " + first.error().message};
-}
-
 // What the file is now. A history is never replaced, nor is a file that it cannot continue.
 Result<FileKind> kind_of_earlier(const std::string& path, bool with_history) {
   if (is_stream(path) && with_history) {
@@ -84,53 +69,55 @@ Result<FileKind> kind_of_earlier(const std::string& path, bool with_history) {
                            with_history ? "" : "continue it with --history, or ")};
 }
 
+// Nodes of earlier releases refuse this, and others may be down. The backup is good all the same.
+void tell_nodes_of_backup(Connection& connection) {
+  (void)connection.ask("backup", *connection.select(std::nullopt), std::chrono::seconds(1));
+}
+
+Result<ExitCode> back_up_history(const CommonOptions& options, const BackupArguments& arguments,
+                                 BackupSource& source, FileKind earlier) {
+  const auto saved = arguments.rotation.keep > 0
+                         ? back_up_into_folder(source, arguments.file, arguments.rotation)
+                         : continue_backup(source, arguments.file, earlier);
+  if (!saved) {
+    Error error = saved.error();
+    if (needs_new_file(error) && earlier != FileKind::empty) error.message += "; name a new file";
+    // The exit code of `not_found` is that of a missing key.
+    if (error.code == ErrorCode::not_found) error.code = ErrorCode::io;
+    return error;
+  }
+  const bool is_complete = saved->lacks.empty();
+  if (is_complete) tell_nodes_of_backup(source.connection());
+  Json json = history_backup_json(saved->backup, true);
+  json.update({{"ok", is_complete},
+               {"new_blocks", saved->new_blocks},
+               {"history_checked", source.is_history_checked()},
+               {"lacks", saved->lacks},
+               {"removed", saved->removed}});
+  set_bytes(json, "file", saved->file);
+  std::string text = fmt::format("saved {} new blocks in {}. The backup has {}", saved->new_blocks,
+                                 escape(saved->file), history_backup_text(saved->backup, true));
+  for (const std::string& name : saved->removed) text += "\nremoved " + name;
+  for (const std::string& lack : saved->lacks) text += "\nINCOMPLETE: " + escape(lack);
+  const ExitCode printed = print(options, json, text);
+  return printed == ExitCode::ok && !is_complete ? ExitCode::other : printed;
+}
+
 Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
-  if (auto checked = check_not_terminal(arguments.file, "a backup"); !checked)
-    return checked.error();
-  const auto earlier = kind_of_earlier(arguments.file, arguments.history);
-  auto connection = earlier ? connect(options) : earlier.error();
-  if (!connection) return connection.error();
-  auto verifier = connection->verifier(arguments.keys);
-  if (!verifier) return verifier.error();
-  show_progress("waiting for a checkpoint");
-  // Not the scan itself, which also ends with `pruned` if nodes drop the state that it reads.
-  const auto linked = check_history(**verifier);
-  const client::Trust trust = (*verifier)->trust();
-  if (!linked) {
-    if (linked.error().code != ErrorCode::pruned || trust.note.empty()) return linked.error();
-    say("warning: checking only the signatures of this backup: " + linked.error().message);
-    *verifier = std::make_shared<client::Verifier>(*connection->client, trust.keys);
-  }
-  const auto check_is_newer = [&](Height height) -> Result<void> {
-    if (linked || height > trust.checkpoint.height) return {};
-    return Error{ErrorCode::unverified,
-                 fmt::format("the node says that checkpoint {} is too old, but offers checkpoint "
-                             "{}: the history was rolled back, or the node lies",
-                             trust.checkpoint.height.value(), height.value())};
-  };
-  if (arguments.history) {
-    const auto saved =
-        continue_backup(*connection, *verifier, arguments.file, *earlier, check_is_newer);
-    if (!saved) return saved.error();
-    Json json = history_backup_json(saved->backup, true);
-    json.update({{"new_blocks", saved->new_blocks}, {"history_checked", linked.ok()}});
-    return print(options, json,
-                 fmt::format("saved {} new blocks. The backup has {}", saved->new_blocks,
-                             history_backup_text(saved->backup, true)));
-  }
-  const auto progress = [](std::size_t keys) {
-    show_progress(fmt::format("fetching: {} keys", keys));
-  };
-  const auto scanned = client::scan(
-      *connection->client,
-      {.progress = progress, .verifier = *verifier, .range = kv::KeyRange{}, .keep_proofs = true});
-  if (!scanned) return scanned.error();
-  if (auto newer = check_is_newer(scanned->height); !newer) return newer.error();
-  const auto summary = write_backup(arguments.file, *scanned->pages);
-  if (!summary) return summary.error();
-  Json json = backup_json(*summary, true);
-  json["history_checked"] = linked.ok();
-  return print(options, json, "saved " + backup_text(*summary, true));
+  RETURN_IF_ERROR(check_not_terminal(arguments.file, "a backup"));
+  const bool is_folder = arguments.rotation.keep > 0;
+  if (is_folder) RETURN_IF_ERROR(prepare_backup_folder(arguments.file));
+  ASSIGN_OR_RETURN(
+      earlier, is_folder ? FileKind::empty : kind_of_earlier(arguments.file, arguments.history));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(source, BackupSource::open(connection, arguments.keys));
+  if (arguments.history) return back_up_history(options, arguments, source, earlier);
+  ASSIGN_OR_RETURN(pages, source.fetch_state());
+  ASSIGN_OR_RETURN(summary, write_backup(arguments.file, *pages));
+  tell_nodes_of_backup(connection);
+  Json json = backup_json(summary, true);
+  json["history_checked"] = source.is_history_checked();
+  return print(options, json, "saved " + backup_text(summary, true));
 }
 
 // Errors: configuration, bad_request (a node of this machine runs or has data).
@@ -290,8 +277,18 @@ void add_backup_commands(CommandLine& line) {
     add_keys_option(line, *app, arguments->keys,
                     "cluster.pub: a majority must have signed the data");
   }
-  backup_app->add_flag("--history", arguments->history,
-                       "Keep every change: add the new blocks to the file, or begin it");
+  auto* const history =
+      backup_app->add_flag("--history", arguments->history,
+                           "Keep every change: add the new blocks to the file, or begin it");
+  auto* const keep =
+      backup_app
+          ->add_option("--keep", arguments->rotation.keep,
+                       "Write into a folder instead, and keep so many complete files there")
+          ->check(CLI::Range(1U, 100'000U))
+          ->needs(history);
+  add_duration(*backup_app, "--new-after", arguments->rotation.new_after,
+               "Begin a new file in the folder when the newest is so old")
+      ->needs(keep);
   restore_app->add_option("--at", arguments->at,
                           "A revision or a time, of a file of `backup --history` [its end]");
   restore_app->add_flag("--lower-revisions", arguments->revisions.may_be_lower,

@@ -3,11 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/history/file_kind.hpp"
+#include "cli/recovery/backup_rows.hpp"
 #include "cli/terminal.hpp"
 #include "config/configuration.hpp"
 #include "engine/state/applied_state.hpp"
@@ -24,6 +25,7 @@ struct BackupMoment {
   kv::Moment asked;
   Height height{UINT64_MAX};         // of a time: the last block that is not younger
   std::optional<Revision> revision;  // once the replay has reached it
+  KeptTime kept;                     // of a time: where it is before the first block
 };
 
 void apply_change(kv::Tree& tree, const kv::PastChange& change) {
@@ -53,7 +55,13 @@ class BackupReplay {
       }
       return {};
     };
-    auto read = read_history_backup(file_, keys, {.block = note_time});
+    const auto note_stretch = [this](const Stretch& stretch) {
+      for (BackupMoment* const moment : {&since, &until}) {
+        if (moment->asked.time) moment->kept.pass(stretch, *moment->asked.time);
+      }
+    };
+    keys_ = keys;
+    auto read = read_history_backup(file_, keys, {.block = note_time, .stretch = note_stretch});
     if (!read) return read.error();
     backup = std::move(*read);
     if (std::max(since.asked.time, until.asked.time) > last_time_ && last_time_ > Timestamp(0)) {
@@ -62,9 +70,23 @@ class BackupReplay {
     return {};
   }
 
+  // If the moment is before the first state, moves it there. Returns the revision that it had then,
+  // and otherwise that of the first state.
+  Result<Revision> move_to_first_state(BackupMoment& moment) const {
+    std::optional<Revision> revision = moment.asked.revision;
+    if (moment.asked.time && moment.height == Height(0) && backup.start) {
+      revision = moment.kept.revision(backup.start_revision);
+      if (!revision) return before_backup(backup.history_revision());
+    }
+    if (!revision || *revision > backup.start_revision) return backup.start_revision;
+    moment = {.asked = {.revision = backup.start_revision}};
+    return *revision;
+  }
+
   // Passes the changes of `range` between the two moments to `visit`, which may be empty.
   using Visitor = std::function<void(kv::PastChange)>;
-  Result<void> run(const kv::KeyRange& range, const Visitor& visit) {
+  Result<void> run(const kv::KeyRange& range, const Visitor& visit,
+                   const std::function<void(const Stretch&)>& visit_stretch = {}) {
     for (const BackupMoment& moment : {since, until}) {
       if (auto kept = check(moment); !kept) return kept;
     }
@@ -76,18 +98,20 @@ class BackupReplay {
       const auto begun = begin();
       return begun && !until.revision ? apply(block, range, visit) : begun;
     };
-    const auto again = read_history_backup(file_, std::nullopt, {add_entry, add_block});
+    const auto again = read_history_backup(file_, keys_, {add_entry, add_block, visit_stretch});
     if (!again) return again.error();
-    if (again->end.checkpoint != backup.end.checkpoint || again->start != backup.start) {
+    if (again->end.checkpoint != backup.end.checkpoint || again->start != backup.start ||
+        again->kept != backup.kept) {
       return Error{ErrorCode::unverified, file_.name() + " was changed while it was read"};
     }
-    auto begun = begin();
-    if (!begun || (since.revision && since.revision <= until.revision)) return begun;
+    // Without blocks, the first state is the only one.
+    if (!state_) since.revision = until.revision = backup.start_revision;
+    if (since.revision && since.revision <= until.revision) return {};
     return Error{ErrorCode::bad_request, "the first moment is after the second"};
   }
 
   // After the block of `until`.
-  [[nodiscard]] const kv::Tree& last_tree() const { return state_->store().tree(); }
+  [[nodiscard]] const kv::Tree& last_tree() const { return state_ ? state_->store().tree() : tree; }
 
   HistoryBackup backup;
   BackupMoment since;
@@ -104,7 +128,12 @@ class BackupReplay {
     }
     const bool is_early = (revision && *revision < backup.start_revision) ||
                           (time && moment.height == Height(0) && backup.start);
-    return is_early ? before_backup(backup) : Result<void>();
+    if (!is_early) return {};
+    if (backup.kept.empty()) return before_backup(backup.start_revision);
+    return Error{ErrorCode::pruned,
+                 fmt::format("the first checkpoint of the backup is at revision {}; only `history` "
+                             "and `diff` read its earlier changes",
+                             backup.start_revision.value())};
   }
 
   Result<void> begin() {
@@ -171,65 +200,9 @@ class BackupReplay {
   }
 
   net::InputFile& file_;
+  std::optional<ledger::ClusterKeys> keys_;
   Timestamp last_time_;
   std::optional<engine::AppliedState> state_;
-};
-
-// Collects the rows of an answer, as history::Differ does from the index of a node.
-class BackupRows {
- public:
-  explicit BackupRows(const kv::DiffQuery& query) : query_(query) {}
-
-  void add(kv::Difference row) {
-    if (query_.every_change) return add_change(std::move(row));
-    const bool is_wanted = !query_.user || kv::Author::parse(row.last.user).matches(*query_.user);
-    auto known = changed_.find(row.last.key.view());
-    if (known == changed_.end()) {
-      if (!is_wanted) return;
-      known = changed_.emplace(row.last.key.view(), Changed{row}).first;
-    }
-    Changed& changed = known->second;
-    if (is_wanted && changed.is_overtaken) changed.row.before = std::move(row.before);
-    changed.row.last = std::move(row.last);
-    changed.is_overtaken = !is_wanted;
-  }
-
-  std::vector<kv::Difference> finish() {
-    std::vector<kv::Difference> rows(std::make_move_iterator(changes_.begin()),
-                                     std::make_move_iterator(changes_.end()));
-    std::ranges::sort(rows, [](const kv::Difference& a, const kv::Difference& b) {
-      return std::pair(b.last.revision, a.last.key.view()) <
-             std::pair(a.last.revision, b.last.key.view());
-    });
-    for (auto& [key, changed] : changed_) {
-      const auto& [before, last] = changed.row;
-      const bool differs = before ? before->value != last.value || before->lease != last.lease
-                                  : last.value.has_value();
-      if (differs) rows.push_back(std::move(changed.row));
-    }
-    if (rows.size() > query_.limit) rows.resize(query_.limit);
-    return rows;
-  }
-
- private:
-  struct Changed {
-    kv::Difference row;
-    bool is_overtaken = false;  // the last change is another user's
-  };
-
-  // The changes of one revision stay together, since they come in another order than the answer's.
-  void add_change(kv::Difference row) {
-    changes_.push_back(std::move(row));
-    while (changes_.size() > query_.limit &&
-           changes_.front().last.revision <
-               changes_[changes_.size() - query_.limit].last.revision) {
-      changes_.pop_front();
-    }
-  }
-
-  const kv::DiffQuery& query_;
-  std::deque<kv::Difference> changes_;
-  std::map<std::string, Changed, std::less<>> changed_;
 };
 
 // The history knows a node by its key. The state lists the nodes only once they have changed.
@@ -242,11 +215,30 @@ std::string name_of_user(const CommonOptions& options, const kv::Tree& tree,
   return configuration ? configuration->user_name(user) : user;
 }
 
+// The part of a question that is before the first state.
+struct EarlyPart {
+  Revision since;
+  Revision until;
+  bool is_cut = false;  // The question asks for older changes than the backup has.
+};
+
+Result<EarlyPart> split_off_early_part(BackupReplay& replay, const kv::DiffQuery& query) {
+  ASSIGN_OR_RETURN(since, replay.move_to_first_state(replay.since));
+  ASSIGN_OR_RETURN(until, replay.move_to_first_state(replay.until));
+  if (since > until) return Error{ErrorCode::bad_request, "the first moment is after the second"};
+  // Stretches have no system keys.
+  const Revision floor = kv::is_system_key(query.range.from) ? replay.backup.start_revision
+                                                             : replay.backup.floor_below(until);
+  if (since >= floor) return EarlyPart{since, until};
+  if (!query.every_change || until < floor) return before_backup(floor);
+  return EarlyPart{floor, until, true};
+}
+
 }  // namespace
 
-Error before_backup(const HistoryBackup& backup) {
-  return {ErrorCode::pruned, fmt::format("the backup has no changes up to revision {}",
-                                         backup.start_revision.value())};
+Error before_backup(Revision floor) {
+  return {ErrorCode::pruned,
+          fmt::format("the backup has no changes up to revision {}", floor.value())};
 }
 
 Result<BackupState> state_in_backup(net::InputFile& file,
@@ -279,10 +271,19 @@ Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string&
   if (auto kept = file ? file->keep() : file.error(); !kept) return kept.error();
   BackupReplay replay(*file, query.since, query.until);
   if (auto verified = replay.verify(*keys); !verified) return verified.error();
-  const bool is_cut = query.every_change && query.since.revision < replay.backup.start_revision;
-  if (is_cut) replay.since.asked.revision = replay.backup.start_revision;
+  ASSIGN_OR_RETURN(early, split_off_early_part(replay, query));
 
+  BackupAnswer answer{replay.backup};
   BackupRows rows(query);
+  const auto add_stretch = [&](const Stretch& stretch) {
+    stretch.visit([&](const kv::Difference& row, bool is_before_lost) {
+      const Revision revision = row.last.revision;
+      if (revision <= early.since || revision > early.until) return;
+      if (!query.range.contains(row.last.key.view())) return;
+      if (is_before_lost) answer.lost.emplace(revision, row.last.key.view());
+      rows.add(row);
+    });
+  };
   std::map<std::string, std::string> names;
   const auto add = [&](kv::PastChange change) {
     kv::Difference row;
@@ -297,9 +298,18 @@ Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string&
     row.last = std::move(change);
     rows.add(std::move(row));
   };
-  if (auto done = replay.run(query.range, add); !done) return done.error();
-  BackupAnswer answer{replay.backup, *replay.since.revision, *replay.until.revision, rows.finish()};
-  answer.is_complete = !is_cut || answer.rows.size() == query.limit;
+  RETURN_IF_ERROR(replay.run(query.range, add, add_stretch));
+  if (!query.every_change && !answer.lost.empty()) {
+    const auto& [revision, key] = *answer.lost.begin();
+    return Error{ErrorCode::pruned,
+                 fmt::format("the backup lacks the value that \"{}\" had before revision {}",
+                             printable(key), revision.value())};
+  }
+  const Revision start = replay.backup.start_revision;
+  answer.since = early.since < start ? early.since : *replay.since.revision;
+  answer.until = early.until < start ? early.until : *replay.until.revision;
+  answer.rows = rows.finish();
+  answer.is_complete = !early.is_cut || answer.rows.size() == query.limit;
   return answer;
 }
 

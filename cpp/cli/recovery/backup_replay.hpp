@@ -3,7 +3,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/recovery/history_backup.hpp"
@@ -15,7 +17,7 @@ namespace paxledger::cli {
 // Errors of the questions: those of read_history_backup(); pruned, for a moment before the backup
 // begins; bad_request, for a revision after its end. A later time is its end, with a warning.
 
-[[nodiscard]] Error before_backup(const HistoryBackup& backup);
+[[nodiscard]] Error before_backup(Revision floor);
 
 struct BackupState {
   HistoryBackup backup;
@@ -35,6 +37,8 @@ struct BackupAnswer {
   Revision until;
   std::vector<kv::Difference> rows;  // also with `every_change`, each has its `before`
   bool is_complete = true;           // or older changes were asked for than it has
+  // The backup lacks the values before these changes. Each is a revision and a key.
+  std::set<std::pair<Revision, std::string>> lost;
 };
 // As a node answers it. With `every_change`, `since` may be before the backup begins.
 [[nodiscard]] Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string& path,

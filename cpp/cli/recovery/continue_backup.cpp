@@ -8,9 +8,8 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
-#include "cli/history/longest_chain.hpp"
-#include "client/keys/block_reader.hpp"
-#include "client/keys/scan.hpp"
+#include "base/try.hpp"
+#include "cli/recovery/kept_history.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
 #include "ledger/chain.hpp"
@@ -19,16 +18,14 @@
 namespace paxledger::cli {
 namespace {
 
-Result<HistoryBackup> read_history_file(const std::string& path) {
-  auto file = net::InputFile::open(path);
-  return file ? read_history_backup(*file, std::nullopt) : file.error();
+Error history_differs() {
+  return {ErrorCode::unverified, "the history of the cluster does not continue that of the backup"};
 }
 
+// One attempt to write to one file.
 class Continuation {
  public:
-  Continuation(Connection& connection, std::shared_ptr<client::Verifier> verifier,
-               const std::function<Result<void>(Height)>& check)
-      : connection_(connection), verifier_(std::move(verifier)), check_(check) {}
+  explicit Continuation(BackupSource& source) : source_(source) {}
 
   // Continues a file that has a history.
   Result<ContinuedBackup> extend(const std::string& path) {
@@ -38,39 +35,54 @@ class Continuation {
     if (::flock(::fileno(lock.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       return Error{ErrorCode::io, "another process continues " + path};
     }
-    auto backup = read_history_file(path);
-    const auto file = backup ? disk_.open(path, storage::Disk::Access::write) : backup.error();
-    if (!file) return file.error();
-    HistoryBackupWriter writer(**file, backup->length);
-    begin_at(backup->end.checkpoint, backup->end.head);
-    auto added = add_blocks(writer);
-    if (!added) (void)(*file)->truncate(backup->length);  // only to free the space
-    const auto sealed = added ? writer.seal(proof_) : added;
-    if (!sealed) return sealed.error();
-    backup->end = seal_;
-    return ContinuedBackup{std::move(*backup), new_blocks_};
+    ASSIGN_OR_RETURN(backup, read_history_file(path));
+    ASSIGN_OR_RETURN(file, disk_.open(path, storage::Disk::Access::write));
+    RETURN_IF_ERROR(begin_at(backup.end.checkpoint, backup.end.head));
+    if (!backup.is_start_logged) unlogged_start_ = backup.start;
+    RETURN_IF_ERROR(fetch_seal());
+    // The file may end with an unlogged checkpoint, after which no key has changed.
+    if (seal_.checkpoint.height < chain_->height() && seal_.revision == backup.end.revision) {
+      RETURN_IF_ERROR(check_head());
+      return ContinuedBackup{std::move(backup)};
+    }
+    HistoryBackupWriter writer(*file, backup);
+    if (const auto added = add_blocks(writer); !added) {
+      (void)file->truncate(backup.length);  // only to free the space
+      return added.error();
+    }
+    RETURN_IF_ERROR(writer.seal(proof_));
+    backup.end = seal_;
+    return ContinuedBackup{std::move(backup), new_blocks_};
   }
 
-  // Fills an empty file. `earlier` is a backup without history, or empty.
-  Result<ContinuedBackup> begin(const std::string& path, const std::string& earlier) {
-    const auto file = disk_.open(path, storage::Disk::Access::write);
-    if (!file) return file.error();
-    HistoryBackupWriter writer(**file, 0);
-    auto done = earlier.empty() ? fetch_first_state(writer) : copy_first_state(earlier, writer);
-    if (done) done = add_blocks(writer);
-    if (done) done = writer.seal(proof_);
-    auto backup = done ? read_history_file(path) : done.error();
-    if (!backup) return backup.error();
-    return ContinuedBackup{std::move(*backup), new_blocks_};
+  enum class Start : std::uint8_t { first_block, present_state, earlier_backup };
+
+  // Overwrites a file. `earlier` is the backup without history, if it begins with one.
+  Result<ContinuedBackup> begin(const std::string& path, Start start,
+                                const std::string& earlier = {}) {
+    ASSIGN_OR_RETURN(file, disk_.open(path, storage::Disk::Access::write));
+    HistoryBackupWriter writer(*file);
+    chain_.emplace(source_.cluster());
+    if (start == Start::present_state) RETURN_IF_ERROR(fetch_first_state(writer));
+    if (start == Start::earlier_backup) RETURN_IF_ERROR(copy_first_state(earlier, writer));
+    RETURN_IF_ERROR(fetch_seal());
+    RETURN_IF_ERROR(add_blocks(writer));
+    // An older program would add blocks that do not vouch for the first state.
+    if (unlogged_start_ && source_.is_unlogged()) writer.require_version_2();
+    RETURN_IF_ERROR(writer.seal(proof_));
+    ASSIGN_OR_RETURN(backup, read_history_file(path));
+    return ContinuedBackup{.backup = std::move(backup), .new_blocks = new_blocks_, .lacks = lacks_};
   }
 
  private:
-  void begin_at(const ledger::Checkpoint& checkpoint, const Digest& head) {
-    cluster_ = checkpoint.cluster;
+  Result<void> begin_at(const ledger::Checkpoint& checkpoint, const Digest& head) {
     chain_.emplace(checkpoint.height, head);
+    if (checkpoint.cluster == source_.cluster()) return {};
+    return Error{ErrorCode::configuration,
+                 "the backup is of another cluster, or of one before a restore; name a new file"};
   }
 
-  EntryVisitor note_head(Digest& head) {
+  static EntryVisitor note_head(Digest& head) {
     return [&head](const kv::Entry& entry) {
       if (entry.key == kv::kEngineKey) head = ByteReader(entry.value).digest();
       return Result<void>();
@@ -79,102 +91,111 @@ class Continuation {
 
   Result<void> copy_first_state(const std::string& earlier, HistoryBackupWriter& writer) {
     Digest head;
-    auto file = net::InputFile::open(earlier);
-    const auto summary = file
-                             ? read_backup(*file, std::nullopt, note_head(head),
-                                           std::bind_front(&HistoryBackupWriter::add_page, &writer))
-                             : file.error();
-    if (!summary) return summary.error();
-    begin_at(summary->checkpoint, head);
-    return {};
+    ASSIGN_OR_RETURN(file, net::InputFile::open(earlier));
+    const auto add_page = std::bind_front(&HistoryBackupWriter::add_page, &writer);
+    ASSIGN_OR_RETURN(summary, read_backup(file, std::nullopt, note_head(head), add_page));
+    unlogged_start_ = summary.checkpoint;
+    return begin_at(summary.checkpoint, head);
   }
 
-  // Only if the first block is pruned.
   Result<void> fetch_first_state(HistoryBackupWriter& writer) {
-    const auto source = find_longest_chain(connection_);
-    if (!source || source->first == Height(1)) return source ? Result<void>() : source.error();
-    const auto progress = [](std::size_t keys) {
-      show_progress(fmt::format("fetching: {} keys", keys));
-    };
-    const auto scanned = client::scan(*connection_.client, {.progress = progress,
-                                                            .verifier = verifier_,
-                                                            .range = kv::KeyRange{},
-                                                            .keep_proofs = true});
-    if (!scanned) return scanned.error();
+    ASSIGN_OR_RETURN(pages, source_.fetch_state());
     Digest head;
     PageChecker checker(std::nullopt, note_head(head));
-    while (!scanned->pages->empty()) {
-      const auto page = scanned->pages->pop();
-      auto added = page ? checker.add(page->proof.view()) : page.error();
-      if (added) added = writer.add_page(page->proof.view());
-      if (!added) return added;
+    while (!pages->empty()) {
+      ASSIGN_OR_RETURN(page, pages->pop());
+      RETURN_IF_ERROR(checker.add(page.proof.view()));
+      RETURN_IF_ERROR(writer.add_page(page.proof.view()));
     }
-    begin_at(checker.summary().checkpoint, head);
-    return {};
+    ASSIGN_OR_RETURN(lacks, save_kept_history(source_, checker.summary().revision, writer));
+    lacks_ = std::move(lacks);
+    unlogged_start_ = checker.summary().checkpoint;
+    return begin_at(checker.summary().checkpoint, head);
   }
 
   Result<void> fetch_seal() {
-    const auto proven = client::await<Result<client::Proven>>(
-        [&](const auto& done) { verifier_->prove(sealed_range(), {}, done); });
-    auto seal = proven ? Seal::of(proven->page.proof.view()) : proven.error();
-    if (!seal) return seal.error();
-    seal_ = std::move(*seal);
-    proof_ = proven->page.proof.view();
-    if (!chain_) begin_at({seal_.checkpoint.cluster}, ledger::genesis(seal_.checkpoint.cluster));
-    if (cluster_ == seal_.checkpoint.cluster) return check_(seal_.checkpoint.height);
-    return Error{ErrorCode::configuration,
-                 "the backup is of another cluster, or of one before a restore; name a new file"};
+    ASSIGN_OR_RETURN(proof, source_.fetch_seal());
+    ASSIGN_OR_RETURN(seal, Seal::of(proof));
+    seal_ = std::move(seal);
+    proof_ = std::move(proof);
+    return {};
+  }
+
+  Result<void> check_head() {
+    const auto compare = [this](const ledger::Block& block) {
+      return block.hash == chain_->hash() ? Result<void>() : history_differs();
+    };
+    return source_.read_blocks(chain_->height(), chain_->height(), compare);
   }
 
   Result<void> add_blocks(HistoryBackupWriter& writer) {
-    const auto fetched = fetch_seal();
-    const auto source = fetched ? find_longest_chain(connection_) : fetched.error();
-    if (!source) return source.error();
-    const Height first = chain_->height().next();
     const Height last = seal_.checkpoint.height;
-    if (first <= last && first < source->first) {
-      return Error{ErrorCode::pruned,
-                   fmt::format("the backup ends with block {}, but the nodes have pruned all below "
-                               "{}; name a new file",
-                               chain_->height().value(), source->first.value())};
-    }
-    const Error differs{ErrorCode::unverified,
-                        "the history of the cluster does not continue that of the backup"};
-    const auto add = [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
+    const auto add = [&](const ledger::Block& block) -> Result<void> {
       show_progress(
           fmt::format("fetching: block {} of {}", block.header.height.value(), last.value()));
+      if (!chain_->append(block)) return history_differs();
       ++new_blocks_;
-      return chain_->append(block) ? writer.add_block(block) : differs;
+      if (unlogged_start_ && logs_checkpoint(block, *unlogged_start_)) unlogged_start_.reset();
+      return writer.add_block(block);
     };
-    auto read = client::read_blocks(*connection_.client, source->call, first, last, add);
-    return !read || chain_->hash() == seal_.head ? read : differs;
+    RETURN_IF_ERROR(source_.read_blocks(chain_->height().next(), last, add));
+    if (chain_->hash() != seal_.head) return history_differs();
+    if (!unlogged_start_ || unlogged_start_ == seal_.checkpoint) return {};
+    return Error{ErrorCode::pruned,
+                 "the backup was begun while the nodes could not write, so no block continues it"};
   }
 
-  Connection& connection_;
-  std::shared_ptr<client::Verifier> verifier_;
-  const std::function<Result<void>(Height)>& check_;
+  BackupSource& source_;
   storage::PosixDisk disk_;
-  ClusterId cluster_;
   std::optional<ledger::Chain> chain_;
+  // The checkpoint of the first state, until a block has logged it.
+  std::optional<ledger::Checkpoint> unlogged_start_;
   Seal seal_;
   std::string proof_;  // of the seal
   std::uint64_t new_blocks_ = 0;
+  std::vector<std::string> lacks_;
 };
+
+// Begins with the first block if the nodes have all blocks, and otherwise with the present state.
+Result<ContinuedBackup> begin_new_backup(BackupSource& source, const std::string& path) {
+  using Start = Continuation::Start;
+  if (!source.keeps_first_block()) return Continuation(source).begin(path, Start::present_state);
+  auto whole = Continuation(source).begin(path, Start::first_block);
+  if (whole || !needs_new_file(whole.error())) return whole;
+  ASSIGN_OR_RETURN(begun, Continuation(source).begin(path, Start::present_state));
+  if (whole.error().code == ErrorCode::not_found) {
+    begun.lacks.push_back("it cannot restore an earlier moment, since " + whole.error().message);
+  }
+  return begun;
+}
 
 }  // namespace
 
-Result<ContinuedBackup> continue_backup(Connection& connection,
-                                        const std::shared_ptr<client::Verifier>& verifier,
-                                        const std::string& path, FileKind earlier,
-                                        const std::function<Result<void>(Height)>& check) {
-  Continuation continuation(connection, verifier, check);
-  if (earlier == FileKind::history_backup) return continuation.extend(path);
-  Result<ContinuedBackup> begun = ContinuedBackup();
-  const auto done = replace_backup(path, [&](const std::string& partial) {
-    begun = continuation.begin(partial, earlier == FileKind::backup ? path : "");
-    return begun ? Result<void>() : begun.error();
-  });
-  return done ? begun : done.error();
+Result<HistoryBackup> read_history_file(const std::string& path) {
+  auto file = net::InputFile::open(path);
+  return file ? read_history_backup(*file, std::nullopt) : file.error();
+}
+
+bool needs_new_file(const Error& error) {
+  return error.code == ErrorCode::pruned || error.code == ErrorCode::not_found;
+}
+
+Result<ContinuedBackup> continue_backup(BackupSource& source, const std::string& path,
+                                        FileKind earlier) {
+  Result<ContinuedBackup> saved = ContinuedBackup();
+  const auto begin = [&](const std::string& partial) {
+    saved = earlier == FileKind::backup
+                ? Continuation(source).begin(partial, Continuation::Start::earlier_backup, path)
+                : begin_new_backup(source, partial);
+    return saved ? Result<void>() : saved.error();
+  };
+  if (earlier == FileKind::history_backup) {
+    saved = Continuation(source).extend(path);
+  } else {
+    RETURN_IF_ERROR(replace_backup(path, begin));
+  }
+  if (saved) saved->file = path;
+  return saved;
 }
 
 const char* signatures_text(bool are_checked) {
@@ -186,6 +207,7 @@ Json history_backup_json(const HistoryBackup& backup, bool signatures_checked) {
   return {{"ok", true},
           {"first_block", backup.first_block().value()},
           {"first_revision", backup.start_revision.value()},
+          {"history_revision", backup.history_revision().value()},
           {"revision", backup.end.revision.value()},
           {"height", backup.end.checkpoint.height.value()},
           {"state", backup.end.checkpoint.state.hex()},
@@ -193,9 +215,15 @@ Json history_backup_json(const HistoryBackup& backup, bool signatures_checked) {
 }
 
 std::string history_backup_text(const HistoryBackup& backup, bool signatures_checked) {
-  return fmt::format("every moment from revision {} to {}, at checkpoint {}, {}",
-                     backup.start_revision.value(), backup.end.revision.value(),
-                     backup.end.checkpoint.height.value(), signatures_text(signatures_checked));
+  std::string text =
+      fmt::format("every moment from revision {} to {}, at checkpoint {}, {}",
+                  backup.start_revision.value(), backup.end.revision.value(),
+                  backup.end.checkpoint.height.value(), signatures_text(signatures_checked));
+  for (const auto& [since, until] : backup.kept) {
+    text += fmt::format(". For `history` and `diff`, it also has the revisions {} to {}",
+                        since.value(), until.value());
+  }
+  return text;
 }
 
 Result<ExitCode> verify_history_backup(const CommonOptions& options, net::InputFile& file,

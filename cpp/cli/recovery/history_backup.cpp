@@ -1,11 +1,13 @@
 #include "cli/recovery/history_backup.hpp"
 
+#include <fmt/format.h>
 #include <zstd.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "cli/history/file_kind.hpp"
 #include "cli/terminal.hpp"
 #include "kv/commands/command.hpp"
@@ -18,16 +20,18 @@
 namespace paxledger::cli {
 namespace {
 
+constexpr std::string_view kHistoryBackupMagic = "paxledger/history/2\n";  // the newest
 constexpr char kPageRecord = 1;
 constexpr char kBlocksRecord = 2;
 constexpr char kSealRecord = 3;
+constexpr char kStretchRecord = 4;
 constexpr std::size_t kHistoryHeaderBytes = kHistoryBackupMagic.size() + 12;
 constexpr std::size_t kRecordHeaderBytes = 5;
 constexpr std::size_t kBlocksRecordBytes = std::size_t{4} << 20;
 constexpr std::size_t kRecordBytesMax = std::size_t{1} << 29;  // more than the largest block
 
-std::string history_header(std::uint64_t length) {
-  std::string header(kHistoryBackupMagic);
+std::string history_header(unsigned version, std::uint64_t length) {
+  std::string header = fmt::format("paxledger/history/{}\n", version);
   append_le(header, length);
   append_le(header, storage::crc32c(header));
   return header;
@@ -35,9 +39,19 @@ std::string history_header(std::uint64_t length) {
 
 class HistoryReader {
  public:
-  HistoryReader(net::InputFile& file, const HistoryVisitor& visit)
-      : file_(file), visit_(visit), pages_(std::nullopt, [this](const kv::Entry& entry) {
+  HistoryReader(net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
+                const HistoryVisitor& visit)
+      : file_(file),
+        keys_(keys),
+        visit_(visit),
+        pages_(std::nullopt, [this](const kv::Entry& entry) {
           if (entry.key == kv::kEngineKey) start_head_ = ByteReader(entry.value).digest();
+          if (entry.key.starts_with(kv::kSignerPrefix) &&
+              entry.key.size() == kv::kSignerPrefix.size() + sizeof(std::uint64_t) &&
+              entry.value.size() == ledger::kPublicKeyBytes) {
+            const NodeId node(static_cast<std::uint32_t>(kv::number_of(entry.key)));
+            first_signers_[node] = entry.value;
+          }
           return visit_.entry ? visit_.entry(entry) : Result<void>();
         }) {}
 
@@ -48,7 +62,10 @@ class HistoryReader {
     if (header->size() == kHistoryHeaderBytes) {
       backup_.length = read_le<std::uint64_t>(*header, kHistoryBackupMagic.size());
     }
-    if (*header != history_header(backup_.length)) return invalid_backup("its header is damaged");
+    if (header->starts_with(kHistoryBackupMagic)) backup_.version = 2;
+    if (*header != history_header(backup_.version, backup_.length)) {
+      return invalid_backup("its header is damaged");
+    }
     char kind = 0;
     while (offset_ < backup_.length) {
       show_progress("reading the backup: " + amount_read(file_));
@@ -99,6 +116,10 @@ class HistoryReader {
       chain_.emplace(backup_.start->height, start_head_);
       backup_.start_revision = pages_.summary().revision;
     }
+    if (kind == kStretchRecord && backup_.version >= 2 && backup_.start && takes_stretches_) {
+      return take_stretch(content);
+    }
+    takes_stretches_ = false;
     if (kind == kSealRecord) return take_seal(content.view());
     if (kind != kBlocksRecord) return invalid_backup("a record is out of place");
     for (ByteReader in(content.view()); !in.empty();) {
@@ -108,23 +129,40 @@ class HistoryReader {
       if (!chain_) chain_.emplace(Height(0), start_head_ = block->header.previous);
       if (auto linked = chain_->append(*block); !linked)
         return invalid_backup(linked.error().message);
-      if (backup_.start && !is_start_logged_) find_start(*block);
+      // Other keys may have signed the first state. The blocks after it vouch for it.
+      if (backup_.start && !backup_.is_start_logged) {
+        backup_.is_start_logged = logs_checkpoint(*block, *backup_.start);
+      }
       if (auto visited = visit_.block ? visit_.block(*block) : Result<void>(); !visited)
         return visited;
     }
     return {};
   }
 
-  // Other keys may have signed the first state. The blocks after it vouch for it.
-  void find_start(const ledger::Block& block) {
-    const auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
-    for (const std::string_view bytes : commands ? *commands : std::vector<std::string_view>()) {
-      const auto command = kv::parse_command(bytes);
-      const auto* const logged = command ? command->as<kv::LogCheckpoint>() : nullptr;
-      if (logged == nullptr) continue;
-      const auto record = ledger::decode_checkpoint(logged->record);
-      is_start_logged_ = is_start_logged_ || (record && record->checkpoint == backup_.start);
+  Result<void> take_stretch(const SharedBytes& content) {
+    ASSIGN_OR_RETURN(stretch, Stretch::decode(content));
+    if (stretch.since < stretches_end_ || stretch.until > backup_.start_revision) {
+      return invalid_backup("a record is out of place");
     }
+    stretches_end_ = stretch.until;
+    RETURN_IF_ERROR(stretch.check_notes(backup_.start->cluster));
+    if (keys_ && !has_majority(stretch.changes_note)) return {};
+    if (keys_ && !has_majority(stretch.differences_note)) stretch.forget_earlier_values();
+    if (!backup_.kept.empty() && backup_.kept.back().second == stretch.since) {
+      backup_.kept.back().second = stretch.until;
+    } else {
+      backup_.kept.emplace_back(stretch.since, stretch.until);
+    }
+    if (visit_.stretch) visit_.stretch(stretch);
+    return {};
+  }
+
+  // The keys may have changed since the file began. Its last seal vouches for those of that time.
+  [[nodiscard]] bool has_majority(std::string_view note) const {
+    if (note.empty()) return false;
+    if (2 * ledger::signers_of(note, *keys_).size() > keys_->keys.size()) return true;
+    const std::size_t voters = std::max(keys_->keys.size(), first_signers_.size());
+    return 2 * ledger::signers_of(note, {keys_->cluster, first_signers_}).size() > voters;
   }
 
   Result<void> take_seal(std::string_view proof) {
@@ -135,7 +173,7 @@ class HistoryReader {
       return invalid_backup("its blocks do not lead to checkpoint " +
                             std::to_string(checkpoint.height.value()));
     }
-    if (backup_.start ? !is_start_logged_ && checkpoint != backup_.start
+    if (backup_.start ? !backup_.is_start_logged && checkpoint != backup_.start
                       : start_head_ != ledger::genesis(checkpoint.cluster)) {
       return invalid_backup("its blocks do not continue its first state");
     }
@@ -144,17 +182,38 @@ class HistoryReader {
   }
 
   net::InputFile& file_;
+  const std::optional<ledger::ClusterKeys>& keys_;
   const HistoryVisitor& visit_;
   PageChecker pages_;
   HistoryBackup backup_;
   std::uint64_t offset_ = kHistoryHeaderBytes;
   bool has_begun_ = false;  // the pages are over
   Digest start_head_;
-  bool is_start_logged_ = false;
+  std::map<NodeId, std::string> first_signers_;  // the keys in the first state
+  bool takes_stretches_ = true;
+  Revision stretches_end_;
   std::optional<ledger::Chain> chain_;
 };
 
 }  // namespace
+
+bool logs_checkpoint(const ledger::Block& block, const ledger::Checkpoint& checkpoint) {
+  const auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
+  return commands && std::ranges::any_of(*commands, [&](std::string_view bytes) {
+           const auto command = kv::parse_command(bytes);
+           const auto* const logged = command ? command->as<kv::LogCheckpoint>() : nullptr;
+           if (logged == nullptr) return false;
+           const auto record = ledger::decode_checkpoint(logged->record);
+           return record && record->checkpoint == checkpoint;
+         });
+}
+
+Revision HistoryBackup::floor_below(Revision until) const {
+  for (const auto& [since, last] : kept) {
+    if (until <= last) return since;
+  }
+  return start_revision;
+}
 
 kv::KeyRange sealed_range() {
   return {std::string(kv::kCountersKey), std::string(kv::kEngineKey) + '\0'};
@@ -177,14 +236,16 @@ Result<Seal> Seal::of(std::string_view proof) {
 Result<HistoryBackup> read_history_backup(net::InputFile& file,
                                           const std::optional<ledger::ClusterKeys>& keys,
                                           const HistoryVisitor& visit) {
-  auto backup = HistoryReader(file, visit).run();
+  auto backup = HistoryReader(file, keys, visit).run();
   if (!backup || !keys) return backup;
   const auto checkpoint = ledger::verify_note(backup->end.note, *keys);
   return checkpoint ? backup : invalid_backup(checkpoint.error().message);
 }
 
-HistoryBackupWriter::HistoryBackupWriter(storage::File& file, std::uint64_t length)
-    : file_(file), length_(std::max<std::uint64_t>(length, kHistoryHeaderBytes)) {}
+HistoryBackupWriter::HistoryBackupWriter(storage::File& file, const HistoryBackup& backup)
+    : file_(file),
+      length_(std::max<std::uint64_t>(backup.length, kHistoryHeaderBytes)),
+      version_(backup.version) {}
 
 Result<void> HistoryBackupWriter::write_record(char kind, std::string_view content) {
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
@@ -204,6 +265,11 @@ Result<void> HistoryBackupWriter::add_page(std::string_view proof) {
   return write_record(kPageRecord, proof);
 }
 
+Result<void> HistoryBackupWriter::add_stretch(const Stretch& stretch) {
+  require_version_2();
+  return write_record(kStretchRecord, stretch.encode());
+}
+
 Result<void> HistoryBackupWriter::write_blocks() {
   return blocks_.empty() ? Result<void>() : write_record(kBlocksRecord, std::exchange(blocks_, {}));
 }
@@ -218,7 +284,7 @@ Result<void> HistoryBackupWriter::seal(std::string_view proof) {
   if (done) done = write_record(kSealRecord, proof);
   if (done) done = file_.truncate(length_);  // an interrupted run may have left more
   if (done) done = file_.sync();
-  if (done) done = file_.write_at(0, history_header(length_));
+  if (done) done = file_.write_at(0, history_header(version_, length_));
   return done ? file_.sync() : done;
 }
 

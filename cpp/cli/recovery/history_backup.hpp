@@ -1,9 +1,11 @@
 // The file of `backup --history` (docs/reference/proof-format.md#backups-with-history).
 //
 //   file   := "paxledger/history/1\n" length:u64 crc:u32 page* { blocks* seal }+
+//           | "paxledger/history/2\n" length:u64 crc:u32 page+ stretch* { blocks* seal }+
 //   page   := record of kind 1        a proof, as in a backup: the state before the first block
 //   blocks := record of kind 2        { length:u32 block }+
 //   seal   := record of kind 3        a proof of the head of the chain, at a signed checkpoint
+//   stretch := record of kind 4       changes before the first state (stretch.hpp)
 //   record := kind:u8 length:u32 zstd(content)
 //
 // Only the first `length` bytes count. So a continuation is atomic, and a cut file is found.
@@ -14,14 +16,15 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "cli/recovery/backup_file.hpp"
+#include "cli/recovery/stretch.hpp"
 #include "ledger/block.hpp"
 #include "storage/disk/disk.hpp"
 
 namespace paxledger::cli {
-
-inline constexpr std::string_view kHistoryBackupMagic = "paxledger/history/1\n";
 
 // The keys that a seal proves.
 [[nodiscard]] kv::KeyRange sealed_range();
@@ -42,17 +45,31 @@ struct HistoryBackup {
   Revision start_revision;
   Seal end;
   std::uint64_t length = 0;  // of the file, as far as it counts
+  unsigned version = 1;
+  bool is_start_logged = false;  // One of its blocks has the checkpoint `start`.
+  // Its stretches have the changes after the first of two revisions, up to the second. The pairs
+  // rise, and there is a gap between each two.
+  std::vector<std::pair<Revision, Revision>> kept;
 
+  // Returns the lowest revision after which it has every change up to `until`. If it lacks `until`
+  // itself, the result is the next revision that it has.
+  [[nodiscard]] Revision floor_below(Revision until) const;
+  [[nodiscard]] Revision history_revision() const { return floor_below(start_revision); }
   [[nodiscard]] Height first_block() const { return start ? start->height.next() : Height(1); }
 };
 
-// Both may be empty. What they get is verified only once the reading has succeeded.
+[[nodiscard]] bool logs_checkpoint(const ledger::Block& block,
+                                   const ledger::Checkpoint& checkpoint);
+
+// Each may be empty. What they get is verified only once the reading has succeeded.
 struct HistoryVisitor {
   EntryVisitor entry;  // of the state before the first block
   std::function<Result<void>(const ledger::Block&)> block;
+  std::function<void(const Stretch&)> stretch;
 };
 
-// Verifies all of it; the signatures of the last seal only if `keys` are given. Errors: io,
+// Verifies all of it; the signatures of the last seal only if `keys` are given. With them, it
+// leaves out the stretches that no majority has signed. Errors: io,
 // unverified, configuration (a newer format), those of `visit`.
 [[nodiscard]] Result<HistoryBackup> read_history_backup(
     net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
@@ -61,10 +78,14 @@ struct HistoryVisitor {
 // Errors of all functions: io, disk_full.
 class HistoryBackupWriter {
  public:
-  // `length`: HistoryBackup::length, or 0 for an empty file.
-  HistoryBackupWriter(storage::File& file, std::uint64_t length);
+  // Adds to what `backup` says that the file has. By default, it begins the file.
+  explicit HistoryBackupWriter(storage::File& file, const HistoryBackup& backup = {});
+
+  // Keeps the programs that know only version 1 away from the file.
+  void require_version_2() { version_ = 2; }
 
   Result<void> add_page(std::string_view proof);
+  Result<void> add_stretch(const Stretch& stretch);
   Result<void> add_block(const ledger::Block& block);
   // Makes all that was added count, durably.
   Result<void> seal(std::string_view proof);
@@ -75,6 +96,7 @@ class HistoryBackupWriter {
 
   storage::File& file_;
   std::uint64_t length_;
+  unsigned version_;
   std::string blocks_;  // that are not written yet
 };
 

@@ -285,7 +285,7 @@ def test_nodes_with_full_disks_refuse_writes_and_serve_reads(
     cluster.wait_serving()
     wait_until("writes are refused after a restart, too", refused)
     assert client.get(b"k").value == b"v"
-    assert "are full" in cluster.command("backup", cluster.root / "backup", "--timeout=2s").stderr
+    assert cluster.json("backup", cluster.root / "backup")["keys"] > 1
     front = make_front(cluster, wait=False)
     wait_until("a front tells", lambda: "NOSPACE" in front.http("/health")[1])
 

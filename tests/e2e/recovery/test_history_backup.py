@@ -48,10 +48,10 @@ def records(file: Path) -> list[tuple[int, bytes]]:
     return found
 
 
-def file_of(parts: list[tuple[int, bytes]]) -> bytes:
+def file_of(parts: list[tuple[int, bytes]], magic: bytes = MAGIC) -> bytes:
     packed = [(kind, zstd(data, f"--stream-size={len(data)}")) for kind, data in parts]
     body = b"".join(struct.pack("<BI", kind, len(data)) + data for kind, data in packed)
-    header = MAGIC + struct.pack("<Q", HEADER + len(body))
+    header = magic + struct.pack("<Q", HEADER + len(body))
     return header + struct.pack("<I", crc32c(header)) + body
 
 

@@ -1,0 +1,33 @@
+// backup --keep: continues the newest file of a folder, begins new ones, and removes old ones.
+//
+//   name := cluster:hex[16] "-" number:digit[8] "-" began:"20260201T120000Z" [ ".incomplete" ]
+//           ".backup"
+//
+// Invariants:
+//  1. A file is removed only after `keep` newer ones of its cluster were written completely, and
+//     only by a run that has just verified and continued the newest.
+//  2. Files of other names or other clusters stay.
+//  3. The numbers give the order, so a wrong clock removes no newer file.
+#pragma once
+
+#include <chrono>
+#include <filesystem>
+
+#include "cli/recovery/continue_backup.hpp"
+
+namespace paxledger::cli {
+
+struct Rotation {
+  unsigned keep = 0;  // 0: the backup is one file, not a folder
+  Duration new_after = std::chrono::days(7);
+};
+
+// Creates the folder, but not its parent. Errors: configuration, io.
+[[nodiscard]] Result<void> prepare_backup_folder(const std::filesystem::path& folder);
+
+// Errors: io, those of continue_backup() for a new file.
+[[nodiscard]] Result<ContinuedBackup> back_up_into_folder(BackupSource& source,
+                                                          const std::filesystem::path& folder,
+                                                          const Rotation& rotation);
+
+}  // namespace paxledger::cli

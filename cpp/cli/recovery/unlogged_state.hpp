@@ -1,0 +1,33 @@
+// The applied state of nodes that cannot write (docs/decisions/0069).
+//
+// Each node signs its state after a linearizable read. If a majority signs the same one, their
+// signatures together are a checkpoint, although the log lacks it. A client must never remember
+// that checkpoint: no node could prove later that the history continues it.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cli/connection.hpp"
+
+namespace paxledger::cli {
+
+struct UnloggedState {
+  ledger::Checkpoint checkpoint;
+  std::string note;                    // with the signatures of a majority
+  std::string seal;                    // the proof of sealed_range()
+  std::vector<std::size_t> endpoints;  // of the nodes that have it
+};
+
+// Precondition: `trust` has keys. Errors: io, which names what each node said; pruned, if most
+// nodes find the remembered checkpoint too old; unverified, if the state does not continue it.
+[[nodiscard]] Result<UnloggedState> sign_unlogged_state(Connection& connection,
+                                                        const std::vector<std::size_t>& endpoints,
+                                                        const client::Trust& trust);
+
+// Returns the checked proofs of all its entries. Errors: io, unverified.
+[[nodiscard]] Result<std::shared_ptr<client::Spool>> fetch_unlogged_state(
+    client::Client& client, const UnloggedState& state);
+
+}  // namespace paxledger::cli
