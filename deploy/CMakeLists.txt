@@ -1,6 +1,7 @@
 # The Debian package; scripts/package builds it.
 install(TARGETS program_paxledger program_paxledgerd RUNTIME DESTINATION bin COMPONENT server)
-install(FILES systemd/paxledger.service DESTINATION lib/systemd/system COMPONENT server)
+install(FILES systemd/paxledger.service systemd/paxledger-backup.service systemd/paxledger-backup.timer
+        DESTINATION lib/systemd/system COMPONENT server)
 set(control_files debian/postinst debian/prerm debian/triggers)
 if(TARGET program_paxledger-etcd)
   install(TARGETS program_paxledger-etcd RUNTIME DESTINATION bin COMPONENT server)

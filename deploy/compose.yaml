@@ -71,7 +71,14 @@ services:
     mem_limit: 256m
     volumes: ["etcd:/var/lib/paxledger", "data-1:/node"]
     entrypoint: [sh, -euc]
-    command: ["[ -s credentials ] || paxledger user add etcd --role write -f /node/cluster.yaml --timeout 30s >credentials"]
+    # It tries the volume first, because the secret of a user is printed only once.
+    command:
+      - |-
+        if [ ! -s credentials ]; then
+          head -c 16384 /dev/zero >credentials.new
+          paxledger user add etcd --role write -f /node/cluster.yaml --timeout 30s >credentials.new
+          mv credentials.new credentials
+        fi
   etcd-1: {<<: *front, hostname: etcd-1}
   etcd-2: {<<: *front, hostname: etcd-2}
 

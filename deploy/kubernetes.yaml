@@ -25,13 +25,21 @@ spec:
           args:
             - |
               node=${HOSTNAME##*-}
-              cp /etc/paxledger/cluster.yaml .
-              install -D -m 600 -t data /etc/paxledger/http.token
+              # On a full volume, the node starts with the file that it has.
+              update() {
+                cmp -s "/etc/paxledger/$1" "$2/$1" ||
+                  { install -D -m 600 "/etc/paxledger/$1" "$2/$1.new" && sync "$2/$1.new" && mv "$2/$1.new" "$2/$1"; } ||
+                  { [ -s "$2/$1" ] && echo "warning: cannot update $1; using the old one" >&2; }
+              }
+              update cluster.yaml .
+              update http.token data
               # Those on the volume may be newer than the secret.
               for file in "node-$node.key" nodes.yaml; do
-                [ -s "data/$file" ] || [ ! -e "/etc/paxledger/$file" ] || install -m 600 "/etc/paxledger/$file" data
+                [ -s "data/$file" ] || [ ! -e "/etc/paxledger/$file" ] || update "$file" data || [ -e "data/node-$node" ]
               done
-              chmod 600 "data/node-$node.key"  # fsGroup opens it at each mount
+              chmod 600 "data/node-$node.key" data/http.token  # fsGroup opens them at each mount
+              # deploy/kubernetes-restore brings the directory.
+              while [ -e /etc/paxledger/restoring ] && [ ! -e "data/node-$node" ]; do sleep 1; done
               found=
               [ -e "data/node-$node" ] || found=$(cat /etc/paxledger/found 2>/dev/null || true)
               exec paxledgerd --bind :: --node "$node" $found
@@ -108,7 +116,7 @@ spec:
       containers:
         - name: front
           image: paxledger:0.4.0
-          workingDir: /var/tmp
+          workingDir: /run/paxledger-etcd  # in memory, so that the front starts on a full disk
           command: [sh, -euc]
           args:
             - |
@@ -124,9 +132,11 @@ spec:
           resources: {requests: {cpu: 250m, memory: 256Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
           volumeMounts:
+            - {name: run, mountPath: /run/paxledger-etcd}
             - {name: temporary, mountPath: /var/tmp}  # a snapshot waits there
             - {name: secret, mountPath: /etc/paxledger-etcd, readOnly: true}
       volumes:
+        - {name: run, emptyDir: {medium: Memory}}
         - {name: temporary, emptyDir: {}}
         - {name: secret, secret: {secretName: paxledger-etcd}}
 ---

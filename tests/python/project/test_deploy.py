@@ -70,6 +70,9 @@ def test_the_service_and_the_client_of_the_debian_package_run(
     subprocess.run([example], cwd=cluster.root, check=True)
     assert cluster.command("get", "visits").stdout == "1\n"
 
+    for name in ("paxledger-backup.service", "paxledger-backup.timer"):
+        assert (installed / "usr/lib/systemd/system" / name).is_file()
+
     defaults = "/etc/default/paxledger-etcd"
     assert "CREDENTIALS=" in (installed / defaults[1:]).read_text(encoding="utf-8")
     kept = subprocess.check_output(["dpkg-deb", "--info", package, "conffiles"], text=True)
