@@ -241,6 +241,8 @@ class Cluster {
       : this.voters.find(({role, node}) => role === "leader" && group.includes(node));
   }
 
+  get hasWarning() { return Boolean(this.#health.warning); }
+
   // The lines of `paxledger status` on history, scrub and backup. Lost ranges are in the warning.
   describeUpkeep() {
     const lines = (this.#health.upkeep ?? []).filter(({topic}) => topic !== "lost");
@@ -311,6 +313,7 @@ class StatusPanel {
     const [headline, detail] = this.cluster.describe();
     setText(this.#headline, headline);
     setText(this.#detail, detail);
+    this.view.classList.toggle("warns", this.cluster.hasWarning);
     const upkeep = this.cluster.describeUpkeep();
     setText(this.#upkeep, upkeep);
     if (this.#upkeep.title !== upkeep) this.#upkeep.title = upkeep;
