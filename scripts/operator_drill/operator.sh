@@ -110,7 +110,8 @@ settle() {
 # all_agree_on MEMBER: succeeds if this number is the same in the status of all three nodes.
 all_agree_on() {
   local counts
-  counts=$(paxledger status -f m1/cluster.yaml -o json | grep -o "\"$1\":[0-9]*" | uniq -c)
+  # A node's counters come last, and may have the same names.
+  counts=$(paxledger status -f m1/cluster.yaml -o json | sed 's/{"endpoint"/\n/g' | sed 's/"counters".*//' | grep -o "\"$1\":[0-9]*" | uniq -c)
   [[ $counts == *' 3 "'* ]] || fail "the nodes differ: $counts"
 }
 
