@@ -27,7 +27,9 @@ def run_seed_that_begins(steps: str, *options: object) -> subprocess.CompletedPr
     """Runs the first odd seed, with `history: keep`, that draws these steps."""
     require_namespaces()
     count = len(steps.split(","))
-    found = re.search(rf"(?m)^(\d*[13579]) {steps}$", drill("1..20000", "--plan", "--steps", count).stdout)
+    found = re.search(
+        rf"(?m)^(\d*[13579]) {steps}$", drill("1..20000", "--plan", "--steps", count).stdout
+    )
     assert found
     return drill(found[1], "--steps", count, *options)
 
