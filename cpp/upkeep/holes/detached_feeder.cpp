@@ -35,12 +35,27 @@ bool is_evidence(Context& context, const storage::BlockFile& file) {
   return stored && *stored != context.detached.read(run.last, 0);
 }
 
+// The copies in the store may have been damaged since they were written.
+Result<void> inspect_copies(Context& context, const storage::BlockFile& file) {
+  const Height end = file.first.plus(file.frames.count());
+  RETURN_IF_ERROR(context.blocks.inspect(file.first));
+  const storage::BlockStore::Extent extent = context.blocks.extent();
+  for (const auto& stored : extent.files) {
+    if (stored.first <= file.first || stored.first >= end) continue;
+    RETURN_IF_ERROR(context.blocks.inspect(stored.first));
+  }
+  return {};
+}
+
 // An error only delays this until the next tick.
 void release_unneeded(Context& context) {
   std::vector<DetachedFile>& files = context.detached.entries();
+  // A busy node always has unsynced blocks, and a file with a bad sector would wait for them.
+  if (!files.empty() && !context.situation.is_catching_up && !context.blocks.sync()) return;
   for (std::size_t index = files.size(); index-- > 0;) {
     const storage::BlockFile& file = files[index].file;
     if (file.indexed && is_needed(context, file)) continue;
+    if (file.indexed && (!inspect_copies(context, file) || is_needed(context, file))) continue;
     if (!file.indexed && (context.situation.is_catching_up || !context.status.holes.empty()))
       continue;
     if (!context.detached.release(index, is_evidence(context, file))) return;
