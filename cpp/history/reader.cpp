@@ -318,11 +318,15 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
   constexpr std::size_t kBytesPerBaseRead = 1024;
   const auto floor = find_floor();
   if (!floor) return floor.error();
+  std::optional<Error> hole;
   if (change.previous > *floor) {
-    return describe({.key = change.key,
-                     .revision = change.previous,
-                     .created = change.created,
-                     .version = change.version - 1});
+    auto described = describe({.key = change.key,
+                               .revision = change.previous,
+                               .created = change.created,
+                               .version = change.version - 1});
+    if (described || described.error().code != ErrorCode::damaged) return described;
+    // The base may be above a gap that is due for pruning, and so is never filled.
+    hole = described.error();
   }
   block_bytes_ += kBytesPerBaseRead;
   const auto found = store_.base() ? store_.base()->find(change.key) : std::optional<kv::Entry>();
@@ -336,6 +340,7 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
                           .version = change.version,
                           .lease = (*found)->lease};
   }
+  if (hole) return *hole;
   return Error{ErrorCode::pruned, "the value that \"" + printable(change.key) +
                                       "\" got at revision " +
                                       std::to_string(change.previous.value()) + " is pruned"};

@@ -100,12 +100,27 @@ class NeedFinder {
     return wanted > context_.blocks.first() ? std::min(floor, wanted) : floor;
   }
 
+  // Nothing fills a gap that is due for pruning, but the history after it needs values from it.
+  [[nodiscard]] Height first_after_old_gaps() const {
+    Height first = context_.blocks.first();
+    for (const auto& [heights, damage] : context_.blocks.defects()) {
+      if (!damage.is_flawed && heights.last < first_to_keep_) first = heights.last.next();
+    }
+    for (const history::SegmentHeader& segment : history_.segments()) {
+      const bool is_gap = segment.state == history::SegmentHeader::State::missing;
+      if (is_gap && segment.span.first < first_to_keep_ && segment.span.last >= first) {
+        first = std::max(first, std::min(first_to_keep_, segment.span.last.next()));
+      }
+    }
+    return first;
+  }
+
   void find_base() {
     const auto add_base = [this](Cause cause, Height first) {
       add(Part::base, cause, {height_below(first), height_below(first)});
     };
     const Height has = history_.base_height().next();  // the first block that it serves
-    const Height first = std::max(context_.blocks.first(), index_first_);
+    const Height first = std::max(first_after_old_gaps(), index_first_);
     const history::BaseDoubts& doubts = history_.base_doubts();
 
     if (context_.first_wanted > std::max(has, context_.blocks.first())) {
