@@ -4,6 +4,7 @@
 
 #include "base/try.hpp"
 #include "history/store.hpp"
+#include "storage/blocks/block_file.hpp"
 #include "storage/blocks/block_survey.hpp"
 #include "storage/blocks/pruning.hpp"
 #include "storage/disk/height_files.hpp"
@@ -20,6 +21,8 @@ class InventoryReader {
   Inventory read() {
     const auto first = storage::read_first_block(disk_, paths_.blocks());
     if (first) found_.first_block = *first;
+    const auto firsts = storage::list_block_files(disk_, paths_.blocks());
+    if (firsts) firsts_ = *firsts;
     for (const std::string& path : disk_.paths()) {
       if (!path.starts_with(paths_.quarantine())) read_file(path);
     }
@@ -61,7 +64,10 @@ class InventoryReader {
     const auto file =
         storage::survey_block_file(disk_, path, {cluster_, {first, storage::kHeightMax}});
     if (!file || (file->damage && file->damage->is_flawed)) note_damage(first, path);
-    for (std::size_t i = 0; file && i < file->frames.count(); ++i) {
+    // A repair leaves the end of a file behind when a new file takes over those heights.
+    const auto next = std::ranges::upper_bound(firsts_, first);
+    const Height end = is_detached || next == firsts_.end() ? storage::kHeightMax : *next;
+    for (std::size_t i = 0; file && i < file->frames.count() && first.plus(i) < end; ++i) {
       if (!file->run_from(first.plus(i)).empty()) found_.blocks.insert(first.plus(i));
     }
   }
@@ -94,6 +100,7 @@ class InventoryReader {
   SimulatedDisk& disk_;
   const storage::DirectoryPaths& paths_;
   ClusterId cluster_;
+  std::vector<Height> firsts_;  // of the block files
   Inventory found_;
 };
 

@@ -6,13 +6,14 @@
 namespace paxledger::sim {
 
 Inventory NodeDisk::inventory() const {
-  Inventory found = Inventory::of(*disk_->copy(), paths(), cluster_);
+  const auto copy = disk_->fails_reads() ? disk_->copy() : nullptr;
+  Inventory found = Inventory::of(copy ? *copy : *disk_, paths(), cluster_);
   found.synced = synced_;
   return found;
 }
 
 std::string NodeDisk::unexplained_hole() const {
-  if (was_ever_damaged_ || has_ever_received_) return {};
+  if (was_ever_damaged_ || has_ever_received_ || failure_) return {};
   const auto defects = storage_->blocks->defects();
   return defects.empty() || has_flipped_bits() ? "" : defects.front().damage.text;
 }

@@ -49,6 +49,7 @@ class SimulatedDisk final : public storage::Disk {
     fail_reads_of_ = std::move(part);
     fail_reads_from_ = from;
   }
+  [[nodiscard]] bool fails_reads() const { return fail_reads_of_.has_value(); }
   void fail_no_reads() {
     const std::lock_guard lock(mutex_);
     fail_reads_of_.reset();

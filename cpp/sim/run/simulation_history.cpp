@@ -4,8 +4,7 @@
 
 #include "sim/run/simulation.hpp"
 #include "sim/world/describe.hpp"
-#include "storage/blocks/block_file.hpp"
-#include "upkeep/status.hpp"
+#include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
 namespace {
@@ -30,22 +29,6 @@ std::string upkeep_text(const upkeep::Status& status) {
     if (!error.empty()) text += "; " + error;
   }
   return text;
-}
-
-// Returns a block from which the setting keeps all, wherever the files of a node end. A limit by
-// age promises nothing here, because clocks jump.
-Height first_kept_by(const DiskOptions& setting, const AgreedHistory& history) {
-  if (!setting.prunes()) return Height(1);
-  Height first = history.height().next();
-  if (setting.history_age > Duration(0)) return first;
-  for (std::uint64_t bytes = 2 * setting.block_file_bytes; first > Height(1);) {
-    const Height below = storage::height_below(first);
-    bytes +=
-        storage::kBlockFileHeaderBytes + storage::kFrameBytesMin + history.block(below).ops.size();
-    if (bytes > setting.history_bytes) break;
-    first = below;
-  }
-  return first;
 }
 
 }  // namespace
@@ -127,9 +110,10 @@ std::string Simulation::lack_of(NodeId node) {
   const DiskOptions& setting = plan_.profile.options.disk;
   const upkeep::Status& status = world_->upkeep_status(node);
   const Height kept = world_->first_kept();
-  const Height first = std::max(kept, status.first_block);
-  if (first > std::max(kept, first_kept_by(setting, world_->history()))) {
-    return "lacks the blocks below " + std::to_string(first.value());
+  const upkeep::Upkeep& keeper = world_->disk(node).upkeep();
+  const Height first = std::max({kept, keeper.first_block(), keeper.history().first()});
+  if (first > world_->first_promised()) {
+    return "lacks the history below block " + std::to_string(first.value());
   }
   bool has_base = true;
   for (const upkeep::Hole& hole : status.holes) {

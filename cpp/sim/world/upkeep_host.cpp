@@ -80,6 +80,12 @@ void World::UpkeepHost::check() {
   }
   const Height first = disk.first_block();
   if (std::exchange(first_block_, first) < first) check_pruning(first);
+  // Pruning by the setting begins with a higher base, which lacks the values of what is about to
+  // go.
+  const Height based = disk.upkeep().history().base_height().next();
+  if (based > first && world_.options_.disk.prunes()) {
+    world_.pruned_below_ = std::max(world_.pruned_below_, based);
+  }
   if (world_.accusations_allowed_) return;
 
   if (std::exchange(pruned_, status_.pruned) < status_.pruned) world_.check_erasure(node_.id);

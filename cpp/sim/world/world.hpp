@@ -204,6 +204,8 @@ class World {
   [[nodiscard]] bool is_loss_excused() const { return is_loss_excused_; }
   // No node has pruned this block, or was told to.
   [[nodiscard]] Height first_kept() const;
+  // Nor does the setting allow that, wherever the files of a node end.
+  [[nodiscard]] Height first_promised() const;
   [[nodiscard]] std::vector<Inventory> inventories() const;
   // Some disk must have each part of the history from first_kept() on.
   void check_copies(const std::vector<Inventory>& disks);
@@ -334,7 +336,7 @@ class World {
 
   // --- world_history.cpp
   void follow_upkeep(Node& node);
-  [[nodiscard]] std::string lost_part(const std::vector<Inventory>& disks) const;
+  [[nodiscard]] std::string lost_part(const std::vector<Inventory>& disks, Height first) const;
   void excuse_loss(const std::string& why);
   Result<void> compare_blocks(Node& node, Height first);
   Result<void> compare_changes(Node& node, Height first, bool with_previous);

@@ -8,6 +8,7 @@
 #include "sim/checks/model_changes.hpp"
 #include "sim/world/describe.hpp"
 #include "sim/world/world_node.hpp"
+#include "storage/blocks/block_file.hpp"
 #include "upkeep/upkeep.hpp"
 
 namespace paxledger::sim {
@@ -37,6 +38,21 @@ Height World::first_kept() const {
   return std::max(pruned_below_, checkpoints_.prune_mark(history().height()).first);
 }
 
+Height World::first_promised() const {
+  const DiskOptions& setting = options_.disk;
+  if (!setting.prunes()) return first_kept();
+  Height first = history().height().next();
+  if (setting.history_age > Duration(0)) return first;  // Clocks jump.
+  for (std::uint64_t bytes = 2 * setting.block_file_bytes; first > first_kept();) {
+    const Height below = storage::height_below(first);
+    bytes += storage::kBlockFileHeaderBytes + storage::kFrameBytesMin;
+    bytes += history().block(below).ops.size();
+    if (bytes > setting.history_bytes) break;
+    first = below;
+  }
+  return first;
+}
+
 std::vector<Inventory> World::inventories() const {
   std::vector<Inventory> disks;
   disks.reserve(nodes_.size());
@@ -44,8 +60,7 @@ std::vector<Inventory> World::inventories() const {
   return disks;
 }
 
-std::string World::lost_part(const std::vector<Inventory>& disks) const {
-  const Height first = first_kept();
+std::string World::lost_part(const std::vector<Inventory>& disks, Height first) const {
   std::vector<OldValue> values;
   for (const auto& [key, versions] : history().versions()) {
     const KeyVersion old = history().at(key, storage::height_below(first));
@@ -56,8 +71,11 @@ std::string World::lost_part(const std::vector<Inventory>& disks) const {
 
 void World::check_copies(const std::vector<Inventory>& disks) {
   if (is_loss_excused_ || accusations_allowed_) return;
-  std::string lost = lost_part(disks);
+  std::string lost = lost_part(disks, first_kept());
   if (lost.empty()) return;
+  if (lost_part(disks, first_promised()).empty()) {
+    return excuse_loss("the setting does not keep " + lost);
+  }
   lost += ", although no fault took the last copy";
   for (const NodeId id : nodes()) lost += "\n  " + name(id) + ": " + disks[id.value() - 1].text();
   safety_.violated("last copy", nodes().front(), "neither it nor a peer has " + lost);
@@ -76,7 +94,7 @@ void World::destroy(NodeId id, const std::function<void()>& fault) {
   check_copies(disks);
   fault();
   disks[id.value() - 1] = disk(id).inventory();
-  const std::string lost = lost_part(disks);
+  const std::string lost = lost_part(disks, first_kept());
   if (!lost.empty()) excuse_loss("a fault took the last copy of " + lost);
 }
 
@@ -92,6 +110,8 @@ void World::rot(NodeId id, Prng& random) {
     if (!drawn) continue;
     const auto trial = own.disk().copy();
     drawn->apply(*trial);
+    // The file before a deleted one does not answer for its heights, whatever it still holds.
+    if (drawn->kind == Rot::Kind::deleted) trial->overwrite(drawn->path, "");
     if (!has_other_copies(before, Inventory::of(*trial, own.paths(), cluster_), others)) continue;
     own.suffer(*drawn);
     return note({.kind = Event::Kind::notice, .node = id, .name = "rotten"},
