@@ -68,7 +68,9 @@ class InventoryReader {
     const auto next = std::ranges::upper_bound(firsts_, first);
     const Height end = is_detached || next == firsts_.end() ? storage::kHeightMax : *next;
     for (std::size_t i = 0; file && i < file->frames.count() && first.plus(i) < end; ++i) {
-      if (!file->run_from(first.plus(i)).empty()) found_.blocks.insert(first.plus(i));
+      if (file->run_from(first.plus(i)).empty()) continue;
+      found_.blocks.insert(first.plus(i));
+      if (!is_detached) found_.stored.insert(first.plus(i));
     }
   }
 
@@ -122,6 +124,14 @@ std::string ranges_text(const std::set<Height>& heights) {
 Inventory Inventory::of(SimulatedDisk& disk, const storage::DirectoryPaths& paths,
                         ClusterId cluster) {
   return InventoryReader(disk, paths, cluster).read();
+}
+
+bool Inventory::finds_values(Height height) const {
+  if (height <= snapshot) return stored.contains(height) && index.contains(height);
+  for (Height each = snapshot.next(); each <= height; each = each.next()) {
+    if (!stored.contains(each)) return false;
+  }
+  return true;
 }
 
 bool Inventory::is_whole() const {

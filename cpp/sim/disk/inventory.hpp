@@ -17,6 +17,7 @@ struct Inventory {
 
   Height first_block{1};
   std::set<Height> blocks;  // with the detached ones
+  std::set<Height> stored;  // without them
   std::set<Height> index;
   std::set<Value> base;
   Height snapshot;  // the newest
@@ -38,6 +39,8 @@ struct Inventory {
   [[nodiscard]] bool keeps_index(Height height) const {
     return height <= snapshot && index.contains(height);
   }
+  // Whether it can find the values of this block without a peer, also after a start.
+  [[nodiscard]] bool finds_values(Height height) const;
   // Whether a start would find its state and all its blocks.
   [[nodiscard]] bool is_whole() const;
   // For example "blocks 1-7 9-12, index 1-10, snapshot 10, 0 values in the base".

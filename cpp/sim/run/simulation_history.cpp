@@ -45,16 +45,19 @@ void Simulation::await_history() {
       if (world_->disk(node).was_ever_damaged()) world_->verify(node);
     }
   }
-  const auto lack = [this](NodeId node) { return lack_of(node); };
+  // A pruning that is under way may still lose something.
+  await_nodes("healing", [this](NodeId node) {
+    if (!world_->upkeep_status(node).holes.empty()) world_->check_copies(world_->inventories());
+    return world_->is_loss_excused() ? "" : lack_of(node);
+  });
   const bool is_lost = world_->is_loss_excused();
-  if (!is_lost) await_nodes("healing", lack);
   if (failed() || (!is_lost && plan_.profile.work.prunes_permille == 0)) return;
 
   // An operator prunes past what is lost.
   const bool prunes_all = is_lost || plan_.profile.options.disk.prunes();
   const std::uint64_t height = world_->history().height().value();
   await_prune(Height(prunes_all ? UINT64_MAX : timing_.between(1, height + 1)));
-  if (!failed()) await_nodes("healing", lack);
+  if (!failed()) await_nodes("healing", [this](NodeId node) { return lack_of(node); });
   for (const NodeId node : world_->nodes()) {
     if (check()) world_->check_erasure(node);
   }

@@ -336,7 +336,9 @@ class World {
 
   // --- world_history.cpp
   void follow_upkeep(Node& node);
-  [[nodiscard]] std::string lost_part(const std::vector<Inventory>& disks, Height first) const;
+  [[nodiscard]] std::string lost_part(const std::vector<Inventory>& disks, Height first,
+                                      const std::set<Height>& without_values = {}) const;
+  void note_scattered(const std::vector<Inventory>& disks, const Inventory& before);
   void excuse_loss(const std::string& why);
   Result<void> compare_blocks(Node& node, Height first);
   Result<void> compare_changes(Node& node, Height first, bool with_previous);
@@ -364,6 +366,7 @@ class World {
   bool accusations_allowed_ = false;  // blocks were rewritten, or messages made up
   Height pruned_below_{1};            // by any node
   bool is_loss_excused_ = false;
+  std::set<Height> scattered_;  // see note_scattered()
   TraceHash hash_;
 };
 

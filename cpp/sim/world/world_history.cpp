@@ -35,7 +35,7 @@ void World::follow_upkeep(Node& n) {
 // --- copies --------------------------------------------------------------------------------------
 
 Height World::first_kept() const {
-  return std::max(pruned_below_, checkpoints_.prune_mark(history().height()).first);
+  return std::max(pruned_below_, checkpoints_.prune_mark(checkpoints_.replayed().height()).first);
 }
 
 Height World::first_promised() const {
@@ -60,10 +60,12 @@ std::vector<Inventory> World::inventories() const {
   return disks;
 }
 
-std::string World::lost_part(const std::vector<Inventory>& disks, Height first) const {
+std::string World::lost_part(const std::vector<Inventory>& disks, Height first,
+                             const std::set<Height>& without_values) const {
   std::vector<OldValue> values;
   for (const auto& [key, versions] : history().versions()) {
     const KeyVersion old = history().at(key, storage::height_below(first));
+    if (without_values.contains(old.height)) continue;
     if (old.value && !kv::is_system_key(key)) values.push_back({{key, old.revision}, old.height});
   }
   return find_lost_part(disks, first, values);
@@ -76,9 +78,21 @@ void World::check_copies(const std::vector<Inventory>& disks) {
   if (lost_part(disks, first_promised()).empty()) {
     return excuse_loss("the setting does not keep " + lost);
   }
+  if (lost_part(disks, first_promised(), scattered_).empty()) {
+    return excuse_loss("a pruning came before the repair of " + lost);
+  }
   lost += ", although no fault took the last copy";
   for (const NodeId id : nodes()) lost += "\n  " + name(id) + ": " + disks[id.value() - 1].text();
   safety_.violated("last copy", nodes().front(), "neither it nor a peer has " + lost);
+}
+
+// Notes the blocks that a fault has left on no node together with their index. Nodes repair nothing
+// that is due for pruning, so a pruning that comes before the repair loses their values.
+void World::note_scattered(const std::vector<Inventory>& disks, const Inventory& before) {
+  for (const Height height : before.stored) {
+    const auto finds_them = [height](const Inventory& each) { return each.finds_values(height); };
+    if (std::ranges::none_of(disks, finds_them)) scattered_.insert(height);
+  }
 }
 
 void World::excuse_loss(const std::string& why) {
@@ -93,7 +107,8 @@ void World::destroy(NodeId id, const std::function<void()>& fault) {
   std::vector<Inventory> disks = inventories();
   check_copies(disks);
   fault();
-  disks[id.value() - 1] = disk(id).inventory();
+  const Inventory before = std::exchange(disks[id.value() - 1], disk(id).inventory());
+  note_scattered(disks, before);
   const std::string lost = lost_part(disks, first_kept());
   if (!lost.empty()) excuse_loss("a fault took the last copy of " + lost);
 }
@@ -112,7 +127,10 @@ void World::rot(NodeId id, Prng& random) {
     drawn->apply(*trial);
     // The file before a deleted one does not answer for its heights, whatever it still holds.
     if (drawn->kind == Rot::Kind::deleted) trial->overwrite(drawn->path, "");
-    if (!has_other_copies(before, Inventory::of(*trial, own.paths(), cluster_), others)) continue;
+    Inventory after = Inventory::of(*trial, own.paths(), cluster_);
+    if (!has_other_copies(before, after, others)) continue;
+    others[id.value() - 1] = std::move(after);
+    note_scattered(others, before);
     own.suffer(*drawn);
     return note({.kind = Event::Kind::notice, .node = id, .name = "rotten"},
                 [&] { return drawn->text(); });
