@@ -94,6 +94,7 @@ Node::Node(config::Configuration configuration, NodeId self, int stop_descriptor
       self_(self),
       stop_descriptor_(stop_descriptor),
       started_(monotonic_now()),
+      disk_(storage::DirectoryPaths{configuration_.node_directory(self).string()}.log()),
       context_(std::move(context)),
       log_durable_event_(std::move(log_durable_event)),
       events_(std::move(events)) {}
@@ -111,7 +112,8 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   if (is_new) {
     if (auto failure = open_ports()) return failure;
   }
-  auto opened = NodeStorage::open(disk_, configuration_, self_, mode, log_durable_event_, *events_);
+  auto opened = NodeStorage::open(disk_, configuration_, self_, mode, log_durable_event_, *events_,
+                                  {}, [this] { return failure_is_deletion(); });
   if (auto* failure = std::get_if<StartFailure>(&opened)) return std::move(*failure);
   if (!is_new) {
     if (auto failure = open_ports()) return failure;
@@ -215,6 +217,7 @@ void Node::poll_once() {
   if (ready.dialers) tend_connections(out);
   if (is_reopening()) return poll_while_reopening(ready);
 
+  notice_deletion();
   if (std::exchange(nodes_changed_, false)) {
     replica_->step(engine::NodesChanged{configuration_.node_ids()}, now_, out);
   }
@@ -248,9 +251,10 @@ void Node::release_durable(engine::Output& out) {
 }
 
 void Node::report_disk_state(engine::Output& out) {
-  const engine::DiskChanged state = storage_->disk_state();
+  engine::DiskChanged state = storage_->disk_state();
+  if (is_deleted_) state.full = true;
   if (state == disk_state_) return;
-  if (state.full && !disk_state_.full) {
+  if (state.full && !disk_state_.full && !disk_.is_deleted()) {
     spdlog::error("disk full: {}; serves reads only until there is room",
                   configuration_.node_directory(self_).string());
   } else if (disk_state_.full && !state.full) {

@@ -35,7 +35,7 @@
 #include "node/peers/pending_sends.hpp"
 #include "node/signer.hpp"
 #include "node/storage/node_storage.hpp"
-#include "storage/disk/posix_disk.hpp"
+#include "storage/disk/guarded_disk.hpp"
 
 namespace paxledger::node {
 
@@ -151,6 +151,14 @@ class Node {
   void take(SnapshotRead& event, engine::Output& out);
   void take(SnapshotReceived& event, engine::Output& out);
 
+  // node_deleted.cpp
+  void notice_deletion();
+  // A thread of the storage calls this before it would end the process. It may take seconds.
+  [[nodiscard]] bool failure_is_deletion();
+  void announce_no_holdings();
+  // Returns false if the request needs no files.
+  bool answer_without_files(net::ConnectionId connection, const wire::AdminRequest& request);
+
   // node_upkeep.cpp
   void tick_upkeep();
   void follow_growth(const kv::PruneMark& mark);
@@ -195,7 +203,8 @@ class Node {
   Counters counters_;
   Extensions extensions_;
 
-  storage::PosixDisk disk_;
+  storage::GuardedDisk disk_;
+  bool is_deleted_ = false;  // what disk_ said at the start of this poll
   net::Context context_;
   net::Wakeup log_durable_event_;
   std::unique_ptr<EventMailbox> events_;

@@ -254,6 +254,13 @@ Report Node::report() const {
   } else {
     report.upkeep.counters = upkeep_counters_;
   }
+  if (is_deleted_) {
+    report.directory_deleted = true;
+    // What the upkeep last said about the history no longer holds.
+    report.upkeep.holes.clear();
+    report.upkeep.copies.reset();
+    report.upkeep.since.reset();
+  }
   fill_in_from_upkeep(report);
   report.growth_per_day = growth_.bytes_per_day();
   report.archive = configuration_.archive_directory(self_).string();

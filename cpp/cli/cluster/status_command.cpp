@@ -98,7 +98,8 @@ std::string status_table(const Connection& connection, const std::vector<Json>& 
 }
 
 // Of the node whose disk will be full first.
-std::string disk_text(const std::vector<Json>& nodes) {
+std::string disk_text(std::vector<Json> nodes) {
+  std::erase_if(nodes, [](const Json& node) { return get_or(node, "directory_deleted", false); });
   const auto bytes = [](const Json& node, const char* name) {
     return get_or(node, name, std::uint64_t{0});
   };

@@ -93,6 +93,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
                      Error{ErrorCode::overloaded, "too many admin requests at once"});
     return;
   }
+  if (is_deleted_ && answer_without_files(connection, request)) return;
   if (request.action == "status") {
     answer_json(connection, request.id, status_json(report()));
   } else if (request.action == "queue") {

@@ -48,7 +48,7 @@ void Node::drain_peers(engine::Output& out) {
       }
       const wire::PeerHeader& header = (*packet)->header;
       if (auto* const for_upkeep = std::get_if<paxos::UpkeepMessage>(&message)) {
-        storage_->upkeep().receive(header.from, std::move(*for_upkeep));
+        if (!is_deleted_) storage_->upkeep().receive(header.from, std::move(*for_upkeep));
         continue;
       }
       const auto* const piece = std::get_if<paxos::SnapshotPiece>(&message);

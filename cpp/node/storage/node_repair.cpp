@@ -47,6 +47,9 @@ Height Node::repair_from(Height at) {
 }
 
 void Node::repair(RepairRequest request) {
+  if (disk_.is_deleted()) {
+    return log_disk_error("cannot reopen a deleted directory", {ErrorCode::io, request.reason});
+  }
   if (request.kind == RepairRequest::Kind::install) {
     spdlog::info("{}", request.reason);
   } else if (request.kind == RepairRequest::Kind::outdated) {
@@ -95,8 +98,9 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
     known = Height(0);
   }
   old.reset();
-  auto opened = NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open,
-                                  log_durable_event_, *events_, upkeep_counters_);
+  auto opened =
+      NodeStorage::open(disk_, configuration_, self_, storage::OpenMode::open, log_durable_event_,
+                        *events_, upkeep_counters_, [this] { return failure_is_deletion(); });
   auto* found = std::get_if<NodeStorage::Opened>(&opened);
   if (found == nullptr) return opened;
   engine::Recovered& recovered = found->recovered;

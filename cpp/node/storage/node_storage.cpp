@@ -157,7 +157,7 @@ bool NodeStorage::is_empty(storage::Disk& disk, const config::Configuration& con
 std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
     storage::Disk& disk, const config::Configuration& configuration, NodeId self,
     storage::OpenMode mode, const net::Wakeup& log_durable_event, EventMailbox& events,
-    const upkeep::Status::Counters& counters) {
+    const upkeep::Status::Counters& counters, std::function<bool()> outlives_failure) {
   const auto options = storage_options(configuration, self, mode);
   engine::Recovered recovered(configuration.cluster_id);
   const Instant began = monotonic_now();
@@ -183,6 +183,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   std::unique_ptr<NodeStorage> opened(new NodeStorage(disk, std::move(found->directory),
                                                       log_durable_event,
                                                       events));  // NOLINT: private constructor
+  opened->outlives_failure_ = std::move(outlives_failure);
   opened->logged_ =
       LoggedBlocks(recovered.applied.head(), recovered.durable,
                    std::max(configuration.limits.window_slots, Limits().window_slots));
@@ -206,21 +207,25 @@ NodeStorage::~NodeStorage() {
 
 void NodeStorage::start(storage::RecoveredStorage& found, history::Store history,
                         upkeep::Options options) {
+  const auto fatal = [this](const Error& error) {
+    has_failed_ = true;
+    if (!outlives_failure_ || !outlives_failure_()) end_the_node(error);
+  };
   snapshots_ = std::move(found.snapshots);
   upkeep_ =
       std::make_unique<UpkeepHost>(upkeep::Stores{disk_, directory_, *found.blocks, *snapshots_},
-                                   std::move(history), std::move(options), events_, end_the_node);
+                                   std::move(history), std::move(options), events_, fatal);
   const auto durable = [this](Ticket ticket) {
     durable_.store(ticket.value());
     log_durable_event_.wake();
   };
   log_ = std::make_unique<storage::LogThread>(disk_, std::move(found.log),
-                                              storage::LogThreadOptions{}, durable, end_the_node);
+                                              storage::LogThreadOptions{}, durable, fatal);
   if (identity().version >= storage::kLogReuseVersion) log_->reuse_files();
   blocks_ = std::make_unique<storage::BlockThread>(
       disk_, std::move(found.blocks),
       storage::BlockThreadOptions{.appended = std::bind_front(&UpkeepHost::follow, upkeep_.get())},
-      [this](Height synced) { log_->trim(synced); }, end_the_node);
+      [this](Height synced) { log_->trim(synced); }, fatal);
   upkeep_->start(*log_, *blocks_);
 }
 
@@ -254,13 +259,18 @@ void NodeStorage::store_sightings(std::map<NodeId, paxos::Sighting> sightings) {
 }
 
 void NodeStorage::append(std::vector<ledger::Block> blocks, std::vector<kv::BlockRecord> records) {
+  if (has_failed_) {
+    for (const ledger::Block& block : blocks) {
+      bytes_since_failure_ += ledger::kHeaderBytes + block.ops.size();
+    }
+  }
   upkeep_->submit(std::move(records));
   keep_as_lost(logged_.replaced_by(blocks));
   blocks_->append(std::move(blocks));
 }
 
 engine::DiskChanged NodeStorage::disk_state() const {
-  return {.backlogged = blocks_->queued_bytes() > queued_block_bytes_max_,
+  return {.backlogged = blocks_->queued_bytes() + bytes_since_failure_ > queued_block_bytes_max_,
           .full = log_->is_disk_full() || blocks_->is_disk_full()};
 }
 

@@ -61,12 +61,11 @@ class NodeStorage {
 
   // Opens and reads the directory of node `self`, and logs its progress every second. Wakes
   // `log_durable_event` when tickets become durable. All references must outlive the result.
-  static std::variant<Opened, StartFailure> open(storage::Disk& disk,
-                                                 const config::Configuration& configuration,
-                                                 NodeId self, storage::OpenMode mode,
-                                                 const net::Wakeup& log_durable_event,
-                                                 EventMailbox& events,
-                                                 const upkeep::Status::Counters& counters = {});
+  // If a thread fails later, the process ends, unless `outlives_failure` returns true.
+  static std::variant<Opened, StartFailure> open(
+      storage::Disk& disk, const config::Configuration& configuration, NodeId self,
+      storage::OpenMode mode, const net::Wakeup& log_durable_event, EventMailbox& events,
+      const upkeep::Status::Counters& counters = {}, std::function<bool()> outlives_failure = {});
 
   ~NodeStorage();
   NodeStorage(const NodeStorage&) = delete;
@@ -135,6 +134,9 @@ class NodeStorage {
   storage::DataDirectory directory_;
   const net::Wakeup& log_durable_event_;
   EventMailbox& events_;
+  std::function<bool()> outlives_failure_;
+  std::atomic<bool> has_failed_ = false;
+  std::size_t bytes_since_failure_ = 0;  // They count as a backlog, since their records pile up.
   std::atomic<std::uint64_t> durable_ = 0;
   std::mutex sightings_mutex_;
   std::optional<std::map<NodeId, paxos::Sighting>> sightings_;  // that wait for the disk

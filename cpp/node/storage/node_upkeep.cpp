@@ -12,6 +12,7 @@ namespace paxledger::node {
 // Ticks once a second. A change of the peers or of the node's own role is passed on sooner, so that
 // `status` follows it closely.
 void Node::tick_upkeep() {
+  if (is_deleted_) return announce_no_holdings();
   constexpr Duration kLookInterval = std::chrono::milliseconds(100);
   if (now_ < std::min(upkeep_link_.next_tick, upkeep_link_.next_look)) return;
   upkeep_link_.next_look = now_ + kLookInterval;
@@ -85,6 +86,7 @@ void Node::take(BackupNoted& event, engine::Output& /*out*/) {
 }
 
 void Node::take(UpkeepSends& event, engine::Output& out) {
+  if (is_deleted_) return;
   if (std::ranges::count(configuration_.node_ids(), event.envelope.to) == 0) return;
   out.send_now.push_back(std::move(event.envelope));
 }
