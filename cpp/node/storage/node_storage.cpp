@@ -292,6 +292,7 @@ void NodeStorage::read_for_peer(const engine::LoadBlocks& wanted) {
 }
 
 void NodeStorage::read_for_client(ClientBlockRead read) {
+  const std::size_t bytes_max = read.bytes_max;
   const auto answer = [this, read = std::move(read)]() -> Event {
     if (read.history) {
       HistoryAnswered answered{read, upkeep_->answer(*read.history)};
@@ -309,9 +310,23 @@ void NodeStorage::read_for_client(ClientBlockRead read) {
     }
     return event;
   };
-  blocks_->call([this, answer](storage::BlockStore& /*store*/) -> Result<void> {
-    const bool taken = events_.push(answer());
+  const auto deliver = [this](Event event) {
+    const bool taken = events_.push(std::move(event));
     invariant(taken, "the event loop bounds the reads that it asks for");
+  };
+  blocks_->call([this, answer, deliver, bytes_max](storage::BlockStore& /*store*/) -> Result<void> {
+    Event event = answer();
+    const auto* const page = std::get_if<BlocksRead>(&event);
+    if (page == nullptr || !page->blocks || !page->blocks->empty() || !blocks_->is_disk_full()) {
+      deliver(std::move(event));
+      return {};
+    }
+    // A backup needs the blocks that wait for room. The history does not have their outcomes yet.
+    blocks_->load(page->first, bytes_max, [deliver, waiting = *page](auto blocks) mutable {
+      if (blocks && waiting.outcomes) waiting.outcomes->resize(blocks->size());
+      waiting.blocks = std::move(blocks);
+      deliver(std::move(waiting));
+    });
     return {};
   });
 }
