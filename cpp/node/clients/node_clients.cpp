@@ -119,7 +119,7 @@ void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request
         connection, request.id,
         Error{ErrorCode::bad_request, "unknown action \"" + printable(request.action) +
                                           "\", expected status, queue, verify, history, fault, "
-                                          "faults, voters, prune, backup or dismiss"});
+                                          "faults, voters, prune, prove, backup or dismiss"});
   }
 }
 

@@ -32,11 +32,27 @@ void Peers::accuse(NodeId node, const std::string& what) {
 
 // --- holdings ------------------------------------------------------------------------------------
 
+// Without this, a hole would disappear with its last holder, and pass for pruned.
+void Peers::note_vanished(const Peer& peer) {
+  if (!peer.holdings) return;
+  const Height first = std::max(
+      {peer.holdings->first_block, peer.holdings->first_indexed, context_.first_to_keep()});
+  if (first < std::min(context_.history.first(), first_vanished()))
+    (void)vanished_.set(first.value());
+}
+
 void Peers::follow_situation() {
+  const bool has_it_all =
+      context_.history.first() <= std::max(first_vanished(), context_.first_to_keep());
+  if (vanished_.value() && has_it_all) (void)vanished_.clear();
+
   const std::vector<Situation::Peer>& seen = context_.situation.peers;
   const auto has_left = [&seen](NodeId node) {
     return std::ranges::count(seen, node, &Situation::Peer::node) == 0;
   };
+  for (const auto& [node, peer] : peers_) {
+    if (has_left(node)) note_vanished(peer);
+  }
   changes_ += std::erase_if(peers_, [&](const auto& each) { return has_left(each.first); });
   std::erase_if(context_.status.wrong_peers, has_left);
   for (const Situation::Peer& each : seen) {
@@ -68,6 +84,9 @@ void Peers::on_holdings(NodeId from, const paxos::UpkeepMessage& message, Holdin
   Peer& peer = peers_.at(from);
   if (holdings.gaps.size() > Status::kHolesMax) holdings.gaps.resize(Status::kHolesMax);
   if (peer.holdings != holdings) ++changes_;
+  // A peer whose history begins later than before has pruned, unless it is in trouble.
+  const bool has_less = peer.holdings && holdings.first_indexed > peer.holdings->first_indexed;
+  if (has_less && (holdings.is_catching_up || !holdings.gaps.empty())) note_vanished(peer);
   peer.holdings = std::move(holdings);
   peer.is_current = true;
   if (!message.is_answer) return context_.host.send(from, {message.id, true, encode_message(own_)});

@@ -5,6 +5,7 @@
 
 #include "upkeep/context.hpp"
 #include "upkeep/peers/messages.hpp"
+#include "upkeep/stamp.hpp"
 
 namespace paxledger::upkeep {
 
@@ -13,7 +14,9 @@ namespace paxledger::upkeep {
 class Peers {
  public:
   explicit Peers(Context& context)
-      : context_(context), next_id_(context.options.first_request_id) {}
+      : context_(context),
+        next_id_(context.options.first_request_id),
+        vanished_(context.disk, context.paths.root, ".vanished") {}
 
   struct Peer {
     Situation::Peer seen;
@@ -29,6 +32,10 @@ class Peers {
   [[nodiscard]] const std::map<NodeId, Peer>& all() const { return peers_; }
   // Rises when a peer returns or holds something else. What has failed may succeed then.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
+  // Where the history began on a peer that lost it, or left, before this node had copied it.
+  [[nodiscard]] Height first_vanished() const {
+    return Height(vanished_.value().value_or(kHeightMax.value()));
+  }
   // Returns those that can answer, the best source first. The leader has other work.
   [[nodiscard]] std::vector<NodeId> reachable() const;
 
@@ -56,6 +63,7 @@ class Peers {
   void accuse(NodeId node, const std::string& what);
 
  private:
+  void note_vanished(const Peer& peer);
   void send_question(const std::vector<NodeId>& nodes, const Message& question);
   [[nodiscard]] bool awaits_answers() const;
   std::map<NodeId, Message> take_answers();
@@ -64,6 +72,7 @@ class Peers {
   std::map<NodeId, Peer> peers_;
   std::uint64_t changes_ = 0;
   std::uint64_t next_id_;
+  Stamp vanished_;
 
   Holdings own_;
   std::uint64_t own_id_ = 0;

@@ -47,6 +47,21 @@ TEST(Copy, StoresNothingBelowAPruneThatOvertakesIt) {
   }
 }
 
+TEST(Copy, ReportsWhatItsLastHolderLosesMeanwhile) {
+  SmallCluster cluster(20);
+  for (SmallNode& node : cluster.nodes) {
+    node.free = 0;
+    node.replace_disk();
+    cluster.pass(2);
+  }
+  SmallNode& node = cluster.nodes[0];
+  node.start();
+  cluster.pass(2);
+  EXPECT_EQ(node.status.holes.at(0).state, Hole::State::lost);
+  EXPECT_EQ(node.status.holes.at(0).first, Height(20));
+  EXPECT_EQ(node.past(cluster.first).error().code, ErrorCode::repairing);
+}
+
 TEST(Copy, WaitsForRoom) {
   SmallCluster cluster(20);
   SmallNode& node = cluster.nodes[0];

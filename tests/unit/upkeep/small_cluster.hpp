@@ -41,7 +41,7 @@ class SmallNode final : public Host {
     stop();
     disk->restart();
     engine::AppliedState state(RandomLedger::kCluster);
-    HistoryRecovery recovery(*disk, {"d"}, 40);
+    HistoryRecovery recovery(*disk, {"d"}, 12);
     const auto load = [&](storage::SnapshotReader& reader) -> Result<storage::ChainHead> {
       ASSIGN_OR_RETURN(frame, reader.frame_at(0));
       while (state.height() < frame.height) (void)state.apply_block(block_after(state));
