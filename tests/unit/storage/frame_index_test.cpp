@@ -109,7 +109,9 @@ TEST(BlockStore, NamesTheDamagedFrameThatItPassesOver) {
   const std::uint64_t offset =
       kBlockFileHeaderBytes + frame_bytes(chain[0]) + frame_bytes(chain[1]);
   disk->flip(block_path(1), offset + 4, 1);
-  const auto read = store->read(Height(5), 1);
+  EXPECT_TRUE(store->read(Height(5), 1).ok()) << "what comes after is found again";
+  EXPECT_EQ(store->defects().size(), 1U);
+  const auto read = store->read(Height(3), 1);
   ASSERT_FALSE(read.ok());
   EXPECT_EQ(read.error().code, ErrorCode::damaged);
   EXPECT_NE(read.error().message.find(block_path(1) + " at offset " + std::to_string(offset) +
@@ -135,12 +137,10 @@ TEST(BlockStore, ReadsABlockWhereOnlyOthersAreDamaged) {
   // The block of height 5, past its header: it is passed over by its length, which is intact.
   disk->flip(block_path(1), offset + kFrameHeaderBytes + 9, 1);
   expect_damage_at(5);
-  const auto over = store->read(Height(4), 1 << 20);
-  ASSERT_FALSE(over.ok());
-  EXPECT_NE(over.error().message.find("height 5"), std::string::npos) << over.error().message;
+  EXPECT_EQ(store->read(Height(3), 1 << 20)->size(), 2U) << "a read ends before the hole";
 }
 
-TEST(BlockStore, QuarantinesFromDamageOnTheWayToTheHeight) {
+TEST(BlockStore, QuarantinesNoMoreBecauseOfDamageOnTheWayToTheHeight) {
   const auto chain = uneven_chain();
   for (const std::uint64_t damaged : {1u, 3u, 9u}) {
     SCOPED_TRACE(damaged);
@@ -152,11 +152,13 @@ TEST(BlockStore, QuarantinesFromDamageOnTheWayToTheHeight) {
     for (std::size_t i = 0; i + 1 < damaged; ++i) offset += frame_bytes(chain[i]);
     disk->flip(block_path(1), offset + 4, 1);
     ASSERT_TRUE(store->quarantine_from(Height(10)).ok()) << "a repair is not ended by more damage";
-    EXPECT_EQ(store->height(), Height(damaged - 1));
+    EXPECT_EQ(store->height(), Height(damaged == 9 ? 8 : 9));
     EXPECT_FALSE(disk->list(kBlockPlace.quarantine)->empty());
-    ASSERT_TRUE(store->append(std::span(chain).subspan(damaged - 1)).ok());
+    ASSERT_TRUE(store->append(std::span(chain).subspan(store->height().value())).ok());
     ASSERT_TRUE(store->sync().ok());
-    expect_reads(*store, chain);
+    for (std::uint64_t height = 1; height <= chain.size(); ++height) {
+      EXPECT_EQ(store->read(Height(height), 1).ok(), height != damaged || damaged == 9) << height;
+    }
   }
 }
 
