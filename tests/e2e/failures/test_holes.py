@@ -54,7 +54,9 @@ def wait_whole(cluster):
     for node in cluster.nodes:
         node.wait_status(
             "it has three copies",
-            lambda status: status["ready"] and not status["holes"] and status["history_copies"] == 3,
+            lambda status: (
+                status["ready"] and not status["holes"] and status["history_copies"] == 3
+            ),
             40,
         )
 
@@ -80,7 +82,9 @@ def test_the_scrub_heals_rot_on_all_nodes_while_they_serve(make_cluster):
     for node in cluster.nodes:
         rot(node.files("blocks/*.blocks")[node.id - 1])
     for node in cluster.nodes:
-        status = node.wait_status("it repairs", lambda status: status["counters"]["files_repaired"], 40)
+        status = node.wait_status(
+            "it repairs", lambda status: status["counters"]["files_repaired"], 40
+        )
         assert status["counters"]["repair_bytes_fetched"] < 2 * 2**20
         assert "serves no reads" not in node.log_text()
         assert cluster.client(node).put(b"after", b"the repair").ok
