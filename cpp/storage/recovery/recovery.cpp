@@ -110,6 +110,10 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
     const auto made = disk.make_directories(part);
     if (!made) return made.error();
   }
+  // The last process may have moved a file there without a sync. A sync of the blocks alone would
+  // make only its removal durable.
+  ASSIGN_OR_RETURN(has_detached, disk.exists(paths.detached()));
+  if (has_detached) RETURN_IF_ERROR(disk.sync_directory(paths.detached()));
   if (auto settled = settle_block_files(disk, paths.blocks()); !settled) return settled.error();
 
   const LogPlace log_place{paths.log(), paths.quarantine(), options.cluster, options.node};
