@@ -69,7 +69,7 @@ Task<> Pruner::round() {
   const auto pruned = co_await prune_blocks(through);
   context_.is_changing_old_files = false;
   context_.notify();
-  CO_RETURN_IF_ERROR(pruned);
+  if (!pruned) co_return pruned.error();
 
   if (context_.base_error && context_.first_wanted > context_.blocks.first()) {
     co_return Error{ErrorCode::repairing,

@@ -25,7 +25,7 @@ class BaseBuilder {
     if (height_ > Height(0)) {
       const auto written = co_await write();
       if (!written) writer_.abandon();
-      CO_RETURN_IF_ERROR(written);
+      if (!written) co_return written.error();
     }
     const bool was_damaged = history_.is_base_damaged();
     CO_RETURN_IF_ERROR(history_.use_base(height_));

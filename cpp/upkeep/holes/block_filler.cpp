@@ -43,7 +43,7 @@ class BlockFiller {
     const auto stored = co_await store();
     context_.is_changing_old_files = false;
     context_.notify();
-    CO_RETURN_IF_ERROR(stored);
+    if (!stored) co_return stored.error();
     co_return Outcome::progress;
   }
 

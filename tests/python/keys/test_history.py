@@ -167,7 +167,7 @@ def test_other_nodes_answer_while_one_derives_its_history(make_cluster, tmp_path
         node.kill()
         shutil.rmtree(node.directory / "history")
         first = f"history/{1:020}.history.new"
-        node.start(wrapper=strace(node, "openat:delay_enter=600s", tmp_path / "strace.log", first))
+        node.start(wrapper=strace(node, "openat:error=ENOSPC", tmp_path / "strace.log", first))
         node.wait_ready()
         process = Path(f"/proc/{node.process.pid}/status").read_text()
         tracer = int(re.search(r"TracerPid:\s*([1-9]\d*)", process)[1])
@@ -181,7 +181,7 @@ def test_other_nodes_answer_while_one_derives_its_history(make_cluster, tmp_path
             with paxledger.Client([each.endpoint for each in cluster.nodes]) as other:
                 assert len(list(other.history(prefix=""))) == len(writer.changes)
         finally:
-            os.kill(tracer, signal.SIGKILL)  # which ends the delay
+            os.kill(tracer, signal.SIGKILL)  # which lets it store the index
         node.wait_status("has its history", lambda status: not status["derives_history"])
         assert writer.history(1) == (writer.changes, True)
 
@@ -199,8 +199,9 @@ def test_what_is_pruned_is_never_left_out_silently(make_cluster):
         wait_until("all nodes have pruned", is_pruned)
         cluster.node(1).kill()
         cluster.node(1).wipe()
-        cluster.node(1).start().wait_ready()  # from a snapshot, so it has less than the others
+        cluster.node(1).start().wait_ready()
         writer.write(7)  # the snapshot may be of the newest block
+        cluster.node(1).wait_status("has copied the history", lambda status: not status["holes"])
         (own, is_whole), (all_kept, is_all_whole) = writer.history(1), writer.history()
         assert not is_whole and not is_all_whole and own
         assert all(len(all_kept) >= len(writer.history(node)[0]) for node in (1, 2, 3))

@@ -197,7 +197,7 @@ TEST(Past, ComesInPagesThatNeedNoOtherRoom) {
   EXPECT_EQ(plan.steps, (std::vector<std::size_t>{8192, 9000}));
 }
 
-TEST(Past, IsPrunedBelowTheFloorAndWhereTheBaseIsDamaged) {
+TEST(Past, IsPrunedBelowTheFloorButNotWhereTheBaseIsDamaged) {
   HistoryNode node(1);
   const auto put = [&node](std::string_view value) {
     ASSERT_TRUE(node.store->add(node.ledger.run(kv::Put{"k", value})).ok());
@@ -216,7 +216,7 @@ TEST(Past, IsPrunedBelowTheFloorAndWhereTheBaseIsDamaged) {
   EXPECT_TRUE(get_at(2)->ends_with("second"));
   node.disk.flip("/node/history/00000000000000000003.base", 35, 1);
   node.start();
-  EXPECT_EQ(get_at(2).error().code, ErrorCode::pruned);
+  EXPECT_EQ(get_at(2).error().code, ErrorCode::damaged);
   EXPECT_TRUE(node.store->base()->is_damaged());
 }
 

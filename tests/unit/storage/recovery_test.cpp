@@ -57,15 +57,19 @@ std::string only(const sim::SimulatedDisk& disk, const std::string& part, bool l
   return found;
 }
 
-TEST(RecoverStorage, CutsOffDamagedBlocksWhereNoRoomIsLeftToKeepThem) {
+TEST(RecoverStorage, WaitsForRoomRatherThanDroppingTheBlocksBehindDamage) {
   auto disk = used_directory();
   disk->flip(only(*disk, "/blocks/", false), 700, 1);
   disk->restart();
   const std::uint64_t used = disk->bytes_used();
   disk->limit_bytes(used + 10);
+  EXPECT_EQ(reopen(*disk).error().code, ErrorCode::disk_full);
+  EXPECT_EQ(disk->bytes_used(), used);
+
+  disk->restart();
+  disk->limit_bytes(used + 700);
   const auto recovered = reopen(*disk);
   ASSERT_TRUE(recovered.ok()) << recovered.error().message;
-  EXPECT_LT(disk->bytes_used(), used);
   EXPECT_EQ(recovered->repair_through, Height(30));
 }
 
