@@ -76,9 +76,9 @@ void tell_nodes_of_backup(Connection& connection) {
 
 Result<ExitCode> back_up_history(const CommonOptions& options, const BackupArguments& arguments,
                                  BackupSource& source, FileKind earlier) {
-  const auto saved = arguments.rotation.keep > 0
-                         ? back_up_into_folder(source, arguments.file, arguments.rotation)
-                         : continue_backup(source, arguments.file, earlier);
+  auto saved = arguments.rotation.keep > 0
+                   ? back_up_into_folder(source, arguments.file, arguments.rotation)
+                   : continue_backup(source, arguments.file, earlier);
   if (!saved) {
     Error error = saved.error();
     if (needs_new_file(error) && earlier != FileKind::empty) error.message += "; name a new file";
@@ -86,6 +86,7 @@ Result<ExitCode> back_up_history(const CommonOptions& options, const BackupArgum
     if (error.code == ErrorCode::not_found) error.code = ErrorCode::io;
     return error;
   }
+  if (!source.is_current()) saved->lacks.emplace_back(kMayLackLastWrites);
   const bool is_complete = saved->lacks.empty();
   if (is_complete) tell_nodes_of_backup(source.connection());
   Json json = history_backup_json(saved->backup, true);
@@ -114,6 +115,10 @@ Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arg
   if (arguments.history) return back_up_history(options, arguments, source, earlier);
   ASSIGN_OR_RETURN(pages, source.fetch_state());
   ASSIGN_OR_RETURN(summary, write_backup(arguments.file, *pages));
+  if (!source.is_current()) {
+    return Error{ErrorCode::io,
+                 fmt::format("saved {}, but {}", arguments.file, kMayLackLastWrites)};
+  }
   tell_nodes_of_backup(connection);
   Json json = backup_json(summary, true);
   json["history_checked"] = source.is_history_checked();

@@ -40,7 +40,8 @@ class BackupFolder {
       saved = std::move(begun);
     }
     saved->lacks.insert(saved->lacks.end(), lacks_.begin(), lacks_.end());
-    if (saved->lacks.empty()) RETURN_IF_ERROR(remove_old_files(saved->removed));
+    if (saved->lacks.empty() && source_.is_current())
+      RETURN_IF_ERROR(remove_old_files(saved->removed));
     return std::move(*saved);
   }
 

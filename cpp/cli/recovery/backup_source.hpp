@@ -16,8 +16,13 @@ namespace paxledger::cli {
 // A backup waits so long before it asks nodes again that are repairing their files.
 inline constexpr Duration kBackupRetryPause = std::chrono::milliseconds(200);
 
+// What a backup lacks if its source is not current.
+inline constexpr std::string_view kMayLackLastWrites =
+    "it may lack the last writes: the nodes have no leader, and a voter is silent or has applied "
+    "more";
+
 // Each state that it gives is signed by a majority, and has every write that was acknowledged
-// before open(). Errors of all functions: unverified, io, those of calls.
+// before open(), if is_current(). Errors of all functions: unverified, io, those of calls.
 class BackupSource {
  public:
   // `keys_file` is a cluster.pub, or empty. The connection must outlive the result.
@@ -31,6 +36,7 @@ class BackupSource {
   [[nodiscard]] ClusterId cluster() const { return keys().cluster; }
   [[nodiscard]] bool keeps_first_block() const { return keeps_first_block_; }
   [[nodiscard]] bool is_unlogged() const { return unlogged_.has_value(); }
+  [[nodiscard]] bool is_current() const { return !unlogged_ || unlogged_->is_current; }
   // Tells whether the states are proven to continue the checkpoint that the client remembers.
   [[nodiscard]] bool is_history_checked() const { return is_history_checked_; }
 

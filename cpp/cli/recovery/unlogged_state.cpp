@@ -2,11 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <future>
 #include <map>
 #include <utility>
 
 #include "base/try.hpp"
+#include "cli/cluster/status_command.hpp"
 #include "cli/recovery/history_backup.hpp"
 #include "cli/recovery/joint_note.hpp"
 
@@ -14,11 +16,13 @@ namespace paxledger::cli {
 namespace {
 
 std::future<client::Outcome> ask_unlogged(client::Client& client, std::size_t endpoint,
-                                          const kv::KeyRange& range, Height known, Height at) {
+                                          const kv::KeyRange& range, Height known, Height at,
+                                          bool is_local = true) {
   const Json argument{{"from", to_hex(range.from)},
                       {"to", to_hex(range.to)},
                       {"known", known.value()},
-                      {"at", at.value()}};
+                      {"at", at.value()},
+                      {"local", is_local}};
   return client.admin("prove", argument.dump(), {.endpoint = endpoint});
 }
 
@@ -55,6 +59,23 @@ Result<UnloggedState> find_agreed_state(const std::map<std::size_t, kv::Proof>& 
   return failure;
 }
 
+bool has_any_leader(Connection& connection) {
+  return std::ranges::any_of(node_status(connection), [](const Json& node) {
+    return get_or(node, "leader", std::uint32_t{0}) != 0;
+  });
+}
+
+// A node acknowledges only what it has applied. So no write is missing if no voter is ahead.
+bool is_newest_of_all(const UnloggedState& state, const std::map<std::size_t, kv::Proof>& proofs,
+                      std::size_t voters) {
+  const Revision revision = Seal::of(state.seal)->revision;
+  return proofs.size() >= voters && std::ranges::all_of(proofs, [revision](const auto& each) {
+           const std::string bytes = kv::encode_proof(each.second);
+           const auto seal = Seal::of(bytes);
+           return seal && seal->revision <= revision;
+         });
+}
+
 }  // namespace
 
 Result<UnloggedState> sign_unlogged_state(Connection& connection,
@@ -64,11 +85,12 @@ Result<UnloggedState> sign_unlogged_state(Connection& connection,
   constexpr int kRoundsMax = 3;
   const std::size_t voters = trust.keys->keys.size();
   std::string said;
+  bool is_local = !has_any_leader(connection);
   for (int round = 0; round < kRoundsMax; ++round) {
     std::map<std::size_t, std::future<client::Outcome>> answers;
     for (const std::size_t endpoint : endpoints) {
       answers[endpoint] = ask_unlogged(*connection.client, endpoint, sealed_range(),
-                                       trust.checkpoint.height, Height(0));
+                                       trust.checkpoint.height, Height(0), is_local);
     }
     std::map<std::size_t, kv::Proof> proofs;
     std::size_t pruned = 0;
@@ -84,8 +106,11 @@ Result<UnloggedState> sign_unlogged_state(Connection& connection,
       }
     }
     auto state = find_agreed_state(proofs, trust);
+    if (state && is_local) state->is_current = is_newest_of_all(*state, proofs, voters);
     if (state || state.error().code != ErrorCode::not_found) return state;
-    if (2 * proofs.size() <= voters) break;
+    if (2 * proofs.size() > voters) continue;
+    if (is_local) break;
+    is_local = true;
   }
   return Error{ErrorCode::io,
                fmt::format("nothing was saved: the disks are full, and the backup lacks the "

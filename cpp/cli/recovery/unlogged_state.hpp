@@ -3,6 +3,8 @@
 // Each node signs its state after a linearizable read. If a majority signs the same one, their
 // signatures together are a checkpoint, although the log lacks it. A client must never remember
 // that checkpoint: no node could prove later that the history continues it.
+//
+// Nodes whose logs were deleted cannot elect a leader. They sign what they have applied.
 #pragma once
 
 #include <memory>
@@ -18,6 +20,7 @@ struct UnloggedState {
   std::string note;                    // with the signatures of a majority
   std::string seal;                    // the proof of sealed_range()
   std::vector<std::size_t> endpoints;  // of the nodes that have it
+  bool is_current = true;              // It is known to have every acknowledged write.
 };
 
 // Precondition: `trust` has keys. Errors: io, which names what each node said; pruned, if most

@@ -112,7 +112,8 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
   // The scan is linearizable and comes first, so that a follower that lags has caught up.
   void ask_node(const Budget& node) {
     client.scan(
-        {.prefix = SharedBytes::copy_of(kv::kSignerPrefix)}, node.left(),
+        {.consistency = consistency, .prefix = SharedBytes::copy_of(kv::kSignerPrefix)},
+        node.left(),
         [self = shared_from_this(), node](const Result<wire::ScanReply>& signers, std::size_t) {
           if (!signers && !is_refusal(signers.error().code)) return self->add(std::nullopt);
           self->client.admin("status", {}, node.left(), [self, signers](const Outcome& status) {
@@ -134,6 +135,7 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
   const Budget budget;
   const Done<ledger::ClusterKeys> done;
   const std::size_t endpoints = client.options().endpoints.size();
+  kv::Consistency consistency = kv::Consistency::linearizable;
   std::mutex mutex;  // guards what follows
   std::vector<Claim> claims;
   std::size_t answers = 0;
@@ -152,7 +154,9 @@ Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call) 
 
 Result<ledger::ClusterKeys> fetch_keys_without_checkpoint(Client& client) {
   return await<Result<ledger::ClusterKeys>>([&](const auto& done) {
-    std::make_shared<KeyFetch>(client, CallOptions(), done)->ask_nodes({.code = ErrorCode::ok});
+    const auto fetch = std::make_shared<KeyFetch>(client, CallOptions(), done);
+    fetch->consistency = kv::Consistency::local;  // Nodes that cannot write may have no leader.
+    fetch->ask_nodes({.code = ErrorCode::ok});
   });
 }
 

@@ -157,12 +157,12 @@ void ClientService::take(const Call& call, wire::ProveRequest& request) {
 }
 
 void ClientService::prove_unlogged(const Call& call, std::string_view argument) {
-  auto prove = parse_prove_argument(argument);
-  if (!prove) return refuse(call.connection, call.id, prove.error());
-  prove->bytes_max = kScanBytesMax;
-  const auto consistency =
-      prove->at == Height(0) ? kv::Consistency::linearizable : kv::Consistency::local;
-  add_read(call, kScanBytesMax, consistency, std::move(*prove));
+  auto parsed = parse_prove_argument(argument);
+  if (!parsed) return refuse(call.connection, call.id, parsed.error());
+  parsed->prove.bytes_max = kScanBytesMax;
+  const bool is_local = parsed->is_local || parsed->prove.at > Height(0);
+  const auto consistency = is_local ? kv::Consistency::local : kv::Consistency::linearizable;
+  add_read(call, kScanBytesMax, consistency, std::move(parsed->prove));
 }
 
 void ClientService::take(const Call& call, wire::ViewRequest& request) {

@@ -33,7 +33,7 @@ Result<std::string> hexadecimal_bound(const nlohmann::ordered_json& value) {
 
 }  // namespace
 
-Result<engine::Prove> parse_prove_argument(std::string_view json) {
+Result<ProveArgument> parse_prove_argument(std::string_view json) {
   // Copying a deeply nested value would overflow the stack.
   const auto nests = [](char each) { return each == '[' || each == '{'; };
   if (std::ranges::count_if(json, nests) != 1) return bad_prove_argument();
@@ -45,10 +45,12 @@ Result<engine::Prove> parse_prove_argument(std::string_view json) {
   const bool has_heights =
       request["known"].is_number_unsigned() && request["at"].is_number_unsigned();
   if (range.is_empty() || !has_heights) return bad_prove_argument();
-  return engine::Prove{.range = std::move(range),
-                       .known = Height(request["known"].get<std::uint64_t>()),
-                       .at = Height(request["at"].get<std::uint64_t>()),
-                       .is_unlogged = true};
+  engine::Prove prove{.range = std::move(range),
+                      .known = Height(request["known"].get<std::uint64_t>()),
+                      .at = Height(request["at"].get<std::uint64_t>()),
+                      .is_unlogged = true};
+  const auto& local = request["local"];
+  return ProveArgument{std::move(prove), local.is_boolean() && local.get<bool>()};
 }
 
 }  // namespace paxledger::node

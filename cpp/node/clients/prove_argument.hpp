@@ -8,7 +8,12 @@
 
 namespace paxledger::node {
 
+struct ProveArgument {
+  engine::Prove prove;
+  bool is_local = false;  // The node does not ask the leader whether its state is current.
+};
+
 // Errors: bad_request.
-[[nodiscard]] Result<engine::Prove> parse_prove_argument(std::string_view json);
+[[nodiscard]] Result<ProveArgument> parse_prove_argument(std::string_view json);
 
 }  // namespace paxledger::node

@@ -132,7 +132,9 @@ def test_the_state_is_saved_after_all_directories_were_deleted(
     keys = save_keys(cluster)
     cluster.json("put", "key", "only in memory")
     for node in cluster.nodes:
+        node.pause()  # Otherwise it may create a file while its folder is being removed.
         shutil.rmtree(node.directory)
+        node.resume()
     for node in cluster.nodes:
         node.wait_status("cannot write", lambda status: status["disk_full"])
     cluster.json("backup", tmp_path / "plain")

@@ -64,6 +64,12 @@ def test_a_backup_saves_a_cluster_whose_directories_are_all_deleted(
     for chain in cluster.json("verify", code=7)["chains"]:
         assert "paxledger backup" in chain["problems"][0]["text"]
 
+    # Nodes without logs cannot elect another leader.
+    for node in cluster.nodes:
+        cluster.isolate(node)
+    for node in cluster.nodes:
+        node.wait_status("it has no leader", lambda status: not status["leader"])
+    cluster.heal()
     cluster.json("backup", tmp_path / "last.backup")
     assert not any(node.directory.exists() for node in cluster.nodes)
     restored = make_cluster(1)
