@@ -396,7 +396,13 @@ class Cluster:
         reports = []
         for node in self.nodes:
             if node.running:
-                node.wait_status("has no hole", lambda status: not status.get("holes"), 60)
+                node.wait_status(
+                    "has filled its holes",
+                    lambda status: all(
+                        hole["state"] != "filling" for hole in status.get("holes", [])
+                    ),
+                    60,
+                )
                 report = json.loads(node.client().admin("verify").value)
                 assert report["ok"], f"node {node.id}: {report}"
                 reports.append(report)
