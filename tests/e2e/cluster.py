@@ -399,7 +399,8 @@ class Cluster:
                 node.wait_status(
                     "has filled its holes",
                     lambda status: all(
-                        hole["state"] != "filling" for hole in status.get("holes", [])
+                        hole["state"] not in ("filling", "waiting")
+                        for hole in status.get("holes", [])
                     ),
                     60,
                 )
