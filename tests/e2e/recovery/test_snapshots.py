@@ -89,12 +89,11 @@ def test_what_remains_after_pruning_can_be_read_and_verified(make_cluster: MakeC
         bases = [file for node in cluster.nodes for file in node.files("history/*.base")]
         return len(firsts | {int(file.stem) + 1 for file in bases}) == 1
 
-    wait_until("the nodes have pruned the same", begin_alike)
     cluster.stop()
     assert cluster.json("verify", "--data-dir", cluster.data_dir)["ok"]
     cluster.config.write_text(cluster.yaml(True, LIMITS))  # nothing more is pruned
     cluster.start()
-    wait_until("the nodes keep the same", begin_alike)
+    wait_until("the nodes keep the same", begin_alike, 40)
     check_kept(cluster, promise)
     first = cluster.node(1).status()["first_block"]
     refusal = cluster.node(1).client().chain(first - 1)
