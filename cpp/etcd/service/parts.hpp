@@ -25,6 +25,7 @@ struct FrontOptions {
   Duration token_ttl = std::chrono::minutes(5);
   unsigned bcrypt_cost = 10;
   bool certificates_name_users = false;
+  bool require_auth = false;  // The front serves nobody while authentication is off.
 
   std::function<void(const std::string& line)> log;
   // Whether a new front would serve another cluster than this client. It is asked on another
