@@ -21,6 +21,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -76,10 +77,13 @@ struct CallOptions {
   // the call ends with `io`; if the connection breaks while it answers, with `timeout`.
   std::optional<std::size_t> endpoint;
   std::shared_ptr<ClusterTie> tie;
+  // After a stop is requested, a read ends with `timeout` instead of making another attempt. The
+  // attempt that is under way is awaited, since a node cannot drop it. Writes are not affected.
+  std::stop_token stop;
 
   // The same, for several requests that must all reach one cluster.
   [[nodiscard]] CallOptions tied() const {
-    return {deadline, endpoint, tie ? tie : std::make_shared<ClusterTie>()};
+    return {deadline, endpoint, tie ? tie : std::make_shared<ClusterTie>(), stop};
   }
 };
 

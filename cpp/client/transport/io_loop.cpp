@@ -70,6 +70,7 @@ void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended
   request.body = std::move(body);
   request.only_endpoint = call.endpoint;
   request.tie = call.tie;
+  request.stop = call.stop;
   request.deadline = Clock::now() + std::clamp<Duration>(call.deadline.value_or(options_.deadline),
                                                          Duration::zero(), std::chrono::hours(24));
   request.done = [this, weight, done = std::move(done)](Ended ended) {

@@ -27,14 +27,16 @@ class Budget {
   Budget(const Options& options, const CallOptions& call)
       : until_(Clock::now() + call.deadline.value_or(options.deadline)),
         endpoint_(call.endpoint),
-        tie_(call.tie) {}
+        tie_(call.tie),
+        stop_(call.stop) {}
   // For the next request.
-  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_, tie_}; }
+  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_, tie_, stop_}; }
 
  private:
   Clock::time_point until_;
   std::optional<std::size_t> endpoint_;
   std::shared_ptr<ClusterTie> tie_;
+  std::stop_token stop_;
 };
 
 // Errors: bad_request (empty key), too_large.
@@ -112,6 +114,7 @@ struct Request {
   std::optional<std::size_t> only_endpoint;  // asks this node and no other
   Clock::duration attempt_timeout{};         // how long one node may be silent
   std::shared_ptr<ClusterTie> tie;           // may be null
+  std::stop_token stop;                      // as in CallOptions
 
   Phase phase = Phase::backing_off;
   std::size_t endpoint = 0;                    // where it is queued or was sent

@@ -62,6 +62,7 @@ class DispatcherTest : public testing::Test {
     request.deadline = now_ + deadline;
     request.only_endpoint = endpoint;
     request.tie = tie_;
+    request.stop = stop_.get_token();
     request.done = [call](Ended ended) {
       ASSERT_FALSE(call->end) << "a call ends once";
       call->end = std::get<wire::ValueReply>(std::move(ended.reply));
@@ -148,6 +149,7 @@ class DispatcherTest : public testing::Test {
   std::optional<Dispatcher> dispatcher_;
   SessionId session_;
   std::shared_ptr<ClusterTie> tie_;  // of the next calls
+  std::stop_source stop_;
 };
 
 }  // namespace paxledger::client

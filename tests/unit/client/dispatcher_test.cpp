@@ -47,6 +47,28 @@ TEST_F(DispatcherTest, RetriesAtTheNextNodeWithTheSameBytes) {
   EXPECT_EQ(call->end->code, ErrorCode::ok);
 }
 
+TEST_F(DispatcherTest, MakesNoFurtherAttemptOfACancelledRead) {
+  const auto call = get("a");
+  ASSERT_EQ(ids(0).size(), 1u);
+  stop_.request_stop();
+  pass(milliseconds(100));
+  EXPECT_FALSE(call->end) << "it counts as long as a node works on it";
+  pass(milliseconds(500));
+  EXPECT_TRUE(ids(1).empty());
+  ASSERT_TRUE(call->end);
+  EXPECT_EQ(call->end->code, ErrorCode::timeout);
+}
+
+TEST_F(DispatcherTest, StillRetriesACancelledWrite) {
+  const auto call = put("a");
+  open_session();
+  ASSERT_EQ(sent(0).size(), 1u);
+  stop_.request_stop();
+  pass(milliseconds(600));
+  EXPECT_EQ(sent(1).size(), 1u);
+  EXPECT_FALSE(call->end);
+}
+
 TEST_F(DispatcherTest, AShortDeadlineLeavesTimeToAskEveryNode) {
   const auto call = get("a", std::nullopt, milliseconds(200));
   EXPECT_EQ(ids(0).size(), 1u);
