@@ -70,6 +70,7 @@ enum class Reason : std::uint8_t {
   invalid_retention = 16,
   lease_has_other_keys = 17,
   fronts_changed = 18,
+  front_locked = 19,
 
   // Of a node.
   data_limit = 64,

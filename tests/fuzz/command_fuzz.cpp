@@ -34,8 +34,8 @@ void check(std::string bytes) {
   kv::set_session(bytes, SessionId(1), sequence.next(), {});
   const kv::Command command = *kv::parse_command(bytes);
   const kv::Effect effect = machine.apply(command);
-  // The model knows no fronts.
-  if (!command.via.empty() || command.as<kv::ConfigureFronts>() != nullptr) return;
+  // The model does not check the generation of a read.
+  if (!command.via.empty()) return;
   const auto [code, revision, value, reason] = effect.result;
   const sim::Model::Answer expected = sim::run_or_adopt(model, bytes, effect, machine);
   invariant(code == expected.code && revision.value() == expected.revision, "the model agrees");

@@ -21,6 +21,8 @@ std::string text_of(const wire::ValueReply& reply) {
 // What a node lacks if it does not know the kind of a request.
 Version version_for(const Request& request) {
   if (std::holds_alternative<wire::DiffRequest>(request.body)) return Version(3);
+  const auto* const leases = std::get_if<wire::LeasesRequest>(&request.body);
+  if (leases != nullptr && !leases->query.keys_from.empty()) return Version(4);
   if (!request.is_write()) return Version(2);
   const auto command = kv::parse_command(std::get<Write>(request.body).bytes.view());
   return command ? kv::need_of(*command).version : Version(2);

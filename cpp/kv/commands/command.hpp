@@ -67,7 +67,8 @@ template <class... Kinds>
 }
 [[nodiscard]] Need need_of(const Operation& operation);
 [[nodiscard]] inline Need need_of(const Command& command) {
-  return command.via.empty() ? need_of(command.operation) : Via::need();
+  const Need need = need_of(command.operation);
+  return command.via.empty() || need.version > Via::need().version ? need : Via::need();
 }
 [[nodiscard]] Cost cost_of(const Operation& operation, const Leases* leases);
 // Whether it can change nothing, so that sessions need not keep its result.

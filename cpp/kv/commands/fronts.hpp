@@ -1,5 +1,5 @@
-// What the state machine does for etcd fronts (docs/decisions/0063). It keeps their settings, which
-// it does not read, and runs a command only under the settings that its front has checked.
+// What the state machine does for etcd fronts (docs/decisions/0063). It keeps their settings,
+// and runs a command only under the settings that its front has checked.
 //
 // In the tree:  kFrontsPrefix        →  settings    of the users without a prefix
 //               kFrontsPrefix owner  →  settings    of a user with one

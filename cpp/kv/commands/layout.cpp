@@ -88,6 +88,10 @@ Result<Layout> read_layout(std::string_view bytes) {
                 bytes.substr(size)};
 }
 
+bool has_via(std::string_view command) {
+  return command.starts_with(static_cast<char>(kFormatWithVia));
+}
+
 void set_session(std::string& command, SessionId session, Sequence sequence,
                  Sequence acknowledged) {
   invariant(command.size() >= kCommandHeaderBytes, "only an encoded command gets a session");

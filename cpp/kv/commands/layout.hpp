@@ -57,6 +57,9 @@ enum class CommandKind : std::uint8_t {
   configure_fronts = 27,
   adopt_keys = 28,
   adopt_leases = 29,
+  register_front = 30,
+  record_owner = 31,
+  move_leases = 32,
 };
 
 // Does not own its bytes.
@@ -75,6 +78,8 @@ struct Layout {
 [[nodiscard]] std::string encode_layout(const Layout& layout);
 // Checks only the lengths. Errors: bad_request, too_large.
 [[nodiscard]] Result<Layout> read_layout(std::string_view bytes);
+// Looks only at the format of an encoded command.
+[[nodiscard]] bool has_via(std::string_view command);
 // Overwrites these fields of an encoded command.
 void set_session(std::string& command, SessionId session, Sequence sequence, Sequence acknowledged);
 

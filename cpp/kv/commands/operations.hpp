@@ -5,6 +5,7 @@
 #include "kv/commands/fronts.hpp"
 #include "kv/commands/increment.hpp"
 #include "kv/commands/operation.hpp"
+#include "kv/commands/owners.hpp"
 #include "kv/commands/prune.hpp"
 #include "kv/topics/commands.hpp"
 
@@ -315,7 +316,7 @@ using Operation =
                  BeginCheckpoint, LogCheckpoint, RaiseVersion, Transaction, GrantLease, RenewLeases,
                  RevokeLease, ExpireLeases, Compact, RaiseIds, LimitResults, Increment, Prune,
                  Publish, Take, Settle, EditTopic, TendTopic, ConfigureFronts, AdoptKeys,
-                 AdoptLeases>;
+                 AdoptLeases, RegisterFront, RecordOwner, MoveLeases>;
 
 // 16 hexadecimal digits: readers of JSON that use doubles would lose digits of a number.
 [[nodiscard]] std::string session_text(SessionId session);

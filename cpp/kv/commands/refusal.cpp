@@ -73,6 +73,12 @@ Error Refusal::error() const {
               reason};
     case Reason::fronts_changed:
       return {ErrorCode::compare_failed, "the users, roles or alarms of etcd have changed", reason};
+    case Reason::front_locked:
+      return {
+          ErrorCode::unauthorized,
+          "this etcd front is locked: its user is new, and the accounts of another user protect "
+          "its keys. An administrator must run `paxledger user accounts`",
+          reason};
     default:
       return {ErrorCode::bad_request, "the command was refused", reason};
   }

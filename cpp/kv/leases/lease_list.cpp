@@ -23,6 +23,7 @@ LeasePage list_leases(const Tree& tree, const Leases& leases, const LeaseQuery& 
     LeaseInfo& info = page.leases.emplace_back(LeaseInfo{
         id, lease.ttl_ms, lease.deadline, 0, std::move(lease.owner), std::uint32_t(keys.size())});
     for (const std::string_view key : keys) {
+      if (key < query.keys_from) continue;
       if (info.keys.size() >= query.keys_max || bytes >= 2 * kBytesMax) break;
       bytes += info.keys.emplace_back(key).size();
     }

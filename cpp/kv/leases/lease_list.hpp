@@ -17,6 +17,7 @@ struct LeaseQuery {
   LeaseId first;  // leases with this id or a higher one
   std::uint32_t count_max = 1000;
   std::uint32_t keys_max = 16;  // that are named of each
+  std::string keys_from;        // Lower keys are counted, but not named. Nodes know it from 0.4 on.
 };
 
 struct LeaseInfo {

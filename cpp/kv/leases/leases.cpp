@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/byte_reader.hpp"
+#include "base/invariant.hpp"
 #include "kv/commands/refusal.hpp"
 #include "kv/leases/lease_key.hpp"
 #include "kv/state_keys.hpp"
@@ -88,6 +89,13 @@ LeaseId Leases::next_ids(const Tree& tree, Revision revision, std::size_t count)
 void Leases::grant(Tree& tree, LeaseId id, const Lease& lease) {
   put_lease(tree, id, lease);
   expiry_.emplace(lease.deadline, id);
+}
+
+void Leases::give(Tree& tree, LeaseId id, std::string_view owner) {
+  auto lease = find(tree, id);
+  invariant(lease.has_value(), "only a lease that exists gets a new owner");
+  lease->owner = owner;
+  put_lease(tree, id, *lease);
 }
 
 void Leases::renew(Tree& tree, LeaseId id, Lease lease, ClusterTime now) {

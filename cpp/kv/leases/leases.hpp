@@ -75,6 +75,8 @@ class Leases {
 
   // Precondition: no lease has the id.
   void grant(Tree& tree, LeaseId id, const Lease& lease);
+  // Changes only the owner. Precondition: the lease exists.
+  static void give(Tree& tree, LeaseId id, std::string_view owner);
   // Precondition of both: `lease` is what find() gives.
   void renew(Tree& tree, LeaseId id, Lease lease, ClusterTime now);
   // The caller deletes its keys.

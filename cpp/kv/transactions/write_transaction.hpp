@@ -155,6 +155,7 @@ class WriteTransaction {
   void put_state(std::string_view key, std::string_view value, std::uint64_t version = 0) {
     space_->tree.put({.key = key, .value = value, .version = version});
   }
+  void remove_state(std::string_view key) { space_->tree.remove(key); }
   // Adds new keys as they are, and moves the revision and the Origin to theirs.
   void adopt(Revision revision, std::span<const Entry> entries);
   // Sets the mark of kv/commands/compaction.hpp that the owner sees.
@@ -175,6 +176,7 @@ class WriteTransaction {
   // `is_chosen`: by the client, not by next_leases().
   void grant(LeaseId id, std::uint64_t ttl_ms, bool is_of_one_key, bool is_chosen = false);
   void adopt_lease(LeaseId id, std::uint64_t ttl_ms);
+  void give_lease(LeaseId id, std::string_view owner) { Leases::give(space_->tree, id, owner); }
   void renew(LeaseId id, Lease lease) {
     space_->leases.renew(space_->tree, id, std::move(lease), space_->now);
   }

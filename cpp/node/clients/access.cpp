@@ -4,6 +4,7 @@
 
 #include "kv/commands/command.hpp"
 #include "kv/commands/compaction.hpp"
+#include "kv/commands/front_lock.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
@@ -145,7 +146,7 @@ class Access {
     if (access.to) return !user_.is_confined() && access.keys().range().is_within(kv::kLeasePrefix);
     return access.key == kv::kCompactionPrefix || access.key == kv::kVersionKey ||
            access.key == kv::kOriginKey || access.key == kv::fronts_key(fronts_owner()) ||
-           access.key == kv::compaction_key(key_);
+           access.key == kv::compaction_key(key_) || access.key == kv::owner_key(key_);
   }
   // A receipt names a key, and is for the users who may read that key.
   [[nodiscard]] Result<void> to_receipt(std::string_view key) const {
@@ -169,6 +170,20 @@ class Access {
   const kv::StateMachine& state_;
 };
 
+// Every front since 0.3.0 sends one of these before it answers a client.
+bool is_of_front(const wire::ClientRequest& request) {
+  if (const auto* const execute = std::get_if<wire::ExecuteRequest>(&request)) {
+    return kv::has_via(execute->command.view());
+  }
+  const auto* const view = std::get_if<wire::ViewRequest>(&request);
+  if (view == nullptr) return false;
+  bool reads_settings = false;
+  kv::for_each_access(kv::Transaction{view->transaction.view()}, [&](const kv::KeyAccess& access) {
+    if (!access.to && access.key.starts_with(kv::kFrontsPrefix)) reads_settings = true;
+  });
+  return reads_settings;
+}
+
 }  // namespace
 
 std::optional<kv::User> find_user(std::string_view key, const config::Configuration& configuration,
@@ -188,6 +203,12 @@ Result<void> check_access(std::string_view key, const config::Configuration& con
   const auto user = find_user(key, configuration, state, now);
   if (!user) return Error{ErrorCode::unauthorized, "this node knows no user with this key"};
   return std::visit(Access(*user, key, state), request);
+}
+
+Result<void> check_front(std::string_view key, const kv::StateMachine& state,
+                         const wire::ClientRequest& request) {
+  if (!is_of_front(request) || !kv::is_front_locked(state.tree(), key)) return {};
+  return kv::Refusal{Reason::front_locked}.error();
 }
 
 }  // namespace paxledger::node

@@ -25,6 +25,11 @@ namespace paxledger::node {
                                         const kv::StateMachine& state, ClusterTime now,
                                         const wire::ClientRequest& request);
 
+// Refuses a locked etcd front (kv/commands/front_lock.hpp) its settings, and the commands of its
+// clients. `key` is empty in a cluster without keys. Errors: unauthorized.
+[[nodiscard]] Result<void> check_front(std::string_view key, const kv::StateMachine& state,
+                                       const wire::ClientRequest& request);
+
 // Whether a lease of `owner` belongs to the user with this key.
 [[nodiscard]] inline bool owns_lease(const kv::User& user, std::string_view key,
                                      std::string_view owner) {

@@ -85,7 +85,7 @@ Result<void> ClientService::admit(std::string_view key, const wire::ClientReques
   if (moment.phase == Phase::reopening && (admin == nullptr || admin->action != "status")) {
     return Error{ErrorCode::repairing, "the node is repairing its history; try another one"};
   }
-  return {};
+  return check_front(key, replica_->applied().store(), request);
 }
 
 bool ClientService::take(net::ConnectionId connection, std::string_view key,

@@ -183,13 +183,16 @@ Model::Answer Model::run(std::string_view command) {
     compact,
     raise_ids,
     increment = 20,
-    prune
+    prune,
+    configure_fronts = 27
   };
   const unsigned kind = read_le<std::uint8_t>(command, 1) % 128U;
   const std::pair id{read_le<std::uint64_t>(command, 8), read_le<std::uint64_t>(command, 16)};
   const auto argument = read_le<std::uint64_t>(command, 32);
   const std::string key(command.substr(40, read_le<std::uint16_t>(command, 2)));
-  const std::string_view value = command.substr(40 + key.size());
+  const std::string_view value =
+      command.substr(40 + key.size(), read_le<std::uint32_t>(command, 4));
+  const std::string_view via = command.substr(40 + key.size() + value.size());
   const Item present = state_.contains(key) ? state_.at(key) : Item();
   const ErrorCode found = present.version == 0 ? ErrorCode::not_found : ErrorCode::ok;
   if (kind == read) return {found, present.revision, present.value, {key}};
@@ -201,7 +204,11 @@ Model::Answer Model::run(std::string_view command) {
   if (answers_.contains(id)) return answers_.at(id);
 
   Answer answer{.touched = {key}};
-  if (kind == raise_revision) {
+  if (!via.empty() && read_le<std::uint64_t>(via, 0) != fronts_generation_) {
+    answer = {ErrorCode::compare_failed};
+  } else if (kind >= configure_fronts) {
+    answer = run_for_fronts(kind, argument, key, value);
+  } else if (kind == raise_revision) {
     answer = {.revision = revision_ = std::max(revision_, argument)};
   } else if (kind == transaction) {
     answer = run_transaction(value);
@@ -256,7 +263,7 @@ Model::Answer Model::run_transaction(std::string_view bytes) {
   }
   if (running.writes_twice()) return {ErrorCode::bad_request};
   for (const auto& [lease, ttl_ms] : running.granted) {
-    leases_[last_lease_ = lease] = {ttl_ms * 1000, now_ + ttl_ms * 1000, true};
+    leases_[last_lease_ = lease] = {ttl_ms * 1000, now_ + ttl_ms * 1000, true, sender_};
   }
   commit(std::move(running.after), false, running.orders);
   return {ErrorCode::ok, revision_, running.value(), running.touched};
@@ -286,7 +293,7 @@ Model::Answer Model::run_for_leases(unsigned kind, std::uint64_t argument, std::
   if (kind == grant) {
     const auto id = ids.empty() ? last_lease_ = free_leases(1) : read_le<std::uint64_t>(ids, 0);
     if (leases_.contains(id)) return {ErrorCode::compare_failed};
-    leases_[id] = {argument * 1000, now_ + argument * 1000};
+    leases_[id] = {argument * 1000, now_ + argument * 1000, false, sender_};
     append_le(answer.value, id);
     answer.revision = revision_;
     return answer;

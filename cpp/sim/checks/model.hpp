@@ -41,6 +41,7 @@ class Model {
     std::uint64_t ttl_us = 0;
     std::uint64_t deadline = 0;
     bool is_of_one_key = false;
+    std::string owner;
   };
   using Leases = std::map<std::uint64_t, Lease>;
   struct Answer {
@@ -50,6 +51,12 @@ class Model {
     std::set<std::string> touched;  // the keys that it read or changed
   };
 
+  // The settings of etcd fronts that it knows: with authentication off, and on.
+  static constexpr std::string_view kOpen = "\x08\x01";
+  static constexpr std::string_view kProtected = "\x08\x01\x10\x01";
+
+  // The owner of the session of the commands that follow.
+  void set_sender(std::string_view owner) { sender_ = owner; }
   // The cluster time of the commands that follow.
   void set_time(std::uint64_t microseconds) { now_ = microseconds; }
   // A well-formed command for keys or leases, in an open session or by a leader.
@@ -72,12 +79,17 @@ class Model {
   [[nodiscard]] const std::vector<Change>& changes() const { return changes_; }  // ever
   [[nodiscard]] const Leases& leases() const { return leases_; }
   [[nodiscard]] const std::vector<std::uint64_t>& expired() const { return expired_; }  // ever
+  [[nodiscard]] std::uint64_t fronts_generation() const { return fronts_generation_; }
   [[nodiscard]] State state_at(std::uint64_t revision) const;
 
  private:
   Answer run_transaction(std::string_view bytes);
   Answer run_increment(const std::string& key, const Item& present, std::int64_t amount);
   Answer run_for_leases(unsigned kind, std::uint64_t argument, std::string_view ids);
+  Answer run_for_fronts(unsigned kind, std::uint64_t argument, const std::string& key,
+                        std::string_view value);
+  Answer run_adopt_keys(std::uint64_t revision, std::string_view body);
+  [[nodiscard]] bool is_sender_locked() const;
   [[nodiscard]] std::uint64_t free_leases(std::size_t count) const;
   void commit(State next, bool expires = false,
               const std::map<std::string, std::uint16_t>& orders = {});
@@ -91,6 +103,11 @@ class Model {
   std::uint64_t compacted_ = 0;
   std::vector<std::uint64_t> expired_;
   std::uint64_t now_ = 0;
+  std::string sender_;
+  std::uint64_t adopted_revision_ = 0;
+  std::uint64_t fronts_generation_ = 0;
+  std::map<std::string, bool> is_protected_;  // for each owner that has settings
+  std::set<std::string> recorded_owners_;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Answer> answers_;  // by session and sequence
 };
 

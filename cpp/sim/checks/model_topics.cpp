@@ -8,6 +8,7 @@ namespace paxledger::sim {
 
 Model::Answer run_or_adopt(Model& model, std::string_view command, const kv::Effect& effect,
                            const kv::StateMachine& store) {
+  model.set_sender(effect.owner);
   const kv::CommandKind kind = kv::read_layout(command)->kind;
   const bool is_of_topics = kind >= kv::CommandKind::publish && kind <= kv::CommandKind::tend_topic;
   if (effect.repeated ||
@@ -33,7 +34,7 @@ Model::Answer run_or_adopt(Model& model, std::string_view command, const kv::Eff
        const auto entry = cursor.next();) {
     const kv::Lease lease = kv::parse_lease(entry->value).value_or(kv::Lease());
     adopted.leases[kv::number_of(entry->key)] = {lease.ttl_ms * 1000, lease.deadline.value(),
-                                                 lease.is_of_one_key};
+                                                 lease.is_of_one_key, lease.owner};
   }
   return model.adopt(command, adopted);
 }

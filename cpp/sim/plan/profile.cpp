@@ -269,6 +269,9 @@ Profile Profile::draw(Prng& prng) {
   if (has_checkpoints && profile.options.program_version == kv::kVersionMax && prng.chance(2, 3)) {
     draw_upkeep(prng, profile);
   }
+  if (profile.work.prunes_permille == 0 && waits.chance(1, 5)) {
+    profile.work.fronts = waits.between(2, 3);
+  }
   return profile;
 }
 
@@ -325,6 +328,7 @@ std::string Profile::describe() const {
   if (work.watchers > 0) text += ", watches";
   if (work.workers > 0) text += ", leases";
   if (work.members > 0) text += ", queue";
+  if (work.fronts > 0) text += ", fronts";
   return text;
 }
 

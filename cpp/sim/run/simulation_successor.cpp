@@ -1,5 +1,7 @@
-// The last phase of some runs: a new cluster takes the place of the old one, restored from a backup
-// or empty. It must refuse the sessions, leases and revisions that the old one gave out.
+// The last phase of some runs: a new cluster takes the place of the old one, restored from a
+// backup, filled from a snapshot of etcd, or empty. It must refuse the sessions, leases and
+// revisions that the old one gave out.
+#include <map>
 #include <optional>
 #include <set>
 
@@ -20,14 +22,13 @@ class Simulation::Successor {
   }
 
   void run() {
-    const bool is_restored = prng().chance(2, 3);
+    const bool is_adopted = old_.plan_.profile.work.fronts > 0;
+    const bool is_restored = !is_adopted && prng().chance(2, 3);
     add_client();
     if (is_restored) restore(prng().below(model_.revision() + 1));
+    if (is_adopted) adopt();
     for (int i = 0; i < 3; ++i) add_client();
-    if (prng().chance(1, 2)) {
-      for (const NodeId node : world().nodes()) world().crash(node, &prng());
-      for (const NodeId node : world().nodes()) next_.start_node(node);
-    }
+    if (prng().chance(1, 2)) crash_all();
     use_old_sessions();
     use_old_leases();
     if (is_restored && model_.revision() > 0)
@@ -96,6 +97,43 @@ class Simulation::Successor {
       if (item.lease == 0)
         expect(ErrorCode::ok, "the restore", in_session(kv::Put{key, item.value}));
     }
+  }
+
+  void crash_all() {
+    for (const NodeId node : world().nodes()) world().crash(node, &prng());
+    for (const NodeId node : world().nodes()) next_.start_node(node);
+  }
+
+  // Sends what `paxledger restore` makes of a snapshot of etcd. Some keys get a lease.
+  void adopt() {
+    const LeaseId lease(UINT64_MAX - 1);
+    std::string leases;
+    append_le(leases, lease.value());
+    append_le(leases, kv::kLeaseMillisecondsMax);
+    expect(ErrorCode::ok, "adopted leases", in_session(kv::AdoptLeases{leases}));
+
+    std::map<std::uint64_t, std::string> entries;  // by revision
+    for (const auto& [key, item] : model_.state_at(model_.revision())) {
+      // etcd has no topics, which the leader would begin to tend between two of these commands.
+      if (key.find("#topic/") != std::string::npos) continue;
+      kv::append_entry(entries[item.revision],
+                       {key, item.value, Revision(item.created), Revision(item.revision),
+                        item.version, prng().chance(1, 3) ? lease : kNoLease});
+    }
+    std::uint64_t after = 0;
+    for (const auto& [revision, encoded] : entries) {
+      std::string body;
+      append_le(body, std::exchange(after, revision));
+      body += encoded;
+      const kv::AdoptKeys keys{Revision(revision), body};
+      expect(ErrorCode::ok, "adopted keys", in_session(keys));
+      if (!prng().chance(1, entries.size())) continue;
+      crash_all();
+      expect(ErrorCode::compare_failed, "keys that it has adopted already", in_session(keys));
+    }
+    expect(ErrorCode::ok, "adopted accounts",
+           in_session(kv::ConfigureFronts{{}, Model::kProtected}));
+    expect(ErrorCode::ok, "the end of an adopted lease", in_session(kv::RevokeLease(lease)));
   }
 
   void use_old_sessions() {

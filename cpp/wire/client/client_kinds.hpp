@@ -20,6 +20,7 @@ enum class RequestKind : std::uint8_t {
   diff = 12,
   turn = 13,
   topics = 14,
+  lease_keys = 15,
 };
 enum class ReplyKind : std::uint8_t {
   value = 1,

@@ -51,6 +51,11 @@ void put(auto& out, const WatchRequest& m) {
              m.wait_ms);
 }
 void put(auto& out, const LeasesRequest& m) {
+  if (!m.query.keys_from.empty()) {
+    pack_array(out, RequestKind::lease_keys, m.id, m.budget_ms, m.query.first, m.query.count_max,
+               m.query.keys_max, m.query.keys_from);
+    return;
+  }
   pack_array(out, RequestKind::leases, m.id, m.budget_ms, m.query.first, m.query.count_max,
              m.query.keys_max);
 }
@@ -155,6 +160,7 @@ std::optional<Error> check(const WatchRequest& m) {
   return check_bounds(m.query.range, m.query.from);
 }
 std::optional<Error> check(const LeasesRequest& m) {
+  if (auto error = check_bounds({m.query.keys_from, {}}, {})) return error;
   return check_count(m.query.count_max);
 }
 std::optional<Error> check(const TopicsRequest& m) {
@@ -226,6 +232,13 @@ ClientRequest get_request(Unpacker& in) {
           id,
           budget_ms,
           {in.id<LeaseId>(), in.integer<std::uint32_t>(), in.integer<std::uint32_t>()}};
+    case RequestKind::lease_keys: {
+      arity(4);
+      kv::LeaseQuery query{in.id<LeaseId>(), in.integer<std::uint32_t>(),
+                           in.integer<std::uint32_t>(), std::string(in.bytes_view())};
+      if (query.keys_from.empty()) in.fail("the first key to name");
+      return LeasesRequest{id, budget_ms, std::move(query)};
+    }
     case RequestKind::diff: {
       arity(1);
       auto query = kv::decode_diff_query(in.bytes_view());

@@ -49,7 +49,13 @@ FIELDS = {
     "configure_fronts": ("sequence", "value"),
     "adopt_keys": ("sequence", "argument", "value"),
     "adopt_leases": ("sequence", "value"),
+    "register_front": ("sequence",),
+    "record_owner": ("sequence", "value"),
+    "move_leases": ("sequence", "argument", "value"),
 }
+# These have the public key of an owner in the place of a key.
+OWNER_KINDS = ("configure_fronts", "record_owner", "move_leases")
+FRONT_KINDS = (*OWNER_KINDS, "adopt_keys", "adopt_leases", "register_front")
 KINDS = tuple(FIELDS)
 RECEIPT_BIT = 0x80
 MEMBER = struct.Struct("<IQ")
@@ -210,7 +216,7 @@ def parse_command(data: bytes) -> Command:
     if (
         session == 0
         or not (acknowledged < sequence if "sequence" in used else sequence == acknowledged == 0)
-        or (key_length > 64 if name == "configure_fronts" else bool(key) != ("key" in used))
+        or (key_length > 64 if name in OWNER_KINDS else bool(key) != ("key" in used))
         or (via and ("sequence" not in used or name == "close_session"))
         or any(given and field not in used for field, given in optional.items())
         or (key.startswith(STATE_PREFIX) and "key" in used)
@@ -222,6 +228,7 @@ def parse_command(data: bytes) -> Command:
         or (name in ("renew_leases", "expire_leases") and value_length not in range(8, 32769, 8))
         or (name == "adopt_keys" and not is_adoption_of_keys(argument, value))
         or (name == "adopt_leases" and not is_adoption_of_leases(value))
+        or (name == "move_leases" and not (key and 1 <= value_length <= 64))
     ):
         raise ValueError("bad request")
     if name == "transaction":

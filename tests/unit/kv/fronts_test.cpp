@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "kv/commands/front_lock.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/user.hpp"
 #include "unit/kv/versioned_machine.hpp"
@@ -39,6 +40,110 @@ TEST(Fronts, AClientCannotHideTheUserOfItsFront) {
   const std::string text = Author{"bob via admin", "front"}.text();
   EXPECT_TRUE(Author::parse(text).matches("front"));
   EXPECT_FALSE(Author::parse(text).matches("admin"));
+}
+
+constexpr std::string_view kAuthOff = "\x08\x01";
+constexpr std::string_view kAuthOn = "\x08\x01\x10\x01";
+
+// The name of the user is also its key.
+void add_front_user(VersionedMachine& machine, const std::string& name, const std::string& prefix) {
+  machine.run(Put{std::string(kUserPrefix) + name, encode_user({name, Role::write, prefix})});
+}
+
+TEST(FrontLock, SettingsThatCannotBeUnderstoodAreProtected) {
+  for (const char* const open : {"", "\x08\x01", "\x08\x81\x01\x1a\x01x", "\x22\x01x"}) {
+    EXPECT_FALSE(are_protected(open)) << printable(open);
+  }
+  for (const char* const closed : {"\x08\x01\x10\x01", "\x10\x01", "x", "\x08", "\x08\x01\x9a"}) {
+    EXPECT_TRUE(are_protected(closed)) << printable(closed);
+  }
+}
+
+TEST(FrontLock, HoldsForNewUsersWhoseKeysOtherAccountsProtect) {
+  VersionedMachine machine(Version(4));
+  for (const char* const prefix : {"shop/", "shop/a/", "s", "blog/"}) {
+    add_front_user(machine, prefix, prefix);
+  }
+  add_front_user(machine, "all", "");
+  add_front_user(machine, "early", "");
+  machine.open("early");
+  ASSERT_EQ(machine.run(RegisterFront{}).code, ErrorCode::ok);
+  machine.run(ConfigureFronts{{}, kAuthOff});
+  machine.run(ConfigureFronts{"shop/", kAuthOn});
+  machine.reload();
+  for (const char* const key : {"shop/a/", "s", "all", "a node", ""}) {
+    EXPECT_TRUE(is_front_locked(machine.tree(), key)) << key;
+  }
+  for (const char* const key : {"shop/", "blog/", "early"}) {
+    EXPECT_FALSE(is_front_locked(machine.tree(), key)) << key;
+  }
+
+  machine.open("all");
+  EXPECT_EQ(machine.run(RegisterFront{}).reason, Reason::front_locked);
+  machine.run(ConfigureFronts{"all", kAuthOff});
+  EXPECT_EQ(machine.run(RegisterFront{}).code, ErrorCode::ok);
+
+  machine.open("shop/");
+  machine.run(RegisterFront{});
+  add_front_user(machine, "shop/", "");
+  EXPECT_TRUE(is_front_locked(machine.tree(), "shop/")) << "it has lost its prefix";
+}
+
+TEST(FrontLock, TheAccountsOfARemovedUserLockUntilTheyAreDropped) {
+  VersionedMachine machine(Version(4));
+  add_front_user(machine, "old", "shop/");
+  add_front_user(machine, "new", "shop/");
+  add_front_user(machine, "blog", "blog/");
+  machine.run(ConfigureFronts{"old", kAuthOn});
+  EXPECT_EQ(machine.run(RecordOwner{"old", {}}).code, ErrorCode::compare_failed);
+  machine.run(Remove{std::string(kUserPrefix) + "old"});
+  EXPECT_TRUE(is_front_locked(machine.tree(), "blog")) << "nobody knows what they protect";
+
+  machine.run(RecordOwner{"old", encode_user({"old", Role::write, "shop/"})});
+  EXPECT_FALSE(is_front_locked(machine.tree(), "blog"));
+  EXPECT_TRUE(is_front_locked(machine.tree(), "new"));
+  machine.run(RecordOwner{"old", {}});
+  EXPECT_FALSE(is_front_locked(machine.tree(), "new"));
+
+  machine.run(ConfigureFronts{{}, kAuthOn});
+  machine.run(RecordOwner{});
+  EXPECT_TRUE(is_front_locked(machine.tree(), "new")) << "the shared accounts stay";
+}
+
+TEST(Owners, LeasesMoveInBoundedStepsAndKeepTheirDeadlines) {
+  VersionedMachine machine(Version(4));
+  const auto grant = [&machine] {
+    return decode_lease_ids(machine.run(GrantLease(1000)).value.view()).at(0);
+  };
+  machine.open("other");
+  const LeaseId foreign = grant();
+  machine.open("old");
+  LeaseId last;
+  for (std::size_t i = 0; i < kLeasesPerCommandMax; ++i) last = grant();
+  const ClusterTime deadline = Leases::find(machine.tree(), last)->deadline;
+
+  machine.open("new");
+  add_front_user(machine, "new", "");
+  const auto move = [&machine](LeaseId first) {
+    return decode_lease_ids(machine.run(MoveLeases{"old", "new", first}).value.view());
+  };
+  EXPECT_EQ(move({}), (std::vector{last, LeaseId(kLeasesPerCommandMax - 1)}));
+  EXPECT_EQ(machine.run(RevokeLease(last)).reason, Reason::lease_of_another_user);
+  EXPECT_EQ(move(last), (std::vector{kNoLease, LeaseId(1)}));
+  machine.reload();
+  EXPECT_EQ(Leases::find(machine.tree(), last)->deadline, deadline);
+  EXPECT_EQ(machine.run(RevokeLease(last)).code, ErrorCode::ok);
+  EXPECT_EQ(machine.run(RevokeLease(foreign)).reason, Reason::lease_of_another_user);
+}
+
+TEST(Owners, NeedClusterVersion4AlsoThroughAFront) {
+  VersionedMachine frozen(Version(3));
+  const std::string via = Via().encode();
+  for (const Operation& each : {Operation(RegisterFront{}), Operation(RecordOwner{"a", "b"}),
+                                Operation(MoveLeases{"a", "b"})}) {
+    EXPECT_EQ(frozen.run(each).code, ErrorCode::bad_request);
+    EXPECT_EQ(need_of(Command{.operation = each, .via = via}).version, Version(4));
+  }
 }
 
 ErrorCode adopt(VersionedMachine& machine, std::uint64_t after, std::string_view key,

@@ -13,6 +13,7 @@ struct VersionedMachine : StateMachine {
 
   void open(std::string_view owner = {}) {
     session = decode_session_id(apply({OpenSession{60'000, owner}}).result.value.view());
+    sequence = {};
   }
   // In a block of its own.
   CommandResult run(const Operation& operation) {
