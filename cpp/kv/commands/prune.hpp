@@ -1,5 +1,5 @@
 // An operation (kv/commands/operation.hpp) that tells every node to give up its old blocks. The
-// state only keeps a mark; upkeep/pruner.cpp does the work.
+// state only keeps a mark; upkeep/chores/pruner.cpp does the work.
 //
 // In the tree:  kPruneKey  →  first:u64 asked_at:u64
 #pragma once

@@ -48,9 +48,6 @@ class File {
 
   // Whether nobody else can read the file: it has no name or hard link, and is not open elsewhere.
   virtual bool is_abandoned() { return false; }
-
-  // Whether a directory still lists the file.
-  virtual bool has_name() { return true; }
   // Returns once all earlier writes, and the file's size, survive a power loss (fdatasync).
   virtual Result<void> sync() = 0;
 };

@@ -52,7 +52,6 @@ class GuardedDisk::GuardedFile final : public File {
   }
   void drop_cache() override { file_->drop_cache(); }
   bool is_abandoned() override { return file_->is_abandoned(); }
-  bool has_name() override { return file_->has_name(); }
 
  private:
   GuardedDisk& disk_;

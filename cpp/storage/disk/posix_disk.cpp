@@ -129,11 +129,6 @@ class PosixFile final : public File {
     (void)::posix_fadvise(descriptor_.number(), 0, 0, POSIX_FADV_DONTNEED);
   }
 
-  bool has_name() override {
-    struct stat status {};
-    return ::fstat(descriptor_.number(), &status) != 0 || status.st_nlink != 0;
-  }
-
   bool is_abandoned() override {
     const int file = descriptor_.number();
     struct stat status {};
