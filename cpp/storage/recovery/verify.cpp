@@ -25,7 +25,9 @@ class Verifier {
         known_durable_(known_durable),
         keeps_hashes_(keeps_hashes) {}
 
-  Result<VerifyReport> run(const BlockStore::Extent& extent) {
+  Result<VerifyReport> run(const BlockStore::Extent& extent,
+                           std::uint64_t progress_step = kProgressStep) {
+    progress_step_ = progress_step;
     total_ = extent.bytes;
     next_ = report_.first = extent.first;
     previous_ = extent.first == Height(1) ? ledger::genesis(place_.cluster) : extent.previous;
@@ -190,7 +192,7 @@ class Verifier {
 
   void report_progress(std::uint64_t done_in_file) {
     const std::uint64_t done = done_before_ + done_in_file;
-    if (!progress_ || done - reported_ < kProgressStep) return;
+    if (!progress_ || done - reported_ < progress_step_) return;
     reported_ = done;
     progress_(done, total_);
   }
@@ -204,6 +206,7 @@ class Verifier {
   Height next_;
   std::optional<Digest> previous_;  // unknown after a problem
   std::string path_;
+  std::uint64_t progress_step_ = kProgressStep;
   std::uint64_t total_ = 0;
   std::uint64_t done_before_ = 0;
   std::uint64_t reported_ = 0;
@@ -305,7 +308,9 @@ Result<VerifyReport> verify_unused(Disk& disk, const BlockPlace& place, const Pr
 
 Result<VerifyReport> verify_blocks(Disk& disk, const BlockPlace& place,
                                    const BlockStore::Extent& extent, const Progress& progress) {
-  return Verifier(disk, place, progress, std::nullopt, false).run(extent);
+  // The scrub pauses in `progress`, so a step is as long as it keeps the processor.
+  constexpr std::uint64_t kStepBytes = std::uint64_t{256} << 10;
+  return Verifier(disk, place, progress, std::nullopt, false).run(extent, kStepBytes);
 }
 
 Result<VerifyReport> verify_directory(Disk& disk, const std::string& root, const Progress& progress,

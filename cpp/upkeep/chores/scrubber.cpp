@@ -63,9 +63,9 @@ void Scrubber::renew_log_if_due() {
   log_renewed_ = now;
 }
 
-// A scrub reads 2 MB/s, or as fast as it takes to finish in half of its interval.
+// A scrub reads 0.5 MB/s, or as fast as it takes to finish in half of its interval.
 void Scrubber::set_pace() {
-  constexpr double kBytesPerSecondMin = 2e6;
+  constexpr double kBytesPerSecondMin = 0.5e6;
   const auto bytes = static_cast<double>(context_.blocks.extent().bytes + context_.history.bytes());
   const double seconds = seconds_of(*context_.options.scrub_interval) / 2;
   bytes_per_second_ = std::max(kBytesPerSecondMin, bytes / seconds);
