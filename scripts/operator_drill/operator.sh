@@ -30,11 +30,6 @@ eventually() {
   "$@"
 }
 
-# patiently COMMAND…: allows for the 150 election timeouts that a pruning waits for a snapshot which a peer has fetched.
-patiently() {
-  PATIENCE=$((PATIENCE + 105)) "$@"
-}
-
 # ---- processes
 
 # launch NAME COMMAND…

@@ -106,7 +106,15 @@ Retention Replica::Impl::retention(Instant now) const {
   for (const NodeId voter : voters_) heights.push_back(election_.peers().at(voter).last.snapshot);
   std::sort(heights.begin(), heights.end(), std::greater<>());
   heights.resize(membership().quorum_size());
-  return {heights.back(), transfer_.in_use(now)};
+
+  // A peer is silent while it loads a snapshot. Afterwards it needs the blocks that follow.
+  const Height sent = transfer_.in_use(now);
+  const bool is_needed = std::ranges::any_of(election_.peers(), [&](const auto& each) {
+    const paxos::Heartbeat& last = each.second.last;
+    if (last.repairing || last.head.height <= sent) return true;
+    return election_.hears(each.first, now) && last.head.height < snapshots_.newest();
+  });
+  return {heights.back(), is_needed ? sent : Height(0)};
 }
 
 void Replica::Impl::on(NodeId from, const paxos::FetchSnapshot& message) {

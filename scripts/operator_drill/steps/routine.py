@@ -58,13 +58,13 @@ def erase(drill: Drill) -> None:
 def _prune(drill: Drill, before: str) -> int:
     """Prune, at times while a node is down. Return the first block that is kept."""
     absent = drill.random.choice(MACHINES)
-    command = f"patiently on {others(absent)[0]} prune --before {before} --yes -o json"
+    command = f"on {others(absent)[0]} prune --before {before} --yes -o json"
     if drill.cluster.old or drill.random.random() < 0.7:
         return int(json.loads(drill.shell.run(command))["first_block"])
     drill.shell.run(f"stop {absent}")
     reply = json.loads(drill.shell.run(f"exits_with 8 {command}"))
     drill.cluster.start(absent)
-    drill.shell.run("patiently eventually all_agree_on pruned")
+    drill.shell.run("eventually all_agree_on pruned")
     return int(reply["first_block"])
 
 
