@@ -114,6 +114,7 @@ bool Mender::is_due(const Need& need) const {
 void Mender::note_setback(const Need& need, const Result<Outcome>& outcome, Instant began,
                           std::uint64_t changes) {
   constexpr int kPauseDoublingsMax = 6;
+  constexpr std::uint64_t kTicksToHearPeers = 2;
   Setback& setback = setbacks_[{need.part, need.heights}];
   const std::string name = name_of(need.part, need.heights);
   if (outcome || need.cause == Need::Cause::pruning) {
@@ -122,6 +123,9 @@ void Mender::note_setback(const Need& need, const Result<Outcome>& outcome, Inst
     context_.report(setback.error, "cannot restore " + name + ": " + outcome.error().message);
   }
   const Outcome before = std::exchange(setback.outcome, outcome ? *outcome : Outcome::waiting);
+  setback.is_premature = outcome && *outcome == Outcome::waiting &&
+                         context_.ticks <= kTicksToHearPeers &&
+                         peers_.reachable().size() < peers_.all().size();
   if (setback.outcome == Outcome::lost && before != Outcome::lost &&
       need.cause == Need::Cause::damage) {
     for (const HeightRange& heights : lacking_heights(need)) {
@@ -182,7 +186,7 @@ std::vector<Hole> Mender::holes(const std::vector<Need>& needs) const {
     if (is_base && (is_index_stuck || context_.situation.is_disk_full))
       state = Hole::State::waiting;
     if (const auto setback = setbacks_.find({need.part, need.heights});
-        setback != setbacks_.end()) {
+        setback != setbacks_.end() && !setback->second.is_premature) {
       state = setback->second.outcome == Outcome::lost ? Hole::State::lost : Hole::State::waiting;
       if (need.part == Hole::Part::index) is_index_stuck = true;
     }

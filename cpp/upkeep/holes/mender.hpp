@@ -24,6 +24,7 @@ class Mender {
   struct Setback {
     Outcome outcome = Outcome::waiting;
     std::string error;
+    bool is_premature = false;  // The node had just started, and had not heard all peers yet.
     int count = 0;
     std::uint64_t changes = 0;  // changes() when the attempt began
     Instant not_before;
