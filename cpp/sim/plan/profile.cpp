@@ -262,7 +262,9 @@ Profile Profile::draw(Prng& prng) {
   if (prng.chance(1, 3)) profile.work.watchers = prng.between(1, 3);
   if (prng.chance(1, 4)) profile.work.workers = prng.between(5, 8);
   if (profile.faults.versions && prng.chance(1, 2)) {
-    profile.options.program_version = Version(kv::kVersionMax.value() - 1);
+    // Most upgrades begin at the last release. No number is drawn, so other seeds keep their runs.
+    const bool skips_a_release = profile.network.closes && !has_checkpoints;
+    profile.options.program_version = Version(kv::kVersionMax.value() - (skips_a_release ? 2 : 1));
   }
   if (prng.chance(1, 5) && profile.options.limits.data_bytes_max == 0)
     profile.work.members = prng.between(1, 4);

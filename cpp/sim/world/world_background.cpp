@@ -102,6 +102,11 @@ void World::write_snapshot(Node& n, const engine::StateCopy& copy) {
 // A node that has got the snapshot of a peer copies the older blocks later.
 void World::check_history_is_kept(const Node& n) {
   const Height first = n.disk.first_block();
+  // Without the record, the next start would take the earlier blocks for lost.
+  if (first > Height(1) && n.disk.inventory().first_block != first) {
+    safety_.violated("pruning", n.id,
+                     "has not recorded that its blocks begin at " + std::to_string(first.value()));
+  }
   if (options_.disk.prunes()) {
     // A crash may have hidden a pruning from the host.
     if (first > n.received.next()) pruned_below_ = std::max(pruned_below_, first);

@@ -203,6 +203,7 @@ void World::start(Node& n, const Repair& repair) {
     recovered->damage = repair.reason + (recovered->damage.empty() ? "" : "; " + recovered->damage);
   }
   recovered->repair_through = std::max(recovered->repair_through, repair.through);
+  n.votes_from = height_of(recovered->log_complete_above);
   n.needs = recovered->repair_through;
   if (recovered->log_complete_above > slot_of(recovered->applied.height())) {
     n.needs = std::max(n.needs, height_of(recovered->log_complete_above));

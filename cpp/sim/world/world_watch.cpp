@@ -52,6 +52,11 @@ void World::check_backlog(const Node& n, const engine::Persist& write) {
 void World::check_repair(const Node& n) {
   if (n.disk.synced() >= n.needs) return;
   const auto status = n.replica->status(local_now(n));
+  if (!status.non_voting && n.replica->applied().height() < n.votes_from) {
+    safety_.violated("repair", n.id,
+                     "votes, but neither its log nor its blocks have its votes up to height " +
+                         std::to_string(n.votes_from.value()));
+  }
   if (status.non_voting || status.repairing) return;
   safety_.violated("repair", n.id,
                    "says that it repairs nothing, but of the blocks up to height " +
