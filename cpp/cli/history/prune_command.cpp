@@ -93,6 +93,40 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   return Horizon{low == source->first ? Height(0) : low};
 }
 
+// Whether the node has a hole in this state among the blocks that are to go.
+bool has_old_hole(const Json& node, std::string_view state, Height first) {
+  return std::ranges::any_of(node.value("holes", Json::array()), [&](const Json& hole) {
+    return get_or(hole, "state", std::string()) == state &&
+           get_or(hole, "first", std::uint64_t{0}) < first.value();
+  });
+}
+
+// The history that stays needs old values from the blocks that go, and nodes fetch no such block
+// once the prune is logged. So one node must have them all. Freeing a full disk comes first.
+Result<void> await_whole_node(Connection& connection, Height first, Clock::time_point until) {
+  const auto is_filling = [first](const Json& node) {
+    return has_old_hole(node, "filling", first);
+  };
+  const auto is_whole = [&](const Json& node) {
+    return !is_filling(node) && !has_old_hole(node, "waiting", first);
+  };
+  for (;;) {
+    std::vector<Json> nodes = node_status(connection);
+    std::erase_if(nodes, [](const Json& node) { return !get_or(node, "reachable", false); });
+    if (nodes.empty() || std::ranges::any_of(nodes, has_full_disk)) return {};
+    if (std::ranges::any_of(nodes, is_whole)) return {};
+    if (std::ranges::none_of(nodes, is_filling) || Clock::now() >= until) {
+      return Error{
+          ErrorCode::repairing,
+          "nothing was pruned: each node that answers lacks a part of the old history, and "
+          "the later history needs values from it. See `paxledger status`, and let the "
+          "repairs finish. `--before now` needs no old values"};
+    }
+    show_progress("waiting for a repair");
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+}
+
 // A node with a full disk cannot log the command, so it hears of it directly. Errors: the refusal
 // of a node, if waiting would not help.
 Result<void> free_full_disks(Connection& connection, const std::vector<Json>& nodes, Height first) {
@@ -251,6 +285,7 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
 
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
+  if (!horizon->is_now) RETURN_IF_ERROR(await_whole_node(*connection, horizon->first, until));
   PruningWatch watch;
   const auto mark = log_prune(*connection, *horizon, watch, until);
   if (!mark) return mark.error();

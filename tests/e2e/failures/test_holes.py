@@ -123,6 +123,28 @@ def test_the_undo_outlasts_all_disks_of_a_pruned_cluster(make_cluster):
     expect_undo(cluster, revision)
 
 
+def test_prune_does_not_overtake_a_repair(make_cluster):
+    cluster = make_cluster(settings=SMALL).start()
+    assert cluster.client().put(b"config", b"good").ok
+    fill(cluster, 4)
+    revision = cluster.client().put(b"other", b"").revision
+    assert cluster.client().put(b"config", b"bad").ok
+    *damaged, absent = cluster.nodes
+    absent.kill()
+    for node in damaged:
+        node.files("blocks/*.blocks")[0].unlink()
+        node.client().admin("verify")
+    for node in damaged:
+        node.wait_status("it is stuck", lambda status: "waiting" in str(status["holes"]))
+    refused = cluster.command("prune", "--before", revision, "--yes")
+    assert refused.returncode != 0 and "nothing was pruned" in refused.stderr
+
+    absent.start()
+    cluster.wait_serving()
+    assert cluster.command("prune", "--before", revision, "--yes").returncode == 0
+    expect_undo(cluster, revision)
+
+
 @pytest.mark.skipif("PAXLEDGER_TIME_SCALE" in os.environ, reason="sanitizers must be loaded first")
 def test_a_bad_sector_in_any_file_is_a_hole(make_cluster, tmp_path, monkeypatch):
     library, bad = tmp_path / "sector.so", tmp_path / "bad"
