@@ -271,6 +271,32 @@ Result<Table> Segment::decode(std::string_view bytes, Height first) {
   return segment.load_checked();
 }
 
+Result<Segment::Stored> Segment::read_stored(storage::Disk& disk, const std::string& directory,
+                                             Height first) {
+  ASSIGN_OR_RETURN(segment, open(disk, directory, {{first}}));
+  segment.file_->drop_cache();
+  RETURN_IF_ERROR(segment.load_header());
+  RETURN_IF_ERROR(segment.read_directory());
+  const SegmentHeader& header = segment.header_;
+
+  // The parts follow each other without gaps.
+  std::string file;
+  file.reserve(header.directory_at + header.directory_bytes + kCrcBytes);
+  const auto read_next = [&](std::uint64_t bytes) -> Result<void> {
+    ASSIGN_OR_RETURN(part, segment.read({file.size(), bytes}));
+    append_checked(file, part);
+    return {};
+  };
+  RETURN_IF_ERROR(read_next(kHeaderBytes));
+  for (std::uint64_t bucket = 0; bucket < header.buckets; ++bucket) {
+    RETURN_IF_ERROR(read_next(kBucketBytes));
+  }
+  for (const auto& [key, place] : segment.key_pages_) RETURN_IF_ERROR(read_next(place.bytes));
+  for (const auto& [span, place] : segment.block_pages_) RETURN_IF_ERROR(read_next(place.bytes));
+  RETURN_IF_ERROR(read_next(header.directory_bytes));
+  return Stored{header.span, std::move(file)};
+}
+
 Result<std::string> Segment::read(Place place) {
   bytes_read_ += place.bytes + kCrcBytes;
   return read_checked(*file_, path_, place.at, place.bytes);

@@ -77,6 +77,15 @@ class Segment {
   // The same for segment_bytes() of a peer.
   static Result<Table> decode(std::string_view bytes, Height first);
 
+  // Reads the file past the cache, and tests only its checksums. That finds damage but not forgery,
+  // with a small part of the time and memory that a table takes.
+  struct Stored {
+    Span span;
+    std::string bytes;
+  };
+  static Result<Stored> read_stored(storage::Disk& disk, const std::string& directory,
+                                    Height first);
+
   // By keys, then by revisions. `visit` may make the range smaller, to end early.
   Result<void> visit(const kv::KeyRange& range, const ChangeVisitor& visit);
   // Those of its block pages.

@@ -8,8 +8,8 @@
 
 namespace paxledger::upkeep {
 
-FileChecks::FileChecks(Context& context, Throttle pace)
-    : context_(context), pace_(std::move(pace)) {
+FileChecks::FileChecks(Context& context, Throttle pace, bool is_thorough)
+    : context_(context), pace_(std::move(pace)), is_thorough_(is_thorough) {
   report_.height = context.blocks.height();
   report_.first = report_.height.next();
   const auto hash = context.blocks.trusted_hash(report_.height);
@@ -112,6 +112,16 @@ void FileChecks::add(storage::VerifyReport part) {
 
 // --- the history ---------------------------------------------------------------------------------
 
+Result<history::Span> FileChecks::read_segment(Height first) const {
+  const std::string& directory = context_.history.directory();
+  if (is_thorough_) {
+    ASSIGN_OR_RETURN(table, history::Segment::check(context_.disk, directory, first));
+    return table.span();
+  }
+  ASSIGN_OR_RETURN(stored, history::Segment::read_stored(context_.disk, directory, first));
+  return stored.span;
+}
+
 // Returns the number of bytes that it has read. It runs in the thread of the Upkeep, as the writing
 // of a segment does.
 Result<std::uint64_t> FileChecks::check_segment(std::size_t part) {
@@ -124,18 +134,18 @@ Result<std::uint64_t> FileChecks::check_segment(std::size_t part) {
 
   const Height first = history.span(part).first;
   const std::string path = history::segment_path(history.directory(), first);
-  const auto table = history::Segment::check(context_.disk, history.directory(), first);
-  if (!table && table.error().code != ErrorCode::damaged) return table.error();
-  if (!table) add_problem(path, table.error().message);
+  const auto span = read_segment(first);
+  if (!span && span.error().code != ErrorCode::damaged) return span.error();
+  if (!span) add_problem(path, span.error().message);
   if (is_table) {
     // The table is in memory. On a full disk the next snapshot writes it.
-    if (!table && history.save_again()) ++context_.status.counters.files_repaired;
+    if (!span && history.save_again()) ++context_.status.counters.files_repaired;
     return std::uint64_t{0};
   }
 
   const std::uint64_t bytes = history.header(part).directory_at;
-  const bool has_its_blocks = table && table->span().last == history.span(part).last;
-  if (table && !has_its_blocks) add_problem(path, "the file has other blocks than before");
+  const bool has_its_blocks = span && span->last == history.span(part).last;
+  if (span && !has_its_blocks) add_problem(path, "the file has other blocks than before");
   history.mark(part, has_its_blocks ? State::whole : State::damaged);
   if (has_its_blocks && context_.drop_if_of_other_chain(part)) {
     add_problem(path, "the index is of another chain");

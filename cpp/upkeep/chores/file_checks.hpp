@@ -12,7 +12,8 @@ class FileChecks {
  public:
   // Jobs call `pace` with the number of bytes that they have read since the last call.
   using Throttle = std::function<Result<void>(std::uint64_t)>;
-  FileChecks(Context& context, Throttle pace);
+  // A thorough check also finds a segment that contradicts itself although its checksums are right.
+  FileChecks(Context& context, Throttle pace, bool is_thorough);
 
   // Checks the block file of this height, and returns its first height; 0 if there is none.
   // Call it for the newest file first, because the chain is trusted from its head.
@@ -31,11 +32,13 @@ class FileChecks {
   [[nodiscard]] std::optional<storage::BlockStore::Defect> defect_of(const Extent& file) const;
   Task<storage::VerifyReport> verify_file(const Extent& file);
   void add(storage::VerifyReport part);
+  Result<history::Span> read_segment(Height first) const;
   Result<std::uint64_t> check_segment(std::size_t part);
   void add_problem(const std::string& file, const std::string& text);
 
   Context& context_;
   Throttle pace_;
+  bool is_thorough_;
   storage::VerifyReport report_;
 };
 

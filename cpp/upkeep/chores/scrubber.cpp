@@ -136,7 +136,8 @@ Task<> Scrubber::run() {
     hurries_ = !is_scrub;
     if (is_scrub) set_pace();
 
-    FileChecks checks(context_, [this](std::uint64_t bytes) { return pause_for(bytes); });
+    const auto pace = [this](std::uint64_t bytes) { return pause_for(bytes); };
+    FileChecks checks(context_, pace, /*is_thorough=*/!is_scrub);
     const auto is_complete = co_await check_all(checks, is_scrub);
     not_before_ = context_.after_ticks(is_complete ? 1 : kTicksAfterFailure);
     if (!is_complete) {

@@ -4,6 +4,24 @@
 #include "ledger/sha256.hpp"
 
 namespace paxledger::upkeep {
+namespace {
+
+// Returns the index of these heights, which are of one part, as the bytes of a segment. A whole
+// file is sent as it is; the receiver checks it thoroughly.
+Result<std::string> index_bytes(Context& context, HeightRange heights) {
+  history::Store& history = context.history;
+  const std::size_t part = history.part_at(heights.last);
+  const bool is_file = part + 1 < history.part_count() && heights == history.span(part).heights() &&
+                       history.header(part).state == history::SegmentHeader::State::whole;
+  if (is_file) {
+    auto stored = history::Segment::read_stored(context.disk, history.directory(), heights.first);
+    if (stored && stored->span.heights() == heights) return std::move(stored->bytes);
+  }
+  ASSIGN_OR_RETURN(table, history.load(heights));
+  return history::segment_bytes(table);
+}
+
+}  // namespace
 
 Message Answerer::answer(NodeId from, const Message& question) {
   Result<Message> answer = Message(Unable());
@@ -39,13 +57,13 @@ Result<Answerer::Offer> Answerer::make_offer(HeightRange heights) {
   while (!heights.empty()) {
     const std::size_t part = history.part_at(heights.last);
     const HeightRange own = heights.within(history.span(part).heights());
-    const auto table = history.load(own);
-    if (!table && table.error().code != ErrorCode::damaged) return table.error();
-    if (!table) {
+    auto bytes = index_bytes(context_, own);
+    if (!bytes && bytes.error().code != ErrorCode::damaged) return bytes.error();
+    if (!bytes) {
       heights.last = height_below(own.first);
       continue;
     }
-    Offer offer{.bytes = history::segment_bytes(*table)};
+    Offer offer{.bytes = std::move(*bytes)};
     offer.head = {
         .heights = own,
         .is_confirmed = part + 1 == history.part_count() || !history.header(part).is_unconfirmed,
