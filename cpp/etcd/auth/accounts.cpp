@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/try.hpp"
 #include "etcd/api/json_text.hpp"
 #include "etcd/auth/admission.hpp"
+#include "etcd/service/calls.hpp"
 #include "etcd/service/keys.hpp"
 #include "etcd/service/parts.hpp"
 
@@ -147,6 +149,54 @@ Async<Result<std::string>> hash_password_of(Context& context, const Request& req
   co_return std::move(*given);
 }
 
+bool only_reads_accounts(const Request& request) {
+  const auto reads = []<class Kind>(const Kind&) {
+    return kIsAnyOf<Kind, AuthStatusRequest, AuthUserGetRequest, AuthUserListRequest,
+                    AuthRoleGetRequest, AuthRoleListRequest>;
+  };
+  return std::visit(reads, request);
+}
+
+// Answers the request under the newest rules that the front knows.
+Async<Result<Response>> edit_accounts(Context& context, const Request& request,
+                                      const std::string& hash) {
+  context.begin_attempt();
+  CO_RETURN_IF_ERROR(admit(context, request));
+  AccountEditor editor{context.settings(), hash};
+  const auto edit = [&editor]([[maybe_unused]] const auto& each) -> Result<Response> {
+    if constexpr (requires { editor(each); }) return editor(each);
+    return refuse(Refusal::unknown_service);
+  };
+  CO_ASSIGN_OR_RETURN(response, std::visit(edit, request));
+  if (!context.backend.check_protection(editor.settings)) {
+    co_return Error{ErrorCode::bad_request,
+                    "this front has --require-auth, and does not turn authentication off"};
+  }
+  CO_ASSIGN_OR_RETURN(header, co_await save_settings(context, editor.settings));
+  const auto set_header = [&header]([[maybe_unused]] auto& each) {
+    if constexpr (requires { each.header; }) each.header = header;
+  };
+  std::visit(set_header, response);
+  co_return response;
+}
+
+// Repeats the change while other fronts come first. It keeps its turn and its hash meanwhile, or
+// they could do that for ever.
+Async<Result<Response>> change_accounts(Context& context, const Request& request,
+                                        const std::string& hash, Instant until) {
+  while (context.call.is_open() && context.backend.loop().now() < until) {
+    auto response = co_await edit_accounts(context, request, hash);
+    const bool is_stale = !response && response.error().reason == Reason::fronts_changed;
+    if (context.is_confirmed && !is_stale) co_return response;
+    // An answer without a command is confirmed here, before the next turn changes the rules.
+    CO_RETURN_IF_ERROR(co_await context.backend.begin());
+    if (is_stale || context.rules != context.backend.rules()) continue;
+    context.is_confirmed = true;
+    co_return response;
+  }
+  co_return refuse(Refusal::too_many_requests);
+}
+
 }  // namespace
 
 Async<Result<ResponseHeader>> save_settings(Context& context, const Settings& settings) {
@@ -167,28 +217,14 @@ Async<Result<ResponseHeader>> save_settings(Context& context, const Settings& se
   co_return backend.header(outcome.revision);
 }
 
+// Each change sends all accounts, and only one of those that began with the same ones can succeed.
+// So the changes of one front take turns.
 Async<Result<Response>> serve_accounts(Context& context, const Request& request) {
-  auto hash = co_await hash_password_of(context, request);
-  if (!hash) co_return hash.error();
-  // Others have changed the settings meanwhile. Hashing again would let them do that for ever.
-  if (context.rules != context.backend.rules()) {
-    context.begin_attempt();
-    if (const auto admitted = admit(context, request); !admitted) co_return admitted.error();
-  }
-  AccountEditor editor{context.settings(), std::move(*hash)};
-  const auto edit = [&editor]([[maybe_unused]] const auto& each) -> Result<Response> {
-    if constexpr (requires { editor(each); }) return editor(each);
-    return refuse(Refusal::unknown_service);
-  };
-  auto response = std::visit(edit, request);
-  if (!response) co_return response;
-  const auto header = co_await save_settings(context, editor.settings);
-  if (!header) co_return header.error();
-  const auto set_header = [&header]([[maybe_unused]] auto& each) {
-    if constexpr (requires { each.header; }) each.header = *header;
-  };
-  std::visit(set_header, *response);
-  co_return response;
+  CO_ASSIGN_OR_RETURN(hash, co_await hash_password_of(context, request));
+  if (only_reads_accounts(request)) co_return co_await edit_accounts(context, request, hash);
+  const Instant until = context.backend.loop().now() + context.backend.options().deadline;
+  const auto change = [&] { return change_accounts(context, request, hash, until); };
+  co_return co_await context.front.account_changes.run(change);
 }
 
 Async<Result<AuthenticateResponse>> serve(Context& context, const AuthenticateRequest& request) {

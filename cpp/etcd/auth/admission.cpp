@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "etcd/service/calls.hpp"
 #include "etcd/service/keys.hpp"
 #include "etcd/service/parts.hpp"
@@ -97,10 +98,25 @@ Result<void> identify(Context& context) {
   return {};
 }
 
+// Returns where the user's right to the last key ends, so that no key up to there needs a check.
+// That is empty if it does not end.
+Result<std::string> check_sorted_keys(const Context& context, const std::vector<std::string>& keys,
+                                      Use use) {
+  const kv::KeyRange* range = nullptr;
+  for (const std::string& key : keys) {
+    range = context.rules->allowed_range(context.user, use, key);
+    if (range == nullptr) break;
+  }
+  if (range == nullptr) return refuse(Refusal::permission_denied);
+  // Nodes take no longer bound, and no key lies between the two.
+  return range->to.substr(0, kv::kKeyBytesMax + 1);
+}
+
 }  // namespace
 
 // The order decides which error a request with several faults gets, and is etcd's.
 Result<std::set<LeaseId>> admit(Context& context, const Request& request) {
+  RETURN_IF_ERROR(context.backend.check_protection(context.settings()));
   const auto known = identify(context);
   if (!known && !std::holds_alternative<AuthenticateRequest>(request)) return known.error();
   const Settings& settings = context.settings();
@@ -128,12 +144,26 @@ Async<Result<void>> admit_now(Context& context, const Request& request) {
   co_return {};
 }
 
-bool may_use_keys(const Context& context, const kv::LeaseInfo& lease, Permission::Type use) {
-  const auto may_use = [&](const std::string& key) {
-    return context.rules->allow(context.user, use, {key});
-  };
-  return context.is_root() ||
-         (lease.keys.size() == lease.key_count && std::ranges::all_of(lease.keys, may_use));
+Async<Result<std::vector<std::string>>> more_keys_of(Backend& backend, LeaseId lease,
+                                                     const std::string& from) {
+  const kv::LeaseQuery query{lease, 1, kv::kLeaseKeysMax, from};
+  CO_ASSIGN_OR_RETURN(page, co_await backend.leases(query));
+  if (page.leases.empty() || page.leases[0].id != lease) co_return std::vector<std::string>();
+  co_return std::move(page.leases[0].keys);
+}
+
+Async<Result<void>> check_keys_of(Context& context, const kv::LeaseInfo& lease, Use use) {
+  if (context.is_root() || lease.key_count == 0) co_return {};
+  auto checked_to = check_sorted_keys(context, lease.keys, use);
+  const bool is_cut = lease.keys.size() < lease.key_count;
+  while (is_cut && checked_to && !checked_to->empty()) {
+    const std::string from = *checked_to;
+    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context.backend, lease.id, from));
+    if (keys.empty()) break;
+    checked_to = check_sorted_keys(context, keys, use);
+  }
+  if (!checked_to) co_return checked_to.error();
+  co_return {};
 }
 
 Async<Result<void>> check_leases(Context& context, const std::set<LeaseId>& leases) {
@@ -144,8 +174,8 @@ Async<Result<void>> check_leases(Context& context, const std::set<LeaseId>& leas
     const auto page = co_await context.backend.leases(query);
     if (!page) co_return page.error();
     for (const kv::LeaseInfo& lease : page->leases) {
-      if (leases.contains(lease.id) && !may_use_keys(context, lease, Use::write))
-        co_return refuse(Refusal::permission_denied);
+      if (!leases.contains(lease.id)) continue;
+      CO_RETURN_IF_ERROR(co_await check_keys_of(context, lease, Use::write));
     }
     next = page->next == kNoLease ? leases.end() : leases.lower_bound(page->next);
   }

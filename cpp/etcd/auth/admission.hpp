@@ -14,8 +14,11 @@ Async<Result<void>> admit_now(Context& context, const Request& request);
 
 // Whoever renews, revokes or joins a lease must be allowed to write all its keys.
 Async<Result<void>> check_leases(Context& context, const std::set<LeaseId>& leases);
-// False if `lease` does not list them all, unless the user is root.
-[[nodiscard]] bool may_use_keys(const Context& context, const kv::LeaseInfo& lease,
-                                Permission::Type use);
+// Fails unless the user may use all keys of the lease, also those that `lease` does not list.
+Async<Result<void>> check_keys_of(Context& context, const kv::LeaseInfo& lease,
+                                  Permission::Type use);
+// Returns the next page of the lease's keys. It is empty if there is none from `from` on.
+Async<Result<std::vector<std::string>>> more_keys_of(Backend& backend, LeaseId lease,
+                                                     const std::string& from);
 
 }  // namespace paxledger::etcd

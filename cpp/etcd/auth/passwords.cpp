@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kPasswordBytesMax = 72;  // bcrypt reads no more
 constexpr std::size_t kWaitersMax = 2048;
 constexpr int kNiceness = 10;
+constexpr std::size_t kFloodFailuresMin = 8;
+constexpr Duration kFloodPauseMax = std::chrono::seconds(1);
 
 std::string bcrypt(const std::string& password, const std::string& setting) {
   if (!setting.starts_with("$2") || password.find('\0') != std::string::npos) return {};
@@ -28,7 +30,17 @@ std::string bcrypt(const std::string& password, const std::string& setting) {
 }  // namespace
 
 Passwords::Passwords(Loop& loop, unsigned cost) : loop_(&loop), cost_(cost) {
-  thread_.post([] { ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNiceness); });
+  flood_thread_.post([] { ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNiceness); });
+}
+
+bool Passwords::is_flooded() const {
+  return failures_ >= kFloodFailuresMin && loop_->now() <= failed_at_ + kFloodPauseMax;
+}
+
+void Passwords::note_failure() {
+  if (waiting_ == 0 && loop_->now() > failed_at_ + kFloodPauseMax) failures_ = 0;
+  ++failures_;
+  failed_at_ = loop_->now();
 }
 
 void Passwords::pass_turn() {
@@ -66,7 +78,8 @@ Async<Result<std::string>> Passwords::compute(Call& call, std::string_view user,
   }
   Result<std::string> hash = refuse(Refusal::timed_out);
   const auto work = [&password, &setting] { return bcrypt(password, setting); };
-  if (call.is_open()) hash = co_await run_on(thread_, *loop_, work);
+  client::FileThread& thread = is_flooded() ? flood_thread_ : thread_;
+  if (call.is_open()) hash = co_await run_on(thread, *loop_, work);
   pass_turn();
   co_return hash;
 }
@@ -92,9 +105,11 @@ Async<Result<void>> Passwords::verify(Call& call, const std::string& user,
   if (!found) co_return found.error();
   if (found->empty() || found->size() != hash.size() ||
       CRYPTO_memcmp(found->data(), hash.data(), hash.size()) != 0) {
+    note_failure();
     co_return refuse(Refusal::login_failed);
   }
   call.peer().failed_logins = 0;
+  failures_ = 0;
   co_return {};
 }
 

@@ -1,7 +1,10 @@
-// Hashes passwords with bcrypt, one at a time, on a thread of low priority.
+// Hashes passwords with bcrypt, one at a time, on another thread.
 //
 // Calls take turns by their host and user name. Among equals, the connection with the fewest failed
 // logins goes first. So a flood of wrong passwords waits behind itself.
+//
+// During such a flood the work has a low priority, which leaves the processor to clients that are
+// logged in. That takes a second thread, since a thread may not raise its priority again.
 #pragma once
 
 #include <map>
@@ -33,6 +36,8 @@ class Passwords {
   // `setting`: a hash, or the beginning of one. Empty if that is invalid.
   Async<Result<std::string>> compute(Call& call, std::string_view user, const std::string& password,
                                      const std::string& setting);
+  [[nodiscard]] bool is_flooded() const;
+  void note_failure();
   void pass_turn();
   void drop_one();
 
@@ -42,7 +47,10 @@ class Passwords {
   std::string last_queue_;                                             // that had a turn
   std::size_t waiting_ = 0;
   bool is_busy_ = false;
+  std::size_t failures_ = 0;  // of logins, with short pauses and no success between them
+  Instant failed_at_;
   client::FileThread thread_{"passwords"};
+  client::FileThread flood_thread_{"password flood"};
 };
 
 }  // namespace paxledger::etcd

@@ -41,13 +41,19 @@ const Rules::Ranges& Rules::ranges_of(const Settings::User& user) const {
   return ranges;
 }
 
-bool Rules::allow(std::string_view user, Permission::Type use, const kv::Keys& keys) const {
+const kv::KeyRange* Rules::allowed_range(std::string_view user, Permission::Type use,
+                                         std::string_view key) const {
   const Settings::User* const found = settings_.find_user(user);
-  if (found == nullptr) return false;
+  if (found == nullptr) return nullptr;
   const auto& ranges = ranges_of(*found).at(static_cast<std::size_t>(use));
   const auto range = std::ranges::partition_point(
-      ranges, [&keys](const kv::KeyRange& each) { return !each.ends_after(keys.from); });
-  if (range == ranges.end() || !range->contains(keys.from)) return false;
+      ranges, [key](const kv::KeyRange& each) { return !each.ends_after(key); });
+  return range != ranges.end() && range->contains(key) ? &*range : nullptr;
+}
+
+bool Rules::allow(std::string_view user, Permission::Type use, const kv::Keys& keys) const {
+  const kv::KeyRange* const range = allowed_range(user, use, keys.from);
+  if (range == nullptr) return false;
   return !keys.to || range->to.empty() || (!keys.to->empty() && *keys.to <= range->to);
 }
 

@@ -15,8 +15,11 @@ class Rules {
  public:
   // Those of a cluster below version 3, which allow everything.
   Rules() = default;
-  Rules(std::string key, std::uint64_t generation, Settings settings)
-      : key_(std::move(key)), generation_(generation), settings_(std::move(settings)) {}
+  Rules(std::string key, std::uint64_t generation, Settings settings, std::string restore)
+      : key_(std::move(key)),
+        generation_(generation),
+        settings_(std::move(settings)),
+        restore_(std::move(restore)) {}
 
   // By the cluster, under key().
   [[nodiscard]] bool are_kept() const { return !key_.empty(); }
@@ -26,10 +29,15 @@ class Rules {
     return are_kept() && (!other.are_kept() || generation_ > other.generation_);
   }
   [[nodiscard]] const Settings& settings() const { return settings_; }
+  // Tells a restored cluster from the one that it has replaced. It is empty in other clusters.
+  [[nodiscard]] const std::string& restore() const { return restore_; }
 
   // Whether the roles of the user together cover these keys, to read or to write them. It knows
   // nothing of the role root.
   [[nodiscard]] bool allow(std::string_view user, Permission::Type use, const kv::Keys& keys) const;
+  // Returns the widest range around `key` that these roles cover, or null.
+  [[nodiscard]] const kv::KeyRange* allowed_range(std::string_view user, Permission::Type use,
+                                                  std::string_view key) const;
 
  private:
   // To read and to write. Each list rises, and has gaps between its ranges.
@@ -39,6 +47,7 @@ class Rules {
   std::string key_;
   std::uint64_t generation_ = 0;
   Settings settings_;
+  std::string restore_;
   mutable std::map<const Settings::User*, Ranges> ranges_;  // of those that have asked
 };
 

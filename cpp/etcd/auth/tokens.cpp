@@ -36,9 +36,9 @@ std::pair<std::string, std::int64_t> claims_of(std::string_view token) {
 std::string Tokens::token_of(const Rules& rules, std::string_view user, std::int64_t issued) const {
   const Settings::User* const found = rules.settings().find_user(user);
   if (found == nullptr || found->password_hash.empty()) return {};
-  const Digest key = ledger::tagged_sha256(
-      "paxledger/token/1",
-      {secret_, std::to_string(rules.settings().enabled_at), found->password_hash});
+  const Digest key = ledger::tagged_sha256("paxledger/token/1",
+                                           {secret_, std::to_string(rules.settings().enabled_at),
+                                            found->password_hash, rules.restore()});
   const std::string claims = std::to_string(issued) + '.' + to_hex(user);
   Digest seal;
   const auto* const made = HMAC(EVP_sha256(), key.bytes.data(), sizeof key,

@@ -4,7 +4,7 @@
 //   token := hex(seal) "." issued "." hex(name)             `issued` is in seconds of Unix time
 //
 // The seal is an HMAC with the front's secret key, the user's password hash and the moment at which
-// authentication was enabled. So a change of any of these ends the token.
+// authentication was enabled. So a change of any of these ends the token, and so does a restore.
 #pragma once
 
 #include <map>

@@ -3,16 +3,18 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/try.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "kv/commands/compaction.hpp"
+#include "kv/commands/origin.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::etcd {
 namespace {
 
-// `reads`: of the cluster version, and of the settings.
+// `reads`: of the cluster version, the settings and the origin.
 Result<Rules> rules_in(std::string_view reads, std::string_view results) {
   const auto found = kv::decode_results(reads, results);
   if (!found) return found.error();
@@ -23,8 +25,10 @@ Result<Rules> rules_in(std::string_view reads, std::string_view results) {
   if (ByteReader(entry(0).value).id<Version>() < kv::Via::need().version) return Rules();
   auto settings = Settings::parse(entry(1).value);
   if (!settings) return Error{ErrorCode::damaged, "the users and roles of etcd are malformed"};
+  const kv::Origin origin = kv::Origin::parse(entry(2).value);
+  const bool is_restored = origin.revision > Revision(1) && !origin.has_older_keys;
   return Rules(std::string(found->results[1].step.keys.from), entry(1).version,
-               std::move(*settings));
+               std::move(*settings), std::string(is_restored ? entry(2).value : ""));
 }
 
 // Such a node may show a user neither the cluster version nor settings.
@@ -49,8 +53,12 @@ Result<void> Present::check(Revision wanted) const {
   return {};
 }
 
-Backend::Backend(Loop& loop, client::Client& client, std::string_view own_key)
-    : loop_(&loop), client_(&client), own_key_(own_key), own_mark_(kv::compaction_key(own_key)) {}
+Backend::Backend(Loop& loop, client::Client& client, std::string_view own_key, bool requires_auth)
+    : loop_(&loop),
+      client_(&client),
+      own_key_(own_key),
+      own_mark_(kv::compaction_key(own_key)),
+      requires_auth_(requires_auth) {}
 
 ResponseHeader Backend::header(Revision revision) const {
   ResponseHeader header = identity;
@@ -92,8 +100,16 @@ Async<Result<void>> Backend::begin(bool is_local) {
     const client::Outcome raised = co_await execute(raise);
     if (!raised.ok()) co_return raised.error();
   }
-  if (rules_ && rules_->are_kept()) co_return {};
-  co_return co_await load_rules(is_local);
+  if (!rules_ || !rules_->are_kept()) CO_RETURN_IF_ERROR(co_await load_rules(is_local));
+  co_return check_protection(rules_->settings());
+}
+
+Result<void> Backend::check_protection(const Settings& settings) const {
+  if (!requires_auth_ || settings.is_enabled()) return {};
+  return Error{ErrorCode::unauthorized,
+               "this etcd front is locked: it has --require-auth, and authentication is off. Run "
+               "`etcdctl auth enable` at a front with the same credentials and without that option",
+               Reason::front_locked};
 }
 
 // Nodes show a user only the settings that are meant for it, so this tries both places.
@@ -102,9 +118,13 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
   const std::array keys{kv::fronts_key({}), kv::fronts_key(own_key_)};
   client::Outcome outcome;
   for (const std::string& key : keys) {
-    const SharedBytes reads(
-        kv::TransactionWriter().then({.keys = {kv::kVersionKey}}).then({.keys = {key}}).encode());
+    const SharedBytes reads(kv::TransactionWriter()
+                                .then({.keys = {kv::kVersionKey}})
+                                .then({.keys = {key}})
+                                .then({.keys = {kv::kOriginKey}})
+                                .encode());
     outcome = co_await view(reads, options);
+    if (outcome.reason == Reason::front_locked) co_return outcome.error();
     if (outcome.code == ErrorCode::unauthorized) continue;
     auto rules = outcome.ok() ? rules_in(reads.view(), outcome.value.view()) : outcome.error();
     if (!rules) co_return rules.error();

@@ -44,19 +44,23 @@ struct Present {
 class Backend {
  public:
   // `own_key`: the public key of the client, or empty.
-  Backend(Loop& loop, client::Client& client, std::string_view own_key);
+  Backend(Loop& loop, client::Client& client, std::string_view own_key, bool requires_auth);
 
   [[nodiscard]] Loop& loop() const { return *loop_; }
   [[nodiscard]] Memory& memory() { return memory_; }
   [[nodiscard]] const client::Options& options() const { return client_->options(); }
+  [[nodiscard]] const std::string& own_key() const { return own_key_; }
   [[nodiscard]] bool has_keys() const { return !client_->options().secret_key.empty(); }
 
   // An empty etcd has the revision 1, and an empty Paxledger 0. This raises that, and reads the
-  // rules.
+  // rules. It fails with Reason::front_locked while the front may serve nobody.
   Async<Result<void>> begin(bool is_local = false);
   [[nodiscard]] bool has_begun() const { return rules_ && newest_ != Revision(0); }
   // At least as new as the state of the last present(). Precondition: has_begun().
   [[nodiscard]] const std::shared_ptr<const Rules>& rules() const { return rules_; }
+
+  // Fails if the front requires authentication, and these settings turn it off.
+  [[nodiscard]] Result<void> check_protection(const Settings& settings) const;
 
   // Another cluster has replaced this one. Calls `on_abandon`; all later requests fail.
   void abandon();
@@ -100,6 +104,7 @@ class Backend {
   client::CallOptions tied_ = client::CallOptions().tied();
   std::string own_key_;
   std::string own_mark_;
+  bool requires_auth_;
   std::shared_ptr<const Rules> rules_;
   Memory memory_;
   std::atomic<std::size_t> arrived_bytes_ = 0;  // of reads that wait for the loop

@@ -99,6 +99,9 @@ bool is_outage(const Error& error) {
 }
 
 Status status_of(const Error& error) {
+  if (error.reason == Reason::front_locked) {
+    return {Code::failed_precondition, "paxledger: " + error.message};
+  }
   if (const auto refusal = refusal_for(error)) {
     const auto& [code, text] = kKnownErrors.at(static_cast<std::size_t>(*refusal));
     return {code, std::string(text)};

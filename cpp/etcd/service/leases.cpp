@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/try.hpp"
 #include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
@@ -22,6 +23,20 @@ Async<Result<Renewals::Ttls>> renew(Context& context, const std::set<LeaseId>& i
   if (!allowed) co_return allowed.error();
   context.is_confirmed = true;
   co_return co_await context.front.renewals.renew(ids, context.via);
+}
+
+// Adds the keys that did not fit into the node's first answer.
+Async<Result<void>> list_all_keys(Context& context, kv::LeaseInfo& lease) {
+  while (!lease.keys.empty() && lease.keys.size() < lease.key_count) {
+    const std::string from = lease.keys.back() + '\0';
+    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context.backend, lease.id, from));
+    if (keys.empty()) break;
+    for (std::string& key : keys) {
+      if (!context.share.grow(2 * key.size())) co_return refuse(Refusal::no_memory);
+      lease.keys.push_back(std::move(key));
+    }
+  }
+  co_return {};
 }
 
 }  // namespace
@@ -59,11 +74,10 @@ Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
       !is_usable(context.backend, page->leases[0]))
     co_return response;
   kv::LeaseInfo& lease = page->leases[0];
-  if (request.keys && lease.keys.size() < lease.key_count) {
-    co_return Error{ErrorCode::too_large, "the keys of the lease have more than 2 MiB"};
+  if (request.keys) {
+    CO_RETURN_IF_ERROR(co_await list_all_keys(context, lease));
+    CO_RETURN_IF_ERROR(co_await check_keys_of(context, lease, Permission::Type::read));
   }
-  if (request.keys && !may_use_keys(context, lease, Permission::Type::read))
-    co_return refuse(Refusal::permission_denied);
   response.ttl = static_cast<std::int64_t>(lease.left_ms / 1000);
   response.granted_ttl = ttl_of(lease);
   response.keys = std::move(lease.keys);
@@ -80,8 +94,7 @@ Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequ
     if (!context.share.grow(2 * sizeof(LeaseStatus) * page->leases.size()))
       co_return refuse(Refusal::no_memory);
     for (const kv::LeaseInfo& lease : page->leases) {
-      if (!may_use_keys(context, lease, Permission::Type::read))
-        co_return refuse(Refusal::permission_denied);
+      CO_RETURN_IF_ERROR(co_await check_keys_of(context, lease, Permission::Type::read));
       response.leases.push_back({signed_of(lease.id)});
     }
     response.header = context.backend.header(page->revision);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/transport/background.hpp"
+#include "etcd/auth/registration.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::etcd {
@@ -38,6 +39,7 @@ Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
   backend.loop().post([this] {
     run();
     survey();
+    if (backend_->has_keys()) register_front(*backend_);
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include "etcd/auth/passwords.hpp"
 #include "etcd/auth/tokens.hpp"
+#include "etcd/auth/turns.hpp"
 #include "etcd/service/feed.hpp"
 #include "etcd/service/monitor.hpp"
 #include "etcd/service/renewals.hpp"
@@ -40,7 +41,7 @@ struct Parts {
   Parts(Loop& loop, client::Client& client, FrontOptions its_options,
         std::function<void(const Error&)> on_failure)
       : options(std::move(its_options)),
-        backend(loop, client, options.own_key),
+        backend(loop, client, options.own_key, options.require_auth),
         monitor(backend, std::move(on_failure)) {}
 
   FrontOptions options;
@@ -50,6 +51,7 @@ struct Parts {
   Renewals renewals{backend};
   Tokens tokens{backend.options().secret_key, options.token_ttl};
   Passwords passwords{backend.loop(), options.bcrypt_cost};
+  Turns account_changes{backend.loop()};
   client::FileThread snapshot_thread{"snapshots"};
   std::size_t snapshots = 0;  // under way
 };

@@ -58,6 +58,7 @@ Async<Result<Ttls>> renew_now(Backend& backend, std::vector<LeaseId>& ids, std::
     const std::string encoded = kv::encode_lease_ids(ids);
     const kv::Operation renewal = kv::RenewLeases(encoded);
     const client::Outcome outcome = co_await backend.execute(renewal, via);
+    if (outcome.reason == Reason::front_locked) co_return outcome.error();
     if (!outcome.ok() && (!is_first || outcome.code != ErrorCode::unauthorized))
       co_return outcome.error();
     // In the order of the command.
