@@ -7,6 +7,7 @@ import pytest
 import paxledger
 from cluster import DAEMON
 from fronts.test_etcd_database import credentials_of
+from fronts.test_etcd_protection import KEY, Site, assert_protected, listening, protect
 from load import Load, check_kept
 from paxledger import op
 from rolling import (
@@ -162,3 +163,42 @@ def test_a_front_serves_released_nodes_and_gets_users_with_their_upgrade(make_cl
     wait_newest_version(cluster)
     front.enable_auth().call("kv/put", key=b"k")
     assert front.refusal("kv/put", key=b"k") == "user name is empty"
+
+
+def downgrade(front, release):
+    front.stop()
+    front.arguments[:2] = [programs_of(release) / "paxledger-etcd"]
+    front.arguments.remove("--bcrypt-cost=4")
+    front.start(wait=False)
+    return listening(front)
+
+
+def test_an_upgrade_keeps_accounts_and_locks_a_released_front(make_cluster, make_front):
+    cluster = old_cluster(make_cluster, programs_of(LAST_RELEASE), with_keys=True)
+    wait_newest_version(cluster)
+    site = Site(cluster, make_front)
+    shop, meant = site.add_front("shop"), site.add_front("meant", "")
+    token = protect(shop).headers["authorization"]
+    downgrade(shop, LAST_RELEASE).with_token(token).call("kv/range", key=KEY)
+    accident = downgrade(site.add_front("accident"), LAST_RELEASE)
+    assert accident.call("kv/range", key=KEY)["kvs"]
+    site.accounts("meant", "--open", "--yes")
+    for node in cluster.nodes:
+        assert node.stop() == 0
+        node.daemon = DAEMON
+        node.start().wait_ready()
+    wait_newest_version(cluster)
+    assert_protected(shop)
+    meant.call("kv/put", key=b"a")
+    site.await_records(1)
+    for method in ("kv/range", "kv/put"):
+        assert accident.refusal(method, key=KEY) == "permission denied"
+
+
+def test_only_the_removal_of_its_user_stops_a_front_of_0_2_0(make_cluster, make_front):
+    site = Site(make_cluster(1, with_keys=True).start(), make_front)
+    front = site.add_front("shop")
+    protect(front)
+    assert downgrade(front, "327ff43").call("kv/range", key=KEY)["kvs"]
+    site.cluster.json("user", "remove", "shop")
+    assert front.refusal("kv/range", key=KEY) == "permission denied"

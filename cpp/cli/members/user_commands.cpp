@@ -1,4 +1,4 @@
-// keygen; user list, add and remove.
+// keygen; user list, add, remove and accounts.
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,8 +11,11 @@
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/members/accounts_command.hpp"
+#include "cli/members/owners.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/scan.hpp"
 #include "kv/user.hpp"
@@ -96,6 +99,34 @@ std::string credentials(const config::Configuration& configuration, const kv::Us
       user.name, secret_key, configuration.nodes_text());
 }
 
+// Gives a new user the leases of removed ones with its name and prefix. Adds that to the result,
+// and whom its etcd front lets in.
+Result<void> inherit_leases(const Connection& connection, const std::string& key,
+                            const kv::User& user, Json& json, std::vector<std::string>& notes) {
+  ASSIGN_OR_RETURN(owners, Owners::read(connection));
+  const Owner added = owners.find(key);
+  bool concerns_fronts = added.has_accounts() || added.authentication != Authentication::off;
+  std::uint64_t leases = 0;
+  for (const Owner& old : owners.all()) {
+    if (!old.is_removed || !old.user || old.user->name != user.name) continue;
+    concerns_fronts = concerns_fronts || old.has_accounts();
+    if (old.prefix() != added.prefix() || user.role == kv::Role::read) continue;
+    ASSIGN_OR_RETURN(moved, move_leases(*connection.client, old.key, key));
+    leases += moved;
+    if (old.has_own_settings && old.has_accounts()) continue;
+    RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{old.key, {}}));
+  }
+  if (leases > 0) {
+    json["leases"] = leases;
+    notes.push_back(fmt::format("leases moved from the removed user of this name: {}", leases));
+  }
+  if (concerns_fronts) {
+    json["etcd"] = Json::array({added.json()});
+    notes.push_back(added.text());
+  }
+  return {};
+}
+
 Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
@@ -118,14 +149,23 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   if (!outcome.ok()) return outcome.error();
   const std::string text = credentials(*connection->configuration, user, keys.secret_key);
   const bool is_file = make_output_private();
-  print(options,
-        {{"name", user.name},
-         {"credentials", text},
-         {"role", kv::to_string(user.role)},
-         {"prefix", escape(user.prefix)},
-         {"may", rights_text(user)}},
-        text);
-  if (!options.json()) say(fmt::format("added {}, who may {}", user.name, rights_text(user)));
+  Json json{{"name", user.name},
+            {"credentials", text},
+            {"role", kv::to_string(user.role)},
+            {"prefix", escape(user.prefix)},
+            {"may", rights_text(user)}};
+  std::vector notes{fmt::format("added {}, who may {}", user.name, rights_text(user))};
+  // A running front uses the credentials as soon as they are printed, so the leases move first.
+  if (const auto done = inherit_leases(*connection, keys.public_key, user, json, notes); !done) {
+    say(
+        fmt::format("warning: the leases of an earlier {0} may not have moved: {1}; run `paxledger "
+                    "user accounts {0} --adopt {0}`",
+                    user.name, done.error().message));
+  }
+  print(options, json, text);
+  if (!options.json()) {
+    for (const std::string& note : notes) say(note);
+  }
   if (!is_file || !std::cout.flush()) return ExitCode::ok;  // run() reports a failed write
   if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL) {
     return Error{ErrorCode::io, fmt::format("cannot sync the credentials: {}; remove the user, and "
@@ -139,20 +179,43 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   return ExitCode::ok;
 }
 
+// Keeps the name and the prefix of a removed user, for its leases and accounts. Returns what is
+// left.
+Result<Owner> record_removal(const Connection& connection, const std::string& key,
+                             const kv::User& user) {
+  ASSIGN_OR_RETURN(has_records, keeps_owners(*connection.client));
+  if (has_records) {
+    RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{key, kv::encode_user(user)}));
+  }
+  ASSIGN_OR_RETURN(owners, Owners::read(connection));
+  return owners.find(key);
+}
+
 Result<ExitCode> remove_user(const CommonOptions& options, const std::string& name) {
   const auto connection = connect(options);
   if (!connection) return connection.error();
   const auto users = read_users(*connection->client);
   if (!users) return users.error();
   bool removed = false;
+  Json json{{"name", name}};
+  std::string text = "removed " + name;
   for (const auto& [key, user] : *users) {
     if (user.name != name) continue;
     const auto outcome = connection->client->execute(kv::Remove{key}).get();
     if (!outcome.ok()) return outcome.error();
     removed = true;
+    // An invitation to join owns nothing.
+    if (user.expires != ClusterTime(0)) continue;
+    const auto left = record_removal(*connection, key.substr(kv::kUserPrefix.size()), user);
+    if (!left) {
+      say("warning: a new user of this name may not get the leases: " + left.error().message);
+    } else if (left->has_own_settings && left->has_accounts()) {
+      json["etcd"].push_back(left->json());
+      text += "\n" + left->text() + ". They stay; see `paxledger user accounts`";
+    }
   }
   if (!removed) return Error{ErrorCode::bad_request, fmt::format("there is no user {}", name)};
-  return print(options, {{"name", name}}, fmt::format("removed {}", name));
+  return print(options, json, text);
 }
 
 }  // namespace
@@ -190,6 +253,16 @@ void add_user_commands(CommandLine& line) {
            [=](const CommonOptions& options) { return remove_user(options, user->name); })
       ->add_option("name", user->name, "Of the user")
       ->required();
+
+  const auto accounts = std::make_shared<AccountsArguments>();
+  auto* const accounts_app = line.add(
+      group, "accounts", "Show whom etcd fronts let in, and unlock one", user_accounts, accounts);
+  accounts_app->add_option("user", accounts->user, "A name or an id [list all]");
+  accounts_app->add_option("--adopt", accounts->adopt,
+                           "Give it the accounts and leases of this other user");
+  accounts_app->add_flag("--open", accounts->open, "Let its front serve with authentication off");
+  accounts_app->add_flag("--drop", accounts->drop, "Delete the accounts of this removed user");
+  accounts_app->add_flag("--yes", accounts->confirmed, "Make the change, instead of showing it");
 }
 
 }  // namespace paxledger::cli

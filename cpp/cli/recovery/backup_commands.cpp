@@ -8,6 +8,7 @@
 #include "cli/connection.hpp"
 #include "cli/history/file_kind.hpp"
 #include "cli/history/past_options.hpp"
+#include "cli/members/owners.hpp"
 #include "cli/recovery/backup_file.hpp"
 #include "cli/recovery/backup_folder.hpp"
 #include "cli/recovery/backup_replay.hpp"
@@ -149,7 +150,7 @@ bool is_restored(const kv::Entry& entry) {
     const auto user = kv::parse_user(entry.value);
     return user && user->expires == ClusterTime(0);
   }
-  if (entry.key.starts_with(kv::kFrontsPrefix)) return true;
+  if (is_of_fronts(entry)) return true;
   return !entry.key.starts_with(kv::kStatePrefix) && entry.key != kv::kNodesKey;
 }
 
@@ -253,6 +254,7 @@ Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& ar
   }
   std::string text = fmt::format("restored {}. The new cluster {} is running", what, *name);
   mention_leased_keys(left_out, json, text);
+  mention_accounts((*cluster)->configuration(), json, text);
   return print(options, json, text);
 }
 

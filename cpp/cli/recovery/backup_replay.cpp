@@ -8,6 +8,7 @@
 
 #include "base/try.hpp"
 #include "cli/history/file_kind.hpp"
+#include "cli/recovery/accounts_at.hpp"
 #include "cli/recovery/backup_rows.hpp"
 #include "cli/terminal.hpp"
 #include "config/configuration.hpp"
@@ -96,7 +97,7 @@ class BackupReplay {
     };
     const auto add_block = [&](const ledger::Block& block) {
       const auto begun = begin();
-      return begun && !until.revision ? apply(block, range, visit) : begun;
+      return begun && (!until.revision || accounts_) ? apply(block, range, visit) : begun;
     };
     const auto again = read_history_backup(file_, keys_, {add_entry, add_block, visit_stretch});
     if (!again) return again.error();
@@ -111,7 +112,18 @@ class BackupReplay {
   }
 
   // After the block of `until`.
-  [[nodiscard]] const kv::Tree& last_tree() const { return state_ ? state_->store().tree() : tree; }
+  [[nodiscard]] const kv::Tree& last_tree() const {
+    if (until_tree_) return *until_tree_;
+    return state_ ? state_->store().tree() : tree;
+  }
+
+  // Runs up to the end of the backup if the moment is a revision, to give `tree` its accounts.
+  Result<void> run_for_restore() {
+    finds_accounts_ = since.asked.revision.has_value();
+    RETURN_IF_ERROR(run({}, {}));
+    if (accounts_) accounts_->write_into(tree, state_->store().tree());
+    return {};
+  }
 
   HistoryBackup backup;
   BackupMoment since;
@@ -143,6 +155,7 @@ class BackupReplay {
     if (!first) return invalid_backup(first.error().message);
     state_ = std::move(*first);
     state_->keep_recent_changes(0);
+    if (finds_accounts_) accounts_.emplace(*since.asked.revision, state_->store().tree());
     note_moments();
     return {};
   }
@@ -158,12 +171,15 @@ class BackupReplay {
   }
 
   Result<void> apply(const ledger::Block& block, const kv::KeyRange& range, const Visitor& visit) {
+    if (until.revision && !until_tree_) until_tree_ = state_->store().tree();
     const bool had_begun = since.revision.has_value();
     // A revision may lie within the block. The copy makes applying it slower.
     if (!had_begun) tree = since.asked.revision ? state_->store().tree() : kv::Tree();
     auto applied = state_->apply_block(block);
     if (!applied) return invalid_backup(applied.error().message);
     state_->drop_trees_below(Height(UINT64_MAX));
+    if (accounts_) RETURN_IF_ERROR(accounts_->follow(block, applied->record.outcomes));
+    if (until_tree_) return {};
     note_moments();
     if (!since.revision) return {};
     if (!had_begun && since.revision == state_->store().revision()) {
@@ -203,6 +219,9 @@ class BackupReplay {
   std::optional<ledger::ClusterKeys> keys_;
   Timestamp last_time_;
   std::optional<engine::AppliedState> state_;
+  bool finds_accounts_ = false;
+  std::optional<AccountsAt> accounts_;
+  std::optional<kv::Tree> until_tree_;  // Set once the replay has gone past `until`.
 };
 
 // The history knows a node by its key. The state lists the nodes only once they have changed.
@@ -246,7 +265,7 @@ Result<BackupState> state_in_backup(net::InputFile& file,
                                     const kv::Moment& moment) {
   BackupReplay replay(file, moment, moment);
   auto done = replay.verify(keys);
-  if (done) done = replay.run({}, {});
+  if (done) done = replay.run_for_restore();
   if (!done) return done.error();
   BackupState state{replay.backup, *replay.since.revision, replay.tree,
                     kv::Origin::of(replay.last_tree())};

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/members/owners.hpp"
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/recovery/write_pipeline.hpp"
 #include "config/memory.hpp"
@@ -126,18 +127,20 @@ Result<ExitCode> move_in(const CommonOptions& options, const config::Configurati
   const auto name = found_cluster(configuration, {.adopt = adopt});
   if (!name) return name.error();
   const etcd::Settings& settings = head.settings;
-  return print(options,
-               {{"ok", true},
-                {"cluster", *name},
-                {"keys", snapshot.key_count()},
-                {"revision", last->value()},
-                {"leases", head.leases.size()},
-                {"users", settings.users.size()},
-                {"roles", settings.roles.size()}},
-               fmt::format("restored {} keys, {} leases, {} users and {} roles of etcd. The new "
-                           "cluster {} is running, at revision {}",
-                           snapshot.key_count(), head.leases.size(), settings.users.size(),
-                           settings.roles.size(), *name, last->value()));
+  Json json{{"ok", true},
+            {"cluster", *name},
+            {"keys", snapshot.key_count()},
+            {"revision", last->value()},
+            {"leases", head.leases.size()},
+            {"users", settings.users.size()},
+            {"roles", settings.roles.size()}};
+  std::string text = fmt::format(
+      "restored {} keys, {} leases, {} users and {} roles of etcd. The new "
+      "cluster {} is running, at revision {}",
+      snapshot.key_count(), head.leases.size(), settings.users.size(), settings.roles.size(), *name,
+      last->value());
+  mention_accounts(configuration, json, text);
+  return print(options, json, text);
 }
 
 // The cluster that wrote it went on, so this is a restore like any other.
@@ -169,6 +172,7 @@ Result<ExitCode> restore_own_snapshot(const CommonOptions& options,
       "restored {} keys of a front's snapshot, under new revisions. The new cluster {} is running",
       snapshot.key_count(), *name);
   mention_leased_keys(left_out, json, text);
+  mention_accounts(configuration, json, text);
   return print(options, json, text);
 }
 

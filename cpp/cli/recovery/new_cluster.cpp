@@ -8,7 +8,9 @@
 #include <sstream>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/connection.hpp"
+#include "cli/members/owners.hpp"
 #include "cli/recovery/folder_change.hpp"
 #include "cli/recovery/write_pipeline.hpp"
 #include "cli/terminal.hpp"
@@ -96,7 +98,8 @@ Result<void> copy_front_settings(WritePipeline& writes, const kv::Entry& entry) 
   auto settings = etcd::Settings::parse(entry.value);
   if (settings) settings->alarms.clear();
   const std::string value = settings ? settings->encode() : std::string(entry.value);
-  if (value == etcd::Settings().encode()) return {};
+  // Under the key of a user, even empty settings say that its front is not new.
+  if (entry.key == kv::kFrontsPrefix && value == etcd::Settings().encode()) return {};
   return writes.add(kv::ConfigureFronts{entry.key.substr(kv::kFrontsPrefix.size()), value});
 }
 
@@ -114,9 +117,14 @@ Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
     say("warning: below cluster version 3, the new cluster cannot tell clients of the old one from "
         "its own; restart all clients");
   }
+  ASSIGN_OR_RETURN(has_records, keeps_owners(*connection->client));
   std::uint64_t keys = 0;
   done = data.copy([&](const kv::Entry& entry, const std::optional<kv::Lease>& lease) {
     if (entry.key.starts_with(kv::kFrontsPrefix)) return copy_front_settings(writes, entry);
+    if (entry.key.starts_with(kv::kOwnerPrefix)) {
+      const kv::RecordOwner record{entry.key.substr(kv::kOwnerPrefix.size()), entry.value};
+      return has_records ? writes.add(record) : Result<void>();
+    }
     if (keys++ % 100 == 0)
       show_progress(fmt::format("writing key {}{}", keys,
                                 data.keys > 0 ? fmt::format(" of {}", data.keys) : ""));

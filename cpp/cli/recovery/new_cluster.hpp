@@ -53,6 +53,11 @@ inline constexpr const char* kLowerRevisionsHelp =
 [[nodiscard]] Result<void> check_can_found(const config::Configuration& configuration,
                                            const EarlierData& data);
 
+// Returns whether it holds the settings of etcd fronts, or the record of their owner.
+[[nodiscard]] inline bool is_of_fronts(const kv::Entry& entry) {
+  return entry.key.starts_with(kv::kFrontsPrefix) || entry.key.starts_with(kv::kOwnerPrefix);
+}
+
 // A key with a time to live gets all of it again. Other leases end with their cluster: nobody
 // could renew them.
 [[nodiscard]] inline bool is_left_out(const kv::Entry& entry,

@@ -18,10 +18,12 @@
 #include "cli/cluster/upgrade_command.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/members/owners.hpp"
 #include "cli/recovery/new_cluster.hpp"
 #include "cli/recovery/stored_state.hpp"
 #include "cli/terminal.hpp"
 #include "config/credentials.hpp"
+#include "kv/commands/front_lock.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 
@@ -205,11 +207,20 @@ std::string describe_recovered(const std::vector<NodeId>& nodes, const StoredSta
   return text;
 }
 
-Result<void> copy_keys(const kv::Tree& tree, const EarlierData::Put& put, std::size_t& keys,
-                       std::size_t& leased_keys) {
+// Two kinds of users stay: that of the fronts which start with the new cluster, and the owners of
+// accounts, whose fronts would be locked with new credentials.
+bool is_kept_user(const kv::Tree& tree, std::string_view key, std::string_view front_user) {
+  if (!key.starts_with(kv::kUserPrefix)) return false;
+  const std::string_view owner = key.substr(kv::kUserPrefix.size());
+  return key == front_user ||
+         (kv::user_of_front(tree, owner).is_confined() && tree.find(kv::fronts_key(owner)));
+}
+
+Result<void> copy_keys(const kv::Tree& tree, std::string_view front_user,
+                       const EarlierData::Put& put, std::size_t& keys, std::size_t& leased_keys) {
   auto cursor = tree.seek("");
   while (const auto entry = cursor.next()) {
-    if (entry->key.starts_with(kv::kFrontsPrefix)) {
+    if (is_of_fronts(*entry) || is_kept_user(tree, entry->key, front_user)) {
       if (auto written = put(*entry, std::nullopt); !written) return written;
     }
     if (kv::is_system_key(entry->key)) continue;
@@ -261,12 +272,8 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
   std::size_t keys = 0;
   std::size_t leased_keys = 0;
   data.copy = [&](const auto& put) {
-    // The etcd fronts that start with the new cluster keep their user, with its rights.
-    if (const auto front = config::read_configuration(old.etcd.credentials)) {
-      const auto user = tree.find(config::user_key_of(*front));
-      if (auto written = user ? put(*user, std::nullopt) : Result<void>(); !written) return written;
-    }
-    return copy_keys(tree, put, keys, leased_keys);
+    const auto front = config::read_configuration(old.etcd.credentials);
+    return copy_keys(tree, front ? config::user_key_of(*front) : "", put, keys, leased_keys);
   };
   ASSIGN_OR_RETURN(name, found_cluster(old, data));
   const std::string folder = old_data_folder(old).string();
@@ -278,6 +285,7 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
       "member add`, and users with `paxledger user add`",
       name, keys, source, folder);
   mention_leased_keys(leased_keys, json, text);
+  mention_accounts(old, json, text);
   return print(options, json, text);
 }
 

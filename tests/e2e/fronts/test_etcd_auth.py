@@ -1,8 +1,10 @@
 """Users of etcd at several fronts. tests/etcd/test_random_rights.py compares them with etcd."""
 
+import os
 import shutil
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import grpc
 import pytest
@@ -77,6 +79,58 @@ def test_changes_of_accounts_and_writes_lose_nothing_beside_each_other(store):
         list(pool.map(add, range(40)))
     assert len(pair[0].call("auth/user/list")["users"]) == 40
     assert pair[1].call("kv/range", key=b"k")["kvs"][0]["version"] == 40
+
+
+def test_parallel_changes_of_accounts_take_one_command_each(keyed, make_front, connect):
+    link = connect(make_front(keyed))
+    calls = [link.begin("Auth/RoleAdd", name=f"role-{number % 40}") for number in range(50)]
+    refusals = [each.exception().details() for each in calls if each.exception()]
+    assert refusals == ["etcdserver: role name already exists"] * 10
+    with paxledger.Client(keyed.config) as db:
+        kinds = [each.kind for block in db.chain() for each in block.operations]
+    assert kinds.count("configure_fronts") == 40
+
+
+def test_all_keys_of_a_large_lease_are_checked(keyed, make_front):
+    front = make_front(keyed, QUICK)
+    front.add_user("alice", b"shop/")
+    front.call("auth/role/grant", name="alice", perm={"permType": "READWRITE", "key": b"till"})
+    root, alice = front.enable_auth(), front.log_in("alice")
+    lease = alice.call("lease/grant", TTL=600)["ID"]
+    keys = [*(b"shop/%04000d" % number for number in range(599)), b"till"]
+    for first in range(0, len(keys), 100):
+        puts = [{"request_put": {"key": key, "lease": lease}} for key in keys[first : first + 100]]
+        alice.call("kv/txn", success=puts)
+    assert alice.call("lease/keepalive", ID=lease)["result"]["TTL"] == 600
+    assert alice.call("lease/timetolive", ID=lease, keys=True)["keys"] == keys
+    assert alice.call("lease/leases")["leases"] == [{"ID": lease}]
+    for foreign in (b"shop0", b"vault"):
+        root.call("kv/put", key=foreign, lease=lease)
+        for method in ("lease/keepalive", "lease/revoke"):
+            assert alice.refusal(method, ID=lease) == "permission denied"
+        root.call("kv/deleterange", key=foreign)
+    alice.call("lease/revoke", ID=lease)
+
+
+def test_only_a_flood_of_wrong_passwords_is_checked_at_a_low_priority(keyed, make_front, connect):
+    if os.nice(0) >= 10:
+        pytest.skip("the tests have a low priority themselves")
+    front = make_front(keyed, "--bcrypt-cost=8")
+
+    def ticks_at_low_priority():
+        files = Path(f"/proc/{front.pid}/task").glob("*/stat")
+        threads = [file.read_text().rpartition(")")[2].split() for file in files]
+        return sum(int(each[11]) for each in threads if int(each[16]) > os.nice(0))
+
+    front.enable_auth()
+    for _ in range(5):
+        front.refusal("auth/authenticate", name="root", password="typo")
+        front.log_in("root")
+    assert ticks_at_low_priority() == 0
+    link = connect(front)
+    wrong = [link.begin("Auth/Authenticate", name="root", password="no") for _ in range(14)]
+    assert all(each.exception() for each in wrong)
+    assert ticks_at_low_priority() > 0
 
 
 def test_a_token_outlasts_its_front_but_no_password_and_no_disabling(pair):
@@ -208,6 +262,7 @@ def test_a_front_with_a_prefix_has_users_of_its_own(keyed, pair, make_front):
         make_front(keyed, QUICK, credentials=credentials_of(keyed, *user))
         for user in (("shop", "--role", "write", "--prefix", "shop/"), ("look", "--role", "read"))
     )
+    keyed.json("user", "accounts", "look", "--open", "--yes")
     own_root = tenant.enable_auth()
     assert "users" not in pair[0].call("auth/user/list")
     assert reader.refusal("auth/role/add", name="r") == "permission denied"
