@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from .cluster import MACHINES
-from .drill import Drill, etcd_request
+from .drill import Drill
+from .intruders import check_front
 from .model import Change
 from .shell import Failure
 
@@ -84,7 +85,7 @@ def check_blocks(drill: Drill) -> None:
 
 
 def check_access(drill: Drill) -> None:
-    """Only the present credentials and passwords let a client in, and only to its keys."""
+    """Only the present credentials let a client in."""
     facts, shell = drill.model.facts, drill.shell
     revoked = [file for file in drill.all_credentials if file not in facts.credentials.values()]
     for file in revoked:
@@ -94,20 +95,6 @@ def check_access(drill: Drill) -> None:
             if outcome.code != TIMEOUT:
                 break
         expect(outcome.code == REFUSED, f"the revoked {file} gives {outcome}")
-
-    own = f"kv/range {etcd_request(key=b'app/shop/0')}"
-    foreign = f"kv/range {etcd_request(key=b'mark')}"
-    shell.ask(f"etcd_as alice {facts.password} {own}")
-    refusals = {
-        f"etcd {own}": "user name is empty",
-        f"etcd_as alice {facts.password} {foreign}": "permission denied",
-    }
-    for password in drill.all_passwords:
-        if password != facts.password:
-            refusals[f"etcd_as alice {password} {own}"] = "authentication failed"
-    for line, reason in refusals.items():
-        outcome = shell.probe(line)
-        expect(reason in outcome.errors, f"the front must say `{reason}`, but gives {outcome}")
 
 
 def _plain_bytes(file: Path) -> bytes:
@@ -166,4 +153,12 @@ def check_jobs(drill: Drill) -> None:
         job.finished = now.revision
 
 
-CHECKS = (check_data, check_history, check_blocks, check_access, check_erased, check_jobs)
+CHECKS = (
+    check_data,
+    check_history,
+    check_blocks,
+    check_access,
+    check_front,
+    check_erased,
+    check_jobs,
+)

@@ -25,9 +25,10 @@ def etcd_request(**members: object) -> str:
 class Drill:
     """All that a step works with."""
 
-    def __init__(self, shell: Shell, is_old: bool) -> None:
+    def __init__(self, shell: Shell, is_old: bool, front_has_prefix: bool) -> None:
         self.shell = shell
         self.cluster = Cluster(shell, is_old)
+        self.front_has_prefix = front_has_prefix
         self.model = Model()
         self.random = random.Random()
         # These outlive a restore.
@@ -35,6 +36,8 @@ class Drill:
         self.erased: list[str] = []
         self.all_credentials: list[str] = []
         self.all_passwords: list[str] = []
+        self.all_guests: list[str] = []
+        self.old_tokens: list[str] = []
         self._numbers = itertools.count(1)
 
     def name(self, stem: str) -> str:
@@ -55,24 +58,42 @@ class Drill:
         shop = {"permType": "READWRITE", "key": b"app/shop/", "range_end": b"app/shop0"}
         self.shell.run(f"etcd auth/role/grant {etcd_request(name='clerk', perm=shop)}")
         self.shell.run("etcd auth/enable {}")
-        self.change_password()
+        # The second change leaves a removed user and an old password for the first check.
+        self.change_accounts()
+        self.change_accounts()
         self.mark()
 
     def add_user(self, user: str) -> None:
         """Add a user of Paxledger. Its clients get the credentials from connect()."""
         file = f"{self.name(user)}.credentials"
-        self.shell.run(f"on m1 user add {user} --role write >{file}")
+        prefix = " --prefix app/" if user == "front" and self.front_has_prefix else ""
+        self.shell.run(f"on m1 user add {user} --role write{prefix} >{file}")
         self.shell.run(f"cp {file} {user}.credentials")
         self.model.facts.credentials[user] = file
         self.all_credentials.append(file)
 
-    def change_password(self) -> None:
-        """Give alice a new password at the front."""
-        password = self.name("password")
-        request = etcd_request(name="alice", password=password)
+    def change_accounts(self) -> None:
+        """Give alice a new password at the front, and replace its guest by another."""
+        facts = self.model.facts
+        self.keep_token("alice", facts.password)
+        facts.password = self.name("password")
+        request = etcd_request(name="alice", password=facts.password)
         self.shell.run(f"{AS_ROOT} auth/user/changepw {request}")
-        self.model.facts.password = password
-        self.all_passwords.append(password)
+        self.all_passwords.append(facts.password)
+
+        if facts.guest:
+            self.keep_token(facts.guest, "example")
+            self.shell.run(f"{AS_ROOT} auth/user/delete {etcd_request(name=facts.guest)}")
+        facts.guest = self.name("guest")
+        request = etcd_request(name=facts.guest, password="example")
+        self.shell.run(f"{AS_ROOT} auth/user/add {request}")
+        self.all_guests.append(facts.guest)
+
+    def keep_token(self, user: str, password: str) -> None:
+        """Log in at the front, just before something that must end the token for good."""
+        file = self.name("token")
+        self.shell.run(f"log_in {user} {password} >{file}")
+        self.old_tokens.append(file)
 
     def connect(self, machine: str) -> None:
         """Start the front and the worker, with the list of nodes that a machine has."""

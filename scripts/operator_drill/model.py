@@ -31,7 +31,8 @@ class Facts:
     """All that only the operator changes, and that a backup keeps."""
 
     credentials: dict[str, str] = field(default_factory=dict)  # the valid file of each user
-    password: str = ""  # of alice, at the front
+    password: str = "example"  # of alice, at the front
+    guest: str = ""  # another user of the front
     waiting: list[str] = field(default_factory=list)  # messages that no worker takes
     delayed: list[str] = field(default_factory=list)  # messages that are due in a day
 

@@ -132,6 +132,12 @@ update_credentials() {
   done
 }
 
+# adopt_accounts MACHINE: gives the user `front` the accounts of the removed one. Before the upgrade, that has only an id.
+adopt_accounts() {
+  local id
+  read -r id _ < <(on "$1" user accounts | grep -E '\(removed\).* on +[0-9]+ *$') && on "$1" user accounts front --adopt "$id" --yes
+}
+
 # ---- faults
 
 # nth NUMBER FILE…: prints one of the files. Their names differ from run to run.
@@ -194,9 +200,10 @@ grow() {
   done
 }
 
+# start_front [PAGE]: waits until the page succeeds.
 start_front() {
   launch front paxledger-etcd -f front.credentials --listen 127.0.0.1:2379 --bcrypt-cost 4 --ignore-environment
-  eventually ask_front 'GET /health' ''
+  eventually ask_front "GET ${1:-/health}" ''
 }
 
 # ask_front REQUEST BODY [TOKEN]: prints the body of the reply, and fails unless its status is 200.
@@ -216,10 +223,28 @@ etcd() {
   ask_front "POST /v3/$1" "${@:2}"
 }
 
+# log_in USER PASSWORD: prints a token.
+log_in() {
+  [[ $(etcd auth/authenticate "{\"name\":\"$1\",\"password\":\"$2\"}") =~ \"token\":\"([^\"]+) ]] && echo "${BASH_REMATCH[1]}"
+}
+
 # etcd_as USER PASSWORD METHOD JSON
 etcd_as() {
-  [[ $(etcd auth/authenticate "{\"name\":\"$1\",\"password\":\"$2\"}") =~ \"token\":\"([^\"]+) ]] &&
-    etcd "$3" "$4" "${BASH_REMATCH[1]}"
+  local token
+  token=$(log_in "$1" "$2") && etcd "$3" "$4" "$token"
+}
+
+# [TOKEN=…] grpc METHOD TEXT…: sends these short texts as the fields from 1 on, and fails unless the status is 0.
+grpc() {
+  local text message='' size=0 field=0 headers
+  for text in "${@:2}"; do
+    printf -v message '%s\\x%02x\\x%02x%s' "$message" $((++field * 8 + 2)) "${#text}" "$text"
+    size=$((size + 2 + ${#text}))
+  done
+  printf -v message '\\x00\\x00\\x00\\x00\\x%02x%s' "$size" "$message"
+  headers=$(printf %b "$message" | curl -sS --http2-prior-knowledge --max-time "$PATIENCE" --data-binary @- -D - -o /dev/null \
+    -H 'content-type: application/grpc' ${TOKEN:+-H "token: $TOKEN"} "http://127.0.0.1:2379/etcdserverpb.$1")
+  [[ $headers == *'grpc-status: 0'* ]] || fail "$1: $headers"
 }
 
 # keep_writing NAME PASSWORD: writes and publishes until stop_writer. Each line of `acknowledged` has a kind, two

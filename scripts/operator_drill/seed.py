@@ -44,7 +44,7 @@ def run_seed(seed: int, plan: list[str], setup: Setup, keep: Path) -> Verdict:
         tempfile.TemporaryDirectory(prefix="drill-") as folder,
         contextlib.closing(Shell(Path(folder), setup)) as shell,
     ):
-        drill = Drill(shell, is_old="upgrade" in plan)
+        drill = Drill(shell, is_old="upgrade" in plan, front_has_prefix=seed % 3 != 0)
         place = "the set-up"
         try:
             drill.set_up(history="keep" if seed % 2 else "30d")

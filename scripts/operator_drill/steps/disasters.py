@@ -6,7 +6,7 @@ import json
 
 from ..checks import check_jobs, expect
 from ..cluster import MACHINES, others
-from ..drill import USERS, Drill
+from ..drill import Drill
 from ..model import Backup, Moment
 from .damage import HARMS, list_files
 
@@ -59,11 +59,29 @@ def restore_at(drill: Drill) -> None:
         drill.mark()
         drill.deploy()
         chosen = _back_up(drill, with_history=True)
-    _restore(drill, chosen, drill.random.choice(chosen.moments))
+    moment = drill.random.choice(chosen.moments)
+    if drill.random.random() < 0.5:
+        moment = _change_accounts_around_a_write(drill)
+        chosen = _back_up(drill, with_history=True)
+    _restore(drill, chosen, moment)
+
+
+def _change_accounts_around_a_write(drill: Drill) -> Moment:
+    """Return the revision before the write. It has the first change, which takes no revision."""
+    check_jobs(drill)
+    drill.shell.run("stop worker")
+    marked = drill.mark()
+    drill.change_accounts()
+    drill.model.moments[-1] = drill.model.moment(marked.name, marked.revision)
+    drill.deploy()
+    drill.change_accounts()
+    drill.shell.run("start_worker")
+    return drill.model.moments[-1]
 
 
 def _restore(drill: Drill, chosen: Backup, at: Moment | None) -> None:
     check_jobs(drill)
+    drill.keep_token("root", "example")
     drill.disconnect()
     drill.shell.run("destroy m1 && destroy m2 && destroy m3")
     first = drill.random.choice(MACHINES)
@@ -81,6 +99,7 @@ def recover(drill: Drill) -> None:
     """Lose two machines and an old block of the third, and recover all data from that."""
     survivor = drill.random.choice(MACHINES)
     drill.pass_time(2)
+    drill.keep_token("root", "example")
     drill.disconnect()
     end = drill.mark()
     drill.shell.run("eventually all_agree_on revision")
@@ -94,8 +113,10 @@ def recover(drill: Drill) -> None:
     drill.shell.run(f"on {survivor} recover --yes && on {survivor} down")
     drill.cluster.grow_from(survivor)
     drill.model = drill.model.successor(end)
-    for user in USERS:
-        drill.add_user(user)
+    drill.add_user("app")
+    # A user with accounts of its own is kept.
+    if not drill.front_has_prefix:
+        drill.add_user("front")
     _resume(drill, survivor)
 
 

@@ -6,7 +6,8 @@ import json
 
 from ..checks import expect, files_with
 from ..cluster import MACHINES, others
-from ..drill import USERS, Drill
+from ..drill import AS_ROOT, USERS, Drill, etcd_request
+from ..intruders import expect_locked
 from ..model import Change, Moment
 
 
@@ -75,12 +76,25 @@ def _note_pruning(drill: Drill, oldest: Moment, first_block: int) -> None:
 
 
 def replace_credentials(drill: Drill) -> None:
-    """Replace a password and the credentials of a user, as after a leak."""
-    drill.change_password()
-    user = drill.random.choice(USERS)
+    """Replace a password, a user of the front and all credentials, as after a leak."""
+    shell = drill.shell
+    drill.change_accounts()
+    drill.keep_token("root", "example")
+    lease = drill.random.getrandbits(32) + 2**62
+    shell.run(f"{AS_ROOT} lease/grant {etcd_request(ID=str(lease), TTL=3600)}")
     drill.disconnect()
-    drill.shell.run(f"on m1 user remove {user}")
-    drill.add_user(user)
+    for user in USERS:
+        shell.run(f"on m1 user remove {user}")
+        drill.add_user(user)
+    if drill.front_has_prefix:
+        # Nodes of the last release lock no front.
+        if not drill.cluster.old:
+            shell.run("start_front /livez")
+            expect_locked(drill)
+            shell.run("stop front")
+        shell.run("adopt_accounts m1")
     drill.connect("m1")
+    if not drill.cluster.old:
+        shell.run(f"{AS_ROOT} lease/revoke {etcd_request(ID=str(lease))}")
     with drill.traffic():
         drill.deploy()
