@@ -32,7 +32,10 @@ struct RecordWriter {
     return *this;
   }
   RecordWriter& text(std::uint64_t field, std::string_view value) {
-    if (value.empty()) return *this;
+    return value.empty() ? *this : message(field, value);
+  }
+  // An empty message is written too: Go reads a missing one as a null pointer.
+  RecordWriter& message(std::uint64_t field, std::string_view value) {
     append_varint(bytes, field * 8 + 2);
     append_varint_sized(bytes, value);
     return *this;

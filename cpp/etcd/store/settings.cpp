@@ -82,7 +82,8 @@ std::string Settings::record_of(std::string_view name, const User& user) {
   RecordWriter out;
   out.text(1, name).text(2, user.password_hash);
   for (const std::string& role : user.roles) out.text(3, role);
-  return out.text(4, RecordWriter().number(1, user.no_password ? 1 : 0).bytes).bytes;
+  // etcd 3.5.0 to 3.5.7 crash when they change the password of a user without options.
+  return out.message(4, RecordWriter().number(1, user.no_password ? 1 : 0).bytes).bytes;
 }
 
 std::string Settings::record_of(std::string_view name, const Role& role) {

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 import struct
 
 import pytest
@@ -39,6 +40,14 @@ def test_a_snapshot_moves_in_whole(make_cluster, make_front):
     front.enable_auth()
     assert front.log_in("shop", "example").call("auth/role/get", role="clerk")["perm"]
     assert cluster.command("verify").returncode == 0
+
+
+def test_a_user_moves_out_with_options_even_if_they_are_empty(front):
+    """Without that field, etcd 3.5.6 crashes when the password is changed."""
+    front.add_user("alice")
+    with front.stream("maintenance/snapshot") as pieces:
+        snapshot = b"".join(each["blob"] for each in pieces)
+    assert re.search(rb"\n\x05alice\x12<.{60}\x1a\x05alice\x22\x00", snapshot, re.S)
 
 
 def test_the_history_begins_with_what_etcd_had(make_cluster):
