@@ -40,6 +40,22 @@ int http_status_of(Code code) {
   }
 }
 
+// etcd 3.6 has only `code` and `message`. Clients of etcd 3.5 read the fields after them.
+void append_json_error(std::string& out, const Status& status, bool is_stream) {
+  const std::string code = std::to_string(static_cast<int>(status.code));
+  if (is_stream) out += R"({"error":)";
+  out += R"({"code":)" + code + R"(,"message":)";
+  append_json_string(out, status.message);
+  if (is_stream) {
+    out += R"(,"grpc_code":)" + code;
+    out += R"(,"http_code":)" + std::to_string(http_status_of(status.code)) + "}}\n";
+  } else {
+    out += R"(,"error":)";
+    append_json_string(out, status.message);
+    out += '}';
+  }
+}
+
 }  // namespace
 
 void Reply::add(const Response& response, std::size_t size) {
@@ -69,11 +85,7 @@ void Reply::end(Status outcome) {
     return;
   }
   if (!has_messages) http_status = http_status_of(outcome.code);
-  std::string& out = body.back();
-  if (is_stream) out += R"({"error":)";
-  out += R"({"code":)" + std::to_string(static_cast<int>(outcome.code)) + R"(,"message":)";
-  append_json_string(out, outcome.message);
-  out += is_stream ? "}}\n" : "}";
+  append_json_error(body.back(), outcome, is_stream);
 }
 
 void Reply::set(int code, std::string_view type, std::string_view bytes) {

@@ -85,6 +85,8 @@ def comparable(line: str) -> object:
     answer = json.loads(
         body, object_hook=lambda fields: {k: v for k, v in fields.items() if k not in IDS}
     )
+    if "code" in answer and "error" in answer:  # The front repeats the text, as etcd 3.5 does.
+        assert answer.pop("error") == answer["message"]
     if answer.get("code") == 3 and not answer["message"].startswith("etcdserver: "):
         del answer["message"]
     return status, answer

@@ -22,11 +22,12 @@ TEST(EtcdGateway, ServesPagesAndErrorsOnOneConnection) {
   EXPECT_THAT(get("/health?a=b"), is_answer(503, "/health?a=b"));
   EXPECT_THAT(get("/livez"), is_answer(200, "ok\n"));
   EXPECT_THAT(client.ask("HEAD /livez HTTP/1.1\r\n\r\n"), is_answer(200, ""));
-  EXPECT_THAT(get("/v3/kv/put"), is_answer(501, R"({"code":12,"message":"Method Not Allowed"})"));
+  EXPECT_THAT(get("/v3/kv/put"), is_answer(501, R"({"code":12,"message":"Method Not Allowed",)"
+                                                R"("error":"Method Not Allowed"})"));
   EXPECT_THAT(client.ask(post("/v3/cluster/member/add", "{}")),
               HasSubstr("`paxledger member add`"));
   EXPECT_THAT(client.ask(post("/v3/kv/range", R"({"limit":-1})")),
-              is_answer(400, R"({"code":11,"message":"100% wrong\n"})"));
+              is_answer(400, R"({"code":11,"message":"100% wrong\n","error":"100% wrong\n"})"));
   EXPECT_THAT(client.ask(post("/v3beta/kv/range", R"({"key":"YQ=="})",
                               "Connection: Upgrade\r\nUpgrade: h2c\r\n")),
               is_answer(200, R"({"kvs":[{"key":"YQ=="}]})"));
@@ -58,7 +59,10 @@ TEST(EtcdGateway, StreamsOneChunkPerMessageBeyondTheEndOfTheRequest) {
   EXPECT_THAT(client.ask("4\r\n:{}}\r\n0\r\n\r\n"), HasSubstr("result"));
   EXPECT_EQ(rig.service.events, "rrre");
   rig.service.stream->finish({Code::unavailable, "x"});
-  EXPECT_EQ(client.read(), "24\r\n{\"error\":{\"code\":14,\"message\":\"x\"}}\n\r\n0\r\n\r\n");
+  EXPECT_EQ(client.read(),
+            "43\r\n"
+            R"({"error":{"code":14,"message":"x","grpc_code":14,"http_code":503}})"
+            "\n\r\n0\r\n\r\n");
   EXPECT_THAT(client.ask(post("/v3/watch", "[")), StartsWith("HTTP/1.1 400"));
 }
 
