@@ -72,6 +72,11 @@ inline constexpr std::size_t kMethodCount = static_cast<std::size_t>(Method::hea
          method == Method::observe || method == Method::health_watch;
 }
 
+// Returns whether the call waits until other clients have given up a lock or a leadership.
+[[nodiscard]] constexpr bool waits_for_turn(Method method) {
+  return method == Method::lock || method == Method::campaign;
+}
+
 // "/etcdserverpb.KV/Range"
 [[nodiscard]] std::string_view grpc_path(Method method);
 

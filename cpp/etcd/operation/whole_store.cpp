@@ -23,7 +23,8 @@ Async<Result<void>> visit_keys(Context& context, const kv::Keys& keys,
                                std::optional<Revision> revision,
                                const std::function<Result<void>(const kv::Entry&)>& visit) {
   const kv::Step all{.keys = keys};
-  for (RangeReader reader(context.backend, all, {true, revision}); !reader.has_ended();) {
+  const ViewOptions options{.is_local = true, .revision = revision, .caller = &context.call};
+  for (RangeReader reader(context.backend, all, options); !reader.has_ended();) {
     if (!context.call.is_open()) co_return refuse(Refusal::timed_out);
     const auto page = co_await reader.next();
     if (!page) co_return page.error();

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -56,6 +57,8 @@ class Call {
   [[nodiscard]] virtual std::string_view token() const = 0;
   [[nodiscard]] virtual bool is_grpc() const = 0;
   [[nodiscard]] virtual bool is_open() const = 0;
+  // Returns a token by which other threads see that the call has closed.
+  [[nodiscard]] virtual std::stop_token stop_token() = 0;
 
   // Encodes and queues one message, whether or not there is room.
   virtual void send(const Response& response) = 0;

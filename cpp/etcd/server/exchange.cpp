@@ -86,6 +86,12 @@ void Exchange::answer(int code, std::string_view type, std::string_view bytes) {
   charge_reply();
 }
 
+std::stop_token Exchange::stop_token() {
+  if (!stop_.stop_possible()) stop_ = std::stop_source();
+  if (!is_open_) stop_.request_stop();
+  return stop_.get_token();
+}
+
 void Exchange::send(const Response& response) {
   if (!is_open_) return;
   const std::size_t size = protobuf_size(response);
@@ -226,6 +232,7 @@ void Exchange::close(Code code) {
   expects_requests_ = false;
   incomplete_since_ = Instant::never();
   deadline_.cancel();
+  stop_.request_stop();
   reader_.clear();
   charge_requests();
   ConnectionPool& pool = connection_->pool();

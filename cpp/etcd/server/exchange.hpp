@@ -30,6 +30,7 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   [[nodiscard]] std::string_view token() const override { return token_; }
   [[nodiscard]] bool is_grpc() const override { return reply_.is_grpc; }
   [[nodiscard]] bool is_open() const override { return is_open_; }
+  [[nodiscard]] std::stop_token stop_token() override;
   void send(const Response& response) override;
   void finish(Status status = {}) override;
   [[nodiscard]] bool has_room() const override;
@@ -86,7 +87,8 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   Reply reply_;
   std::unique_ptr<StreamHandler> handler_;
   Timer deadline_;
-  std::optional<Instant> opened_at_;  // of a call of the API
+  std::stop_source stop_{std::nostopstate};  // Only calls that read allocate its state.
+  std::optional<Instant> opened_at_;         // of a call of the API
   Instant incomplete_since_ = Instant::never();
 
   std::size_t delivered_bytes_ = 0;  // memory of the unary request that the service has

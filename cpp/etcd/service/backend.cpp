@@ -172,13 +172,21 @@ Async<client::Outcome> Backend::commit(std::string_view transaction, std::string
   }
 }
 
+client::CallOptions Backend::read_options(Call* caller) const {
+  client::CallOptions options = tied_;
+  // A candidate reads once more after its call has closed, to leave the line.
+  if (caller != nullptr && !waits_for_turn(caller->method())) options.stop = caller->stop_token();
+  return options;
+}
+
 // Nodes can send faster than the loop works. A large answer that would only pile up is read again.
-Async<client::Outcome> Backend::read(const wire::ViewRequest& request) {
+Async<client::Outcome> Backend::read(const wire::ViewRequest& request, Call* caller) {
   constexpr std::size_t kArrivedBytesMax = std::size_t{64} << 20;
   constexpr std::size_t kSmallBytes = std::size_t{16} << 10;
+  const client::CallOptions call = read_options(caller);
   for (;;) {
     Callback<std::optional<client::Outcome>> answer(*loop_);
-    gathering().view(request, tied_, [this, done = answer.function()](client::Outcome arrived) {
+    gathering().view(request, call, [this, done = answer.function()](client::Outcome arrived) {
       if (arrived.value.size() > kSmallBytes && arrived_bytes_ > kArrivedBytesMax)
         return done(std::nullopt);
       arrived_bytes_ += arrived.value.size();
@@ -200,7 +208,7 @@ Async<client::Outcome> Backend::view(const SharedBytes& transaction, const ViewO
         .transaction = transaction,
         .revision = options.revision,
         .is_page = options.is_page};
-    client::Outcome outcome = co_await read(request);
+    client::Outcome outcome = co_await read(request, options.caller);
     const bool lags = options.revision ? outcome.code == ErrorCode::bad_request
                                        : outcome.ok() && outcome.revision < known;
     if (is_local && lags) continue;
@@ -212,13 +220,13 @@ Async<client::Outcome> Backend::view(const SharedBytes& transaction, const ViewO
   }
 }
 
-Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys) {
+Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys, Call* caller) {
   kv::TransactionWriter reads;
   reads.then({.keys = {kv::kCompactionPrefix}}).then({.keys = {own_mark_}});
   if (rules_ && rules_->are_kept()) reads.then({.keys = {rules_->key()}, .keys_only = true});
   if (keys != nullptr) reads.then({.keys = kv::Keys::of(*keys), .limit = 0});
   const SharedBytes transaction(reads.encode());
-  const ViewOptions options{is_local};
+  const ViewOptions options{.is_local = is_local, .caller = caller};
   const client::Outcome outcome = co_await view(transaction, options);
   if (!outcome.ok()) co_return outcome.error();
   const auto marks = kv::decode_results(transaction.view(), outcome.value.view());
@@ -248,9 +256,9 @@ Async<Result<kv::ChangePage>> Backend::changes(const kv::ChangeQuery& query, Dur
   co_return std::move(reply->page);
 }
 
-Async<Result<kv::LeasePage>> Backend::leases(const kv::LeaseQuery& query) {
+Async<Result<kv::LeasePage>> Backend::leases(const kv::LeaseQuery& query, Call* caller) {
   Callback<Result<kv::LeasePage>> answer(*loop_);
-  gathering().leases(query, tied_, answer.function());
+  gathering().leases(query, read_options(caller), answer.function());
   auto page = co_await answer.result();
   if (!page) co_return Error{abandon_if_pruned(page.error().code), page.error().message};
   newest_ = std::max(newest_, page->revision);

@@ -24,6 +24,8 @@ struct ViewOptions {
   bool is_page = false;
   // Of a range without a revision: it fails with Reason::fronts_changed if there are newer ones.
   const Rules* rules = nullptr;
+  // The read is cancelled when this call closes.
+  Call* caller = nullptr;
 };
 
 // Of the node that gave this answer to `status`.
@@ -73,9 +75,10 @@ class Backend {
   Async<client::Outcome> commit(std::string_view transaction, std::string_view via);
   Async<client::Outcome> view(const SharedBytes& transaction, const ViewOptions& options);
   // Fails also if the user may not read `keys`.
-  Async<Result<Present>> present(bool is_local = false, const kv::KeyRange* keys = nullptr);
+  Async<Result<Present>> present(bool is_local = false, const kv::KeyRange* keys = nullptr,
+                                 Call* caller = nullptr);
   Async<Result<kv::ChangePage>> changes(const kv::ChangeQuery& query, Duration wait);
-  Async<Result<kv::LeasePage>> leases(const kv::LeaseQuery& query);
+  Async<Result<kv::LeasePage>> leases(const kv::LeaseQuery& query, Call* caller = nullptr);
   // The JSON of this node, or of any.
   Async<client::Outcome> status(std::optional<std::size_t> endpoint);
   [[nodiscard]] std::size_t endpoints() const { return client_->options().endpoints.size(); }
@@ -95,7 +98,8 @@ class Backend {
   client::Client& gathering();
   Async<Result<void>> load_rules(bool is_local);
   void end_write(const client::Outcome& outcome);
-  Async<client::Outcome> read(const wire::ViewRequest& request);
+  Async<client::Outcome> read(const wire::ViewRequest& request, Call* caller);
+  [[nodiscard]] client::CallOptions read_options(Call* caller) const;
   // For requests that need no old state: there, `pruned` means that the cluster is another one.
   [[nodiscard]] ErrorCode abandon_if_pruned(ErrorCode code);
 

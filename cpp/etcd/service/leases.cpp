@@ -67,7 +67,7 @@ Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
                                              const LeaseTimeToLiveRequest& request) {
   const kv::LeaseQuery query{lease_of(request.id), 1,
                              request.keys ? std::uint32_t{kv::kLeaseKeysMax} : 0};
-  auto page = co_await context.backend.leases(query);
+  auto page = co_await context.backend.leases(query, &context.call);
   if (!page) co_return page.error();
   LeaseTimeToLiveResponse response{context.backend.header(page->revision), request.id, -1};
   if (page->leases.empty() || page->leases[0].id != query.first ||
@@ -89,7 +89,7 @@ Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequ
   kv::LeaseQuery query{kNoLease, kv::kLeasesPerCommandMax,
                        context.is_root() ? 0 : std::uint32_t{kv::kLeaseKeysMax}};
   do {
-    const auto page = co_await context.backend.leases(query);
+    const auto page = co_await context.backend.leases(query, &context.call);
     if (!page) co_return page.error();
     if (!context.share.grow(2 * sizeof(LeaseStatus) * page->leases.size()))
       co_return refuse(Refusal::no_memory);

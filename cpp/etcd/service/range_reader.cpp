@@ -10,7 +10,7 @@ RangeReader::RangeReader(Backend& backend, const kv::Step& get, const ViewOption
       get_(get),
       rest_(get.keys.range()),
       is_one_key_(!get.keys.to),
-      scanned_{options.is_local, options.revision, true, options.rules} {
+      scanned_{options.is_local, options.revision, true, options.rules, options.caller} {
   get_.keys = {};
   if (options.revision) count_ = backend.page_counts.find(*options.revision, rest_);
 }

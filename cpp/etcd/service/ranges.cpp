@@ -39,13 +39,14 @@ struct Moment {
   std::optional<Revision> present;
 };
 
-Async<Result<Moment>> find_moment(Backend& backend, const RangeRequest& request) {
-  Moment moment{{request.serializable}};
+Async<Result<Moment>> find_moment(Context& context, const RangeRequest& request) {
+  Backend& backend = context.backend;
+  Moment moment{{.is_local = request.serializable, .caller = &context.call}};
   if (request.revision <= 0) co_return moment;
   moment.options.revision = revision_of(request.revision);
   // The revision may come from another front.
   const bool is_local = request.serializable && *moment.options.revision <= backend.newest();
-  const auto present = co_await backend.present(is_local);
+  const auto present = co_await backend.present(is_local, nullptr, &context.call);
   if (!present) co_return present.error();
   if (const auto exists = present->check(*moment.options.revision); !exists)
     co_return exists.error();
@@ -151,7 +152,7 @@ Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& re
 }
 
 Async<Result<RangeResponse>> serve(Context& context, const RangeRequest& request) {
-  auto moment = co_await find_moment(context.backend, request);
+  auto moment = co_await find_moment(context, request);
   if (!moment) co_return moment.error();
   moment->options.rules = context.rules.get();
   context.is_confirmed = !moment->present || context.rules == context.backend.rules();
@@ -172,7 +173,7 @@ Async<Result<void>> serve_range_stream(Context& context, Stream& stream) {
   const Request asked = request;
   const auto admitted = co_await admit_now(context, asked);
   if (!admitted) co_return admitted;
-  const auto moment = co_await find_moment(backend, request);
+  const auto moment = co_await find_moment(context, request);
   if (!moment) co_return moment.error();
 
   const kv::Step get = selection.step();

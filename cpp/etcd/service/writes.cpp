@@ -87,9 +87,11 @@ Async<Result<void>> read_ranges(Context& context, const Way& way, Revision plann
     const bool is_old = reads_old_state(*ran.request);
     if (!is_old && !reads_all) continue;
     const auto& range = std::get<RangeRequest>(ran.request->request);
-    const ViewOptions options{true, is_old ? revision_of(range.revision) : planned};
+    const ViewOptions options{.is_local = true,
+                              .revision = is_old ? revision_of(range.revision) : planned,
+                              .caller = &context.call};
     if (is_old && !present) {
-      const auto found = co_await context.backend.present();
+      const auto found = co_await context.backend.present(false, nullptr, &context.call);
       if (!found) co_return found.error();
       present = Present{planned, found->compacted};
     }
@@ -105,7 +107,7 @@ Async<Result<void>> read_ranges(Context& context, const Way& way, Revision plann
 Async<Result<std::optional<TxnResponse>>> try_planned(Context& context, const TxnRequest& request) {
   Backend& backend = context.backend;
   const SharedBytes question(encode_txn(request, planning_step));
-  const ViewOptions newest;
+  const ViewOptions newest{.caller = &context.call};
   const client::Outcome answer = co_await backend.view(question, newest);
   if (!answer.ok()) co_return answer.error();
   const auto plan = kv::decode_results(question.view(), answer.value.view());
@@ -161,7 +163,7 @@ Async<Result<TxnResponse>> run_txn(Context& context, const TxnRequest& request) 
   const std::string command = encode_txn(request, step_of);
   const bool writes = may_write(request);
   const SharedBytes reads = writes ? SharedBytes() : SharedBytes::copy_of(command);
-  const ViewOptions options{is_serializable(request)};
+  const ViewOptions options{.is_local = is_serializable(request), .caller = &context.call};
   auto sent = writes ? context.commit(command) : context.backend.view(reads, options);
   const client::Outcome outcome = co_await std::move(sent);
   if (outcome.reason == Reason::too_many_keys_read ||
