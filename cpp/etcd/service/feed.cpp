@@ -1,5 +1,8 @@
 #include "etcd/service/feed.hpp"
 
+#include <algorithm>
+#include <numeric>
+
 #include "client/coordination/watch.hpp"
 
 namespace paxledger::etcd {
@@ -55,6 +58,28 @@ Async<bool> Feed::advance() {
   if (!place_) co_return false;
   const auto asked = co_await ask(Duration::zero());
   co_return asked.ok();
+}
+
+// Nodes say only whether they have a revision, so this bisects. It first tries its last result,
+// which mostly still holds.
+Async<Result<Revision>> Feed::find_oldest(const kv::ChangeQuery& pruned, const Present& present) {
+  Revision high = present.revision.next();
+  Revision low = std::max({pruned.from->revision.next(), present.compacted, oldest_});
+  kv::ChangeQuery probe{kv::KeyRange::of_key(pruned.range.from), kv::PastPlace{low, {}}};
+  Revision& tried = probe.from->revision;
+  while (low < high) {
+    const auto page = co_await backend_->changes(probe, Duration::zero());
+    if (page) {
+      high = tried;
+    } else if (page.error().code == ErrorCode::pruned) {
+      low = tried.next();
+      oldest_ = std::max(oldest_, low);
+    } else {
+      co_return page.error();
+    }
+    tried = Revision(std::midpoint(low.value(), high.value()));
+  }
+  co_return high;
 }
 
 Async<Result<void>> Feed::ask(Duration wait) {

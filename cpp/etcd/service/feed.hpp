@@ -52,6 +52,8 @@ class Feed {
   void leave(Handle handle);
   // Moves place() to the present, or by one page. Changes outside of the prefix end no poll.
   Async<bool> advance();
+  // Returns the oldest revision at which a watch can begin, after the nodes have refused a query.
+  Async<Result<Revision>> find_oldest(const kv::ChangeQuery& pruned, const Present& present);
 
  private:
   struct Member {
@@ -66,6 +68,7 @@ class Feed {
   void hand_out(const std::vector<Change>& changes, const kv::PastPlace& next);
 
   Backend* backend_;
+  Revision oldest_;  // The nodes have said that the revision before it is pruned.
   std::optional<kv::PastPlace> place_;
   std::string prefix_;
   std::uint64_t generation_ = 0;  // rises when answers to earlier polls must not count

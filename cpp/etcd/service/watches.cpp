@@ -118,11 +118,11 @@ class Watches : public std::enable_shared_from_this<Watches> {
     }
     const auto watch = std::make_shared<Watch>(home_.call, bytes);
     const Monitor& monitor = context.front.monitor;
-    auto present = co_await home_.backend.present(!monitor.has_leader(), &range);
+    auto present = co_await home_.backend.present(!monitor.has_leader(), &range, &home_.call);
     // An error would end the other watches of the stream, too.
     while (!present && client::is_passing(present.error().code) && home_.call.is_open()) {
       co_await pause_for(home_.backend.loop(), kRetryPause);
-      present = co_await home_.backend.present(!monitor.has_leader(), &range);
+      present = co_await home_.backend.present(!monitor.has_leader(), &range, &home_.call);
     }
     if (!present && present.error().code != ErrorCode::unauthorized) co_return present.error();
     context.begin_attempt();
@@ -184,13 +184,13 @@ class Watches : public std::enable_shared_from_this<Watches> {
     const bool may_be_future = query.from->revision > known.next();
     if (may_be_future) query.from.reset();
     const auto page = co_await backend.changes(query, Duration::zero());
+    if (!page && page.error().code == ErrorCode::pruned && query.from)
+      co_return co_await cancel_as_pruned(id, weak, query);
     const auto changes = page ? Change::all_of(*page) : page.error();
     // The cluster may have been replaced, which a read finds out.
     if (!page && !client::is_passing(page.error().code)) (void)co_await backend.present();
     if (weak.expired()) co_return false;
-    if (!changes && !client::is_passing(changes.error().code))
-      co_return give_up(id, changes.error());
-    if (!changes) co_return co_await pause_for(backend.loop(), kRetryPause);
+    if (!changes) co_return co_await retry_or_give_up(id, weak, changes.error());
     std::vector<const Change*> all;
     all.reserve(changes->size());
     for (const Change& change : *changes) all.push_back(&change);
@@ -198,6 +198,28 @@ class Watches : public std::enable_shared_from_this<Watches> {
     if (!may_be_future) watcher.take_own(all, page->next);
     co_return !watcher.try_to_follow(
         may_be_future ? std::min(known, Revision(page->next.revision.value() - 1)) : known);
+  }
+
+  // Tells the client where the history begins. Returns whether the watch must try that again.
+  Async<bool> cancel_as_pruned(std::int64_t id, const std::weak_ptr<Watch>& weak,
+                               const kv::ChangeQuery& query) {
+    // This read also finds out if the cluster was replaced, which ends all watches.
+    const auto present = co_await home_.backend.present();
+    if (!present) co_return co_await retry_or_give_up(id, weak, present.error());
+    const auto oldest = co_await home_.feed.find_oldest(query, *present);
+    if (!oldest) co_return co_await retry_or_give_up(id, weak, oldest.error());
+    WatchResponse last = response(id);
+    last.compact_revision = signed_of(*oldest);
+    if (!weak.expired()) cancel(std::move(last));
+    co_return false;
+  }
+
+  // Returns whether the watch is still behind.
+  Async<bool> retry_or_give_up(std::int64_t id, const std::weak_ptr<Watch>& weak,
+                               const Error& error) {
+    if (weak.expired()) co_return false;
+    if (!client::is_passing(error.code)) co_return give_up(id, error);
+    co_return co_await pause_for(home_.backend.loop(), kRetryPause);
   }
 
   // After `pruned`, the client must read the keys again, as after a compaction. So it must after

@@ -75,6 +75,27 @@ def test_a_restore_counts_as_a_compaction(make_cluster, make_front, connect):
     assert etcd.refusal("KV/Range", key=b"a", revision=revision) == COMPACTED
     last = next(etcd.watch(key=b"a", start_revision=revision + 1))
     assert last.canceled and last.compact_revision > revision and not last.events
+    assert next(etcd.watch(key=b"a", start_revision=last.compact_revision - 1)).canceled
+    etcd.call("KV/Put", key=b"a", value=b"2")
+    assert not next(etcd.watch(key=b"a", start_revision=last.compact_revision)).canceled
+
+
+def test_a_pruned_watch_is_told_the_oldest_revision_that_is_kept(make_cluster, make_front, connect):
+    cluster = make_cluster(1).start()
+    etcd = connect(make_front(cluster))
+
+    def put(count):
+        return [etcd.call("KV/Put", key=b"k").header.revision for _ in range(count)]
+
+    for _ in range(2):
+        pruned = put(5)
+        cluster.json("prune", "--before", "now", "--yes")
+        kept = put(20)
+        for start in (1, pruned[0], pruned[-1]):
+            last = next(etcd.watch(key=b"k", start_revision=start))
+            assert last.canceled and last.compact_revision == kept[0]
+        events = etcd.watch(key=b"k", start_revision=kept[0], prev_kv=True).events(len(kept))
+        assert [event.kv.mod_revision for event in events] == kept
 
 
 def test_without_a_majority_only_local_reads_are_answered(cluster, make_front, connect):
