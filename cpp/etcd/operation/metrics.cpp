@@ -66,7 +66,9 @@ std::string Metrics::calls_text() const {
     Histogram histogram{{}, std::reduce(calls.ended.begin(), calls.ended.end()), calls.seconds};
     for (std::size_t i = 0; i < kBounds.size(); ++i)
       histogram.buckets.emplace_back(kBounds.at(i), calls.buckets.at(i));
-    if (calls.started > 0) times.add_histogram(labels, histogram);
+    // etcd's alert for slow unary calls would take the wait for a lock for a fault.
+    if (calls.started > 0 && !waits_for_turn(static_cast<Method>(method)))
+      times.add_histogram(labels, histogram);
   }
   return started.text + ended.text + times.text;
 }
