@@ -36,6 +36,7 @@ def start_fronts(
         nodes = ",".join(gate.route(each, faulty=False) for each in endpoints)
         options = ["--listen", f"127.0.0.1:{port}", "--advertise-client-urls", url]
         options += ["--endpoints", nodes, "--die-with-parent", str(os.getpid())]
+        options.append("--ignore-environment")
         silent = subprocess.DEVNULL
         front = subprocess.Popen(
             [program, *options], stdin=silent, stdout=silent, stderr=silent, start_new_session=True
