@@ -4,7 +4,6 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -12,6 +11,7 @@
 #include <thread>
 
 #include "etcd/program/flags.hpp"
+#include "etcd/program/setup.hpp"
 #include "etcd/server/server.hpp"
 #include "etcd/service/front.hpp"
 #include "net/input_file.hpp"
@@ -125,12 +125,11 @@ Error run_front(Flags& flags, char** arguments) {
 int main(int argc, char** argv) {
   using namespace paxledger;
   terminal::occupy_standard_descriptors();
-  CLI::App app("Serve etcd's API, for programs that were written for etcd", "paxledger etcd");
   etcd::Flags flags;
-  try {
-    etcd::parse_flags(app, flags, {argv + 1, argv + argc});
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : static_cast<int>(terminal::ExitCode::usage);
+  if (const auto exit_code = etcd::parse_flags(flags, {argv + 1, argv + argc})) return *exit_code;
+  if (flags.checks) {
+    const auto checked = etcd::print_check(flags);
+    return checked ? 0 : static_cast<int>(terminal::report(flags.common, checked.error()));
   }
   if (flags.describes) return std::fputs(etcd::describe_api().c_str(), stdout) < 0 ? 1 : 0;
   if (flags.parent != 0) {

@@ -1,10 +1,11 @@
 // The options of `paxledger etcd`, which are named as etcd's (docs/reference/etcd.md#options).
 #pragma once
 
-#include <CLI/CLI.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "etcd/program/option_table.hpp"
 #include "etcd/server/options.hpp"
 #include "etcd/service/parts.hpp"
 #include "terminal/cluster_options.hpp"
@@ -12,24 +13,28 @@
 namespace paxledger::etcd {
 
 inline constexpr Duration kRequestTime = std::chrono::seconds(7);  // as etcd's
+inline constexpr const char* kDefaultListen = "127.0.0.1:2379";
 
 struct Flags {
   terminal::CommonOptions common;
   FrontOptions front;
   ServerOptions server;
-  std::string listen = "127.0.0.1:2379";
-  std::vector<std::string> client_urls;
-  std::vector<std::string> metrics_urls;
-  std::string name;
+  std::string listen;  // It is empty unless --listen was given.
+  bool checks = false;
   bool describes = false;
   int parent = 0;
+  std::vector<std::string> own_names;  // These long options are not etcd's.
+
+  // settle() applies these options of etcd to `front`, `server` and the members below.
+  std::vector<GivenOption> given;
+  std::vector<std::string> client_urls;
+  std::vector<std::string> http_urls;
+  std::vector<std::string> metrics_urls;
+  std::string name;
 };
 
-void log_line(const std::string& line);
-
-// Of the arguments, and of the variables ETCD_*. Throws CLI::ParseError.
-void parse_flags(CLI::App& app, Flags& flags, std::vector<std::string> arguments);
-// Fills in the listeners, limits and own URL. Errors: configuration.
-[[nodiscard]] Result<void> settle(Flags& flags);
+// Reads the arguments and the variables ETCD_*. Returns an exit code if it has printed the help or
+// an error.
+[[nodiscard]] std::optional<int> parse_flags(Flags& flags, std::vector<std::string> arguments);
 
 }  // namespace paxledger::etcd

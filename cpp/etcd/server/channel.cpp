@@ -89,18 +89,7 @@ std::string Channel::peer() const {
 
 // Of several, the last one counts, as in etcd.
 std::string Channel::common_name() const {
-  const X509* const certificate = tls_ == nullptr ? nullptr : SSL_get0_peer_certificate(tls_);
-  if (certificate == nullptr) return {};
-  const X509_NAME* const subject = X509_get_subject_name(certificate);
-  std::string name;
-  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
-    unsigned char* text = nullptr;
-    const int size =
-        ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-    name = size > 0 ? std::string(text, text + size) : std::string();
-    OPENSSL_free(text);
-  }
-  return name;
+  return common_name_of(tls_ == nullptr ? nullptr : SSL_get0_peer_certificate(tls_));
 }
 
 void Channel::end_output() {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -12,6 +13,8 @@
 
 namespace paxledger::etcd {
 
+enum class TlsVersion : std::uint8_t { tls_1_2, tls_1_3 };
+
 // As etcd's flags of the same names. Files are read again when they have changed.
 struct TlsOptions {
   std::string cert_file;  // empty: no TLS
@@ -19,6 +22,13 @@ struct TlsOptions {
   std::string trusted_ca_file;  // implies client_cert_auth, as in etcd
   std::string client_crl_file;
   bool client_cert_auth = false;
+  // A client's certificate must match one name of each list that is not empty.
+  std::vector<std::string> allowed_hostnames;
+  std::vector<std::string> allowed_common_names;
+  TlsVersion version_min = TlsVersion::tls_1_2;
+  TlsVersion version_max = TlsVersion::tls_1_3;
+  // This list of OpenSSL holds for TLS 1.2, where HTTP/2 forbids other suites (RFC 9113 §9.2.2).
+  std::string ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20";
 };
 
 struct ServerLimits {
@@ -63,6 +73,8 @@ struct Listener {
   net::Address address;  // port 0: any free one
   bool has_tls = false;
   bool is_for_metrics = false;  // and for probes; it serves no data
+  bool serves_grpc = true;
+  bool serves_http = true;  // That is all but gRPC.
 
   [[nodiscard]] std::string url() const {
     return (has_tls ? "https://" : "http://") + address.text();
@@ -77,6 +89,9 @@ struct ServerOptions {
   // Gets a line when certificates are renewed or broken, and when a connection is refused or
   // dropped; of the latter at most one per second.
   std::function<void(const std::string& line)> log;
+  bool serves_json = true;
+  // Requests in plain HTTP must name one of these hosts, unless the list is empty or has "*".
+  std::vector<std::string> allowed_hosts;
 };
 
 }  // namespace paxledger::etcd

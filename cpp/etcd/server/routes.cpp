@@ -1,8 +1,10 @@
 #include "etcd/server/routes.hpp"
 
+#include <algorithm>
 #include <string_view>
 
 #include "base/bytes.hpp"
+#include "base/text.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -122,12 +124,30 @@ Route json_route(std::string_view path, bool is_post) {
   return refusal(Code::not_found, "Not Found");
 }
 
-Route http_route(std::string_view path, bool is_post) {
+Route http_route(std::string_view path, bool is_post, bool serves_json) {
   for (const std::string_view prefix : {"/v3/", "/v3beta/"}) {
-    if (path.starts_with(prefix)) return json_route(path.substr(prefix.size()), is_post);
+    if (!path.starts_with(prefix)) continue;
+    if (!serves_json) return refusal(Code::not_found, "paxledger: --enable-grpc-gateway is false");
+    return json_route(path.substr(prefix.size()), is_post);
   }
   if (path == "/version") return {Route::Kind::version};
   return {Route::Kind::page};
+}
+
+// Returns what to do instead if a request in plain HTTP may not name this host, or else nothing.
+std::string_view advice_for_host(std::string_view authority, const ServerOptions& options,
+                                 const Listener& listener) {
+  const std::vector<std::string>& hosts = options.allowed_hosts;
+  if (hosts.empty() || std::ranges::count(hosts, std::string_view("*")) != 0) {
+    const bool is_allowed =
+        options.is_insecure || !is_foreign_host(authority, listener.address.host);
+    return is_allowed ? "" : "use localhost or an IP address";
+  }
+  const auto address = net::parse_address(authority, 80);
+  const auto is_named = [&address](const std::string& host) {
+    return lower_ascii(host) == address->host;
+  };
+  return address && std::ranges::any_of(hosts, is_named) ? "" : "use one of --host-whitelist";
 }
 
 }  // namespace
@@ -147,16 +167,21 @@ Route route(const RequestHead& head, const ServerOptions& options, const Listene
     return head.is_grpc ? refusal(Code::unimplemented, "paxledger: this port serves only metrics")
                         : Route{Route::Kind::page};
   }
+  if (head.is_grpc && !listener.serves_grpc)
+    return refusal(Code::unimplemented, "paxledger: this port serves no gRPC");
+  if (!head.is_grpc && !listener.serves_http)
+    return refusal(Code::not_found, "paxledger: this port serves only gRPC");
   // Browsers speak HTTP/2 only over TLS, where the certificate must match the name.
   if (head.is_grpc) return grpc_route(head.path);
-  if (!listener.has_tls && !options.is_insecure &&
-      is_foreign_host(head.authority, listener.address.host)) {
-    return refusal(Code::permission_denied,
-                   "paxledger: the host name " + printable(head.authority) +
-                       " is refused without TLS; use localhost or an IP address");
+  const std::string_view advice =
+      listener.has_tls ? "" : advice_for_host(head.authority, options, listener);
+  if (!advice.empty()) {
+    return refusal(Code::permission_denied, "paxledger: the host name " +
+                                                printable(head.authority) +
+                                                " is refused without TLS; " + std::string(advice));
   }
   const std::string_view target = head.path;
-  return http_route(target.substr(0, target.find('?')), head.method == "POST");
+  return http_route(target.substr(0, target.find('?')), head.method == "POST", options.serves_json);
 }
 
 }  // namespace paxledger::etcd

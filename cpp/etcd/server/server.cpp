@@ -11,6 +11,7 @@
 #include <list>
 #include <system_error>
 
+#include "base/try.hpp"
 #include "etcd/server/connection_pool.hpp"
 #include "etcd/server/tls_context.hpp"
 #include "net/polling/descriptors.hpp"
@@ -50,6 +51,35 @@ Result<int> open_listener(const net::Address& address) {
   const std::string reason = std::generic_category().message(errno);
   if (descriptor >= 0) close(descriptor);
   return Error{ErrorCode::io, "cannot listen on " + address.text() + ": " + reason};
+}
+
+Result<void> check_listener(const ServerOptions& options, const Listener& listener,
+                            bool is_loopback) {
+  if (listener.has_tls && options.tls.cert_file.empty()) {
+    return Error{ErrorCode::configuration, listener.url() + " needs --cert-file and --key-file"};
+  }
+  const bool knows_clients = listener.has_tls && !options.tls.trusted_ca_file.empty();
+  if (is_loopback || knows_clients || listener.is_for_metrics) return {};
+  if (!options.is_insecure) {
+    return Error{ErrorCode::configuration,
+                 "refusing to listen on " + listener.address.text() +
+                     " without client certificates, for anybody there could read and write: give "
+                     "--cert-file, --key-file, --trusted-ca-file and --client-cert-auth, or listen "
+                     "on 127.0.0.1. --insecure allows it"};
+  }
+  if (!options.log) return {};
+  options.log("warning: anybody who reaches " + listener.url() +
+              " can read and write, unless authentication is enabled" +
+              (listener.has_tls ? "" : "; data and passwords are not encrypted"));
+  return {};
+}
+
+// Returns the address to bind, if the options allow this listener.
+Result<net::Address> allowed_address(const ServerOptions& options, const Listener& listener) {
+  const net::Address& given = listener.address;
+  ASSIGN_OR_RETURN(address, given.is_name() ? net::resolve_local(given) : given);
+  RETURN_IF_ERROR(check_listener(options, listener, address.is_loopback()));
+  return address;
 }
 
 class Acceptor final : public Loop::Watcher {
@@ -105,17 +135,14 @@ class Acceptors final : public Server {
       : tls_(std::move(tls)), pool_(loop, service, std::move(options)) {}
 
   Result<void> add(const Listener& listener) {
-    const Result<net::Address> address =
-        listener.address.is_name() ? net::resolve_local(listener.address) : listener.address;
-    const auto allowed = address ? check(listener, address->is_loopback()) : address.error();
-    const Result<int> descriptor = allowed ? open_listener(*address) : allowed.error();
-    if (!descriptor) return descriptor.error();
-    Acceptor& acceptor = acceptors_.emplace_back(pool_, tls_, listener, *descriptor);
+    ASSIGN_OR_RETURN(address, allowed_address(pool_.options(), listener));
+    ASSIGN_OR_RETURN(descriptor, open_listener(address));
+    Acceptor& acceptor = acceptors_.emplace_back(pool_, tls_, listener, descriptor);
     net::SocketAddress local;
     local.length = sizeof local.storage;
-    getsockname(*descriptor, local.raw(), &local.length);
+    getsockname(descriptor, local.raw(), &local.length);
     if (port_ == 0) port_ = local.address().port;
-    if (pool_.loop().watch(*descriptor, EPOLLIN, acceptor)) return {};
+    if (pool_.loop().watch(descriptor, EPOLLIN, acceptor)) return {};
     return Error{ErrorCode::io,
                  "cannot watch the socket: " + std::generic_category().message(errno)};
   }
@@ -128,28 +155,6 @@ class Acceptors final : public Server {
   }
 
  private:
-  [[nodiscard]] Result<void> check(const Listener& listener, bool is_loopback) const {
-    const ServerOptions& options = pool_.options();
-    if (listener.has_tls && options.tls.cert_file.empty()) {
-      return Error{ErrorCode::configuration, listener.url() + " needs --cert-file and --key-file"};
-    }
-    const bool knows_clients = listener.has_tls && !options.tls.trusted_ca_file.empty();
-    if (is_loopback || knows_clients || listener.is_for_metrics) return {};
-    if (!options.is_insecure) {
-      return Error{
-          ErrorCode::configuration,
-          "refusing to listen on " + listener.address.text() +
-              " without client certificates, for anybody there could read and write: give "
-              "--cert-file, --key-file, --trusted-ca-file and --client-cert-auth, or listen "
-              "on 127.0.0.1. --insecure allows it"};
-    }
-    if (!options.log) return {};
-    options.log("warning: anybody who reaches " + listener.url() +
-                " can read and write, unless authentication is enabled" +
-                (listener.has_tls ? "" : "; data and passwords are not encrypted"));
-    return {};
-  }
-
   TlsContext tls_;
   ConnectionPool pool_;
   std::list<Acceptor> acceptors_;
@@ -157,6 +162,13 @@ class Acceptors final : public Server {
 };
 
 }  // namespace
+
+Result<void> Server::check(const ServerOptions& options) {
+  RETURN_IF_ERROR(TlsContext::load(options));
+  for (const Listener& listener : options.listeners)
+    RETURN_IF_ERROR(allowed_address(options, listener));
+  return {};
+}
 
 Result<std::unique_ptr<Server>> Server::listen(Loop& loop, Service& service,
                                                ServerOptions options) {

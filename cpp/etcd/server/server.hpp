@@ -21,6 +21,8 @@ class Server {
   // bound.
   [[nodiscard]] static Result<std::unique_ptr<Server>> listen(Loop& loop, Service& service,
                                                               ServerOptions options);
+  // Returns the errors of listen() that can be found without binding an address.
+  [[nodiscard]] static Result<void> check(const ServerOptions& options);
   virtual ~Server() = default;
 
   // Of the first listener.

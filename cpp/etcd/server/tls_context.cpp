@@ -5,6 +5,7 @@
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <string_view>
 #include <system_error>
 
@@ -81,10 +82,36 @@ bool is_for_clients(X509_STORE_CTX* check) {
   return true;
 }
 
+// As in Go, only the alternative names count, and a wildcard must be a whole label.
+bool is_valid_for_host(X509* certificate, const std::string& host) {
+  constexpr unsigned kRules =
+      X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+  constexpr int kNotAnAddress = -2;
+  if (host.starts_with('.')) return false;  // OpenSSL would allow all subdomains.
+  const int as_address = X509_check_ip_asc(certificate, host.c_str(), 0);
+  if (as_address != kNotAnAddress) return as_address == 1;
+  return X509_check_host(certificate, host.data(), host.size(), kRules, nullptr) == 1;
+}
+
+bool has_allowed_name(X509* certificate, const TlsOptions& options) {
+  const std::vector<std::string>& names = options.allowed_common_names;
+  if (!names.empty() && std::ranges::count(names, common_name_of(certificate)) == 0) return false;
+  const auto matches = [certificate](const std::string& host) {
+    return is_valid_for_host(certificate, host);
+  };
+  return options.allowed_hostnames.empty() ||
+         std::ranges::any_of(options.allowed_hostnames, matches);
+}
+
 // X509_V_FLAG_CRL_CHECK_ALL would demand a current list of every authority, also of an offline
 // root.
-int verify_client(X509_STORE_CTX* check, void*) {
+int verify_client(X509_STORE_CTX* check, void* options) {
   if (X509_verify_cert(check) != 1) return 0;
+  if (!has_allowed_name(X509_STORE_CTX_get0_cert(check),
+                        *static_cast<const TlsOptions*>(options))) {
+    X509_STORE_CTX_set_error(check, X509_V_ERR_HOSTNAME_MISMATCH);
+    return 0;
+  }
   const bool is_revoked = has_revoked_authority(check);
   if (!is_revoked && is_for_clients(check)) return 1;
   X509_STORE_CTX_set_error(check,
@@ -92,7 +119,7 @@ int verify_client(X509_STORE_CTX* check, void*) {
   return 0;
 }
 
-Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
+Result<void> trust_clients(SSL_CTX* context, TlsOptions& files) {
   const char* authorities = files.trusted_ca_file.c_str();
   if (SSL_CTX_load_verify_file(context, authorities) != 1) {
     return unusable("--trusted-ca-file", files.trusted_ca_file);
@@ -100,7 +127,7 @@ Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authorities));
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_purpose(context, X509_PURPOSE_ANY);
-  SSL_CTX_set_cert_verify_callback(context, verify_client, nullptr);
+  SSL_CTX_set_cert_verify_callback(context, verify_client, &files);
   X509_STORE* store = SSL_CTX_get_cert_store(context);
   // As in etcd, any certificate of the file is trusted, not only a root.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
@@ -116,13 +143,20 @@ Result<void> trust_clients(SSL_CTX* context, const TlsOptions& files) {
   return {};
 }
 
-Result<std::shared_ptr<SSL_CTX>> read_context(const TlsOptions& files) {
+int protocol_number(TlsVersion version) {
+  return version == TlsVersion::tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION;
+}
+
+// The context keeps a pointer to `files`.
+Result<std::shared_ptr<SSL_CTX>> read_context(TlsOptions& files) {
   ERR_clear_error();
   const std::shared_ptr<SSL_CTX> owner(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   SSL_CTX* context = owner.get();
   if (context == nullptr) return unusable("--cert-file", files.cert_file);
-  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-  SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");  // RFC 9113 §9.2.2
+  SSL_CTX_set_min_proto_version(context, protocol_number(files.version_min));
+  SSL_CTX_set_max_proto_version(context, protocol_number(files.version_max));
+  if (SSL_CTX_set_cipher_list(context, files.ciphers.c_str()) != 1)
+    return unusable("--cipher-suites", files.ciphers);
   // No session is resumed, so that each connection is checked against today's files.
   SSL_CTX_set_options(context,
                       SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
@@ -155,7 +189,13 @@ std::string_view missing_flag(const TlsOptions& files) {
   if (files.cert_file.empty() != files.key_file.empty()) {
     return "--cert-file and --key-file need each other";
   }
+  if (files.version_min > files.version_max)
+    return "--tls-min-version needs a --tls-max-version that is not lower";
   if (files.trusted_ca_file.empty()) {
+    if (!files.allowed_hostnames.empty())
+      return "--client-cert-allowed-hostname needs --trusted-ca-file";
+    if (!files.allowed_common_names.empty())
+      return "--client-cert-allowed-cn needs --trusted-ca-file";
     if (files.client_cert_auth) return "--client-cert-auth needs --trusted-ca-file";
     if (!files.client_crl_file.empty()) return "--client-crl-file needs --trusted-ca-file";
   } else if (files.cert_file.empty()) {
@@ -165,6 +205,20 @@ std::string_view missing_flag(const TlsOptions& files) {
 }
 
 }  // namespace
+
+std::string common_name_of(const X509* certificate) {
+  if (certificate == nullptr) return {};
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
+  std::string name;
+  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) {
+    unsigned char* text = nullptr;
+    const int size =
+        ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    name = size > 0 ? std::string(text, text + size) : std::string();
+    OPENSSL_free(text);
+  }
+  return name;
+}
 
 std::string take_tls_error() {
   const unsigned long error = ERR_get_error();
@@ -180,10 +234,10 @@ Result<TlsContext> TlsContext::load(const ServerOptions& options) {
   }
   TlsContext tls;
   if (options.tls.cert_file.empty()) return tls;
-  tls.files_ = options.tls;
+  tls.files_ = std::make_unique<TlsOptions>(options.tls);
   tls.log_ = options.log;
-  tls.stamp_ = stamp_of(tls.files_);
-  Result<std::shared_ptr<SSL_CTX>> context = read_context(tls.files_);
+  tls.stamp_ = stamp_of(*tls.files_);
+  Result<std::shared_ptr<SSL_CTX>> context = read_context(*tls.files_);
   if (!context) return context.error();
   tls.context_ = *std::move(context);
   return tls;
@@ -191,9 +245,9 @@ Result<TlsContext> TlsContext::load(const ServerOptions& options) {
 
 ssl_ctx_st* TlsContext::current() {
   if (!context_) return nullptr;
-  std::string stamp = stamp_of(files_);
+  std::string stamp = stamp_of(*files_);
   if (stamp == stamp_) return context_.get();
-  Result<std::shared_ptr<SSL_CTX>> context = read_context(files_);
+  Result<std::shared_ptr<SSL_CTX>> context = read_context(*files_);
   // Without a free descriptor, good files fail too; the next connection tries again.
   if (!context && context.error().reason == Reason::out_of_descriptors) return context_.get();
   stamp_ = std::move(stamp);

@@ -8,6 +8,7 @@
 #include "etcd/server/options.hpp"
 
 struct ssl_ctx_st;
+struct x509_st;
 
 namespace paxledger::etcd {
 
@@ -21,11 +22,14 @@ class TlsContext {
   [[nodiscard]] ssl_ctx_st* current();
 
  private:
-  TlsOptions files_;
+  std::unique_ptr<TlsOptions> files_;  // OpenSSL points to them, so they must not move.
   std::function<void(const std::string&)> log_;
   std::string stamp_;
   std::shared_ptr<ssl_ctx_st> context_;
 };
+
+// Returns an empty text if there is no certificate, or if it has no such name.
+[[nodiscard]] std::string common_name_of(const x509_st* certificate);
 
 // The reason for OpenSSL's first error on this thread. Forgets all errors.
 [[nodiscard]] std::string take_tls_error();

@@ -36,7 +36,7 @@ def test_it_takes_the_options_and_variables_of_etcd(front, spare, monkeypatch):
     monkeypatch.setenv("ETCD_MAX_TXN_OPS", "3")
     monkeypatch.setenv("ETCD_MAX_REQUEST_BYTES", "10485760")
     monkeypatch.setenv("ETCD_CLIENT_CERT_AUTH", "false")
-    monkeypatch.setenv("ETCD_ROOT_PASSWORD", "hunter2")
+    monkeypatch.setenv("ETCD_DISCOVERY_PASSWORD", "hunter2")
     others = ("--data-dir", "/x", "--peer-client-cert-auth=true", "--peer-auto-tls", "--name=a")
     restart(front, "--max-txn-ops=1000", f"--listen-metrics-urls={metrics.url}", *others)
     puts = [{"request_put": {"key": b"%d" % number}} for number in range(1001)]
@@ -59,7 +59,8 @@ def test_it_takes_the_options_and_variables_of_etcd(front, spare, monkeypatch):
         ("LISTEN_CLIENT_URLS", "https://127.0.0.1:1", "needs --cert-file"),
         ("LISTEN_METRICS_URLS", "unix://x", "expected a URL"),
         ("MAX_TXN_OPS", "many", "whole number"),
-        ("TLS_MIN_VERSION", "TLS1.3", "lacks this restriction"),
+        ("TLS_MIN_VERSION", "TLS1.4", "TLS1.2 or TLS1.3"),
+        ("ROOT_PASSWORD", "hunter2", "--require-auth"),
     ],
 )
 def test_it_does_not_start_with_a_bad_setting(make_cluster, make_front, variable, value, said):
@@ -87,6 +88,10 @@ def test_metrics_and_the_health_service_follow_the_cluster(make_cluster, make_fr
     assert metric('grpc_server_handled_total{grpc_code="InvalidArgument",grpc_method="Put"') == 1
     assert metric('grpc_server_handling_seconds_count{grpc_method="Put"') == 2
     wait_until("it counts keys", lambda: metric("etcd_debugging_mvcc_keys_total") == 1)
+    for path, method in ("lock/lock", "Lock"), ("election/campaign", "Campaign"):
+        front.call(path, name=method.encode())
+        assert metric(f'grpc_server_handled_total{{grpc_code="OK",grpc_method="{method}"') == 1
+        assert metric(f'grpc_server_handling_seconds_count{{grpc_method="{method}"') == 0
     wait_until("it has syncs", lambda: metric('etcd_disk_wal_fsync_duration_seconds_sum{\\w+="3"'))
     assert 0 < metric("etcd_mvcc_db_total_size_in_bytes") < metric("etcd_server_quota_backend")
     changes = metric("etcd_server_leader_changes_seen_total")

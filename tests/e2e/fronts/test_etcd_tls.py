@@ -38,11 +38,11 @@ class Authority:
             f"-subj /CN={name} -keyout {name}.key -out {name}.crt {more}"
         )
 
-    def issue(self, name: str, more: str = "") -> tuple[Path, Path]:
+    def issue(self, name: str, more: str = "", names: str = "IP:127.0.0.1") -> tuple[Path, Path]:
         self._new(
             name,
             f"-CA {self.name}.crt -CAkey {self.name}.key -addext basicConstraints=CA:FALSE "
-            f"-addext subjectAltName=IP:127.0.0.1 {more}",
+            f"-addext subjectAltName={names} {more}",
         )
         return self.folder / f"{name}.crt", self.folder / f"{name}.key"
 
