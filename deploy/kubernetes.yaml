@@ -144,3 +144,11 @@ apiVersion: v1
 kind: Service
 metadata: {name: paxledger-etcd}
 spec: {selector: {app: paxledger-etcd}, ports: [{name: client, port: 2379}, {name: metrics, port: 2381}]}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: paxledger-etcd}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow  # fronts that wait for their secret must not block a drain
+  selector: {matchLabels: {app: paxledger-etcd}}

@@ -114,7 +114,8 @@ esac
     nodes.give_addresses("10.0.0.")
     nodes.wait_ready()
     subprocess.run([DEPLOY / "kubernetes-found-etcd", "2"], check=True, env=environment)
-    (script,) = manifest[-2]["spec"]["template"]["spec"]["containers"][0]["args"]
+    (fronts,) = [each for each in manifest if each["kind"] == "Deployment"]
+    (script,) = fronts["spec"]["template"]["spec"]["containers"][0]["args"]
     Containers(pods, script.replace("/etc/paxledger", str(secret))).start("paxledger-1")
     request = (
         r"printf 'POST /v3/kv/range HTTP/1.0\r\nContent-Length: 14\r\n\r\n{\42key\42:\42aw==\42}'"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import re
 import subprocess
 from pathlib import Path
@@ -36,6 +37,43 @@ def test_every_server_has_a_memory_limit() -> None:
     nodes = next(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_bytes()))
     (node,) = nodes["spec"]["template"]["spec"]["containers"]
     assert node["resources"]["limits"]["memory"] == node["resources"]["requests"]["memory"]
+
+
+def test_nodes_and_fronts_have_disruption_budgets() -> None:
+    manifest = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_bytes()))
+    budgets = [each["spec"] for each in manifest if each["kind"] == "PodDisruptionBudget"]
+    servers = [each["spec"] for each in manifest if "replicas" in each["spec"]]
+    assert [each["selector"] for each in budgets] == [each["selector"] for each in servers]
+    assert [each["maxUnavailable"] for each in budgets] == [1, 1]
+
+
+@pytest.mark.parametrize(
+    ("searched", "given", "domain"),
+    [
+        ("shop.svc.east.test svc.east.test east.test svc.other.test", "", "east.test"),
+        ("other.test", "", "cluster.local"),
+        ("shop.svc.east.test svc.east.test", "west.test", "west.test"),
+    ],
+)
+def test_the_certificate_of_the_fronts_has_all_names_of_their_service(
+    tmp_path: Path, searched: str, given: str, domain: str
+) -> None:
+    (tmp_path / "resolv.conf").write_text(f"search {searched}\noptions ndots:5\n")
+    (tmp_path / "kubectl").write_text(
+        """#!/bin/bash
+case "$1 $2" in
+  "get service") echo -n shop ;;
+  "create secret") cp -r "${5#--from-file=}" "$4" ;;
+  "exec paxledger-1") shift 3; [[ $1 == paxledger ]] || "${@#/etc/}" ;;
+esac
+"""
+    )
+    (tmp_path / "kubectl").chmod(0o755)
+    variables = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "CLUSTER_DOMAIN": given}
+    subprocess.run([DEPLOY / "kubernetes-found-etcd"], check=True, env=variables, cwd=tmp_path)
+    show = ["openssl", "x509", "-text", "-in", tmp_path / "paxledger-etcd/tls.crt"]
+    names = re.findall(r"DNS:paxledger-etcd([\w.]*)", subprocess.check_output(show, text=True))
+    assert names == ["", ".shop", ".shop.svc", f".shop.svc.{domain}"]
 
 
 @pytest.mark.slow  # it downloads promtool
