@@ -108,6 +108,20 @@ TEST(History, GivesNoWrongAnswerWhicheverByteIsDamaged) {
             (size - 400) / 7);  // all but the header and the filter, which it does not read
 }
 
+TEST(History, ChecksumsCoverEveryByteOfASegment) {
+  HistoryNode node(2);
+  while (node.store->part_count() < 2) node.grow(1);
+  const std::string path = segment_path("/node/history", Height(1));
+  const auto read = [&node] { return Segment::read_stored(node.disk, "/node/history", Height(1)); };
+  const std::string whole = read()->bytes;
+  EXPECT_EQ(whole, node.disk.content(path));
+  for (std::size_t offset = 0; offset < whole.size(); ++offset) {
+    node.disk.flip(path, offset, 4);
+    EXPECT_EQ(read().error().code, ErrorCode::damaged) << offset;
+    node.disk.flip(path, offset, 4);
+  }
+}
+
 TEST(History, RefusesAFutureRevision) {
   HistoryNode node(1);
   node.grow(5);

@@ -158,7 +158,7 @@ TEST(Scrub, IsPacedFindsDamageAndContinuesAfterARestart) {
   cluster.tick();
   while (node.status.scrub_percent < 50U) ASSERT_TRUE(cluster.step());
   const std::uint64_t before = node.status.counters.bytes_scrubbed;
-  EXPECT_NEAR(seconds_of(node.paused), static_cast<double>(before) / 2e6, 1e-4);
+  EXPECT_NEAR(seconds_of(node.paused), static_cast<double>(before) / 0.5e6, 1e-4);
 
   node.start();
   cluster.tick();
