@@ -61,7 +61,9 @@ bool has_other_copies(const Inventory& before, const Inventory& after,
   for (const Height height : before.index) {
     const bool is_lost =
         !after.index.contains(height) || (before.keeps_index(height) && !after.keeps_index(height));
-    if (is_lost && height >= before.first_block && !has_copy(height, true)) return false;
+    // The index of a detached block counts as a copy too.
+    const bool is_kept = height >= before.first_block || before.blocks.contains(height);
+    if (is_lost && is_kept && !has_copy(height, true)) return false;
   }
   return std::ranges::all_of(before.base, [&](const Inventory::Value& value) {
     const auto has_it = [&value](const Inventory& disk) { return disk.base.contains(value); };
