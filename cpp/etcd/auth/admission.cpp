@@ -136,7 +136,7 @@ Result<std::set<LeaseId>> admit(Context& context, const Request& request) {
 }
 
 Async<Result<void>> admit_now(Context& context, const Request& request) {
-  const auto present = co_await context.backend.present(is_local(request));
+  const auto present = co_await context.backend.present(is_local(request), nullptr, &context.call);
   if (!present) co_return present.error();
   context.begin_attempt();
   const auto admitted = admit(context, request);
@@ -144,10 +144,10 @@ Async<Result<void>> admit_now(Context& context, const Request& request) {
   co_return {};
 }
 
-Async<Result<std::vector<std::string>>> more_keys_of(Backend& backend, LeaseId lease,
+Async<Result<std::vector<std::string>>> more_keys_of(Context& context, LeaseId lease,
                                                      const std::string& from) {
   const kv::LeaseQuery query{lease, 1, kv::kLeaseKeysMax, from};
-  CO_ASSIGN_OR_RETURN(page, co_await backend.leases(query));
+  CO_ASSIGN_OR_RETURN(page, co_await context.backend.leases(query, &context.call));
   if (page.leases.empty() || page.leases[0].id != lease) co_return std::vector<std::string>();
   co_return std::move(page.leases[0].keys);
 }
@@ -158,7 +158,7 @@ Async<Result<void>> check_keys_of(Context& context, const kv::LeaseInfo& lease, 
   const bool is_cut = lease.keys.size() < lease.key_count;
   while (is_cut && checked_to && !checked_to->empty()) {
     const std::string from = *checked_to;
-    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context.backend, lease.id, from));
+    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context, lease.id, from));
     if (keys.empty()) break;
     checked_to = check_sorted_keys(context, keys, use);
   }

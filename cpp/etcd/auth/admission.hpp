@@ -18,7 +18,7 @@ Async<Result<void>> check_leases(Context& context, const std::set<LeaseId>& leas
 Async<Result<void>> check_keys_of(Context& context, const kv::LeaseInfo& lease,
                                   Permission::Type use);
 // Returns the next page of the lease's keys. It is empty if there is none from `from` on.
-Async<Result<std::vector<std::string>>> more_keys_of(Backend& backend, LeaseId lease,
+Async<Result<std::vector<std::string>>> more_keys_of(Context& context, LeaseId lease,
                                                      const std::string& from);
 
 }  // namespace paxledger::etcd

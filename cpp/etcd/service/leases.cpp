@@ -29,7 +29,7 @@ Async<Result<Renewals::Ttls>> renew(Context& context, const std::set<LeaseId>& i
 Async<Result<void>> list_all_keys(Context& context, kv::LeaseInfo& lease) {
   while (!lease.keys.empty() && lease.keys.size() < lease.key_count) {
     const std::string from = lease.keys.back() + '\0';
-    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context.backend, lease.id, from));
+    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context, lease.id, from));
     if (keys.empty()) break;
     for (std::string& key : keys) {
       if (!context.share.grow(2 * key.size())) co_return refuse(Refusal::no_memory);
