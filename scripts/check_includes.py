@@ -40,21 +40,23 @@ ROWS = {
     "client/proofs": f"{CLIENT} client/transport",
     "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp",
     "members": "base kv client config",
-    "terminal": f"base {NET} client config members",
+    "usage": "base net/input_file.hpp config",
+    "terminal": f"base {NET} client config members usage",
+    "importer": "base net/input_file.hpp kv recipes client config terminal",
     "readable": "base terminal/escape.hpp terminal/format.hpp",
     "node": "base ledger paxos kv engine wire storage history upkeep net config members "
-    "compat/old_node.hpp",
+    "usage compat/old_node.hpp",
     "control": "base client net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
     "paxledger": "base kv client ledger config members",
     "console": "base client control ledger kv recipes net/addresses config members readable",
     "sim": "base ledger paxos kv recipes engine wire storage history upkeep",
-    "compat": "base ledger kv engine wire storage net/clients/translator.hpp",
-    "etcd": f"base {NET} kv ledger client config terminal",
+    "compat": "base ledger kv engine wire storage net/clients/translator.hpp usage/command.hpp",
+    "etcd": f"base {NET} kv ledger client config terminal usage",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
     "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk readable history/audit.hpp history/reader.hpp etcd/store",
+    "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

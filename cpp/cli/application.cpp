@@ -13,54 +13,37 @@
 #include "cli/compat/old_names.hpp"
 #include "cli/terminal.hpp"
 #include "client/transport/client.hpp"
-#include "config/argument_checks.hpp"
 #include "ledger/block.hpp"
+#include "terminal/connection_options.hpp"
+#include "usage/completion.hpp"
+#include "usage/parser.hpp"
 
 namespace paxledger::cli {
 namespace {
 
-constexpr const char* kExitCodes =
-    "Exit codes: 0 ok, 1 not found, 2 wrong usage or configuration, 3 compare failed or\n"
-    "lock lost, 4 no quorum, 5 timeout (a write may have been applied), 6 refused,\n"
-    "7 verification failed, 8 other errors; of sim: 10 assertion, 11 liveness, 12 correctness.";
-
-// What is wrong with a command line, and where to read on.
-std::string explain(const CLI::App& app, const CLI::ParseError& error) {
-  const CLI::App* command = &app;
-  std::string help = "paxledger";
-  while (!command->get_subcommands().empty()) {
-    command = command->get_subcommands().front();
-    help += " " + command->get_name();
-  }
-  const bool is_group = !command->get_subcommands([](const CLI::App*) { return true; }).empty();
-  auto extras = app.remaining(true);
-  std::erase(extras, "--");
-  std::string problem = error.what();
-  if (!extras.empty() && extras.front().starts_with('-')) {
-    problem = fmt::format("unknown option '{}' (put -- before a key or value that starts with -)",
-                          extras.front());
-  } else if (!extras.empty()) {
-    problem = fmt::format("{} '{}'", is_group ? "unknown command" : "unexpected argument",
-                          extras.front());
-  }
-  return fmt::format("{}\nSee '{} --help'.", problem, help);
+void describe_program(Command& program, CommonOptions& common) {
+  program.version =
+      fmt::format("paxledger {} (chain format {}, client protocol {})", PAXLEDGER_VERSION,
+                  ledger::kFormatVersion, client::protocol_version());
+  add_connection_options(program, common);
+  program.option("-o,--output", common.output, "Output format").one_of({"table", "json", "jsonl"});
+  program.example("Show the options and examples of a command", "paxledger help undo");
+  program.notes =
+      "Exit codes: 0 ok, 1 not found, 2 wrong usage or configuration, 3 compare failed or lock "
+      "lost, 4 no quorum, 5 timeout (a write may have been applied), 6 refused, 7 verification "
+      "failed, 8 other errors; of sim: 10 assertion, 11 liveness, 12 correctness.";
 }
 
-void add_common_options(CommandLine& line, CommonOptions& common) {
-  CLI::App& app = line.app;
-  app.set_version_flag(
-      "--version",
-      fmt::format("paxledger {} (chain format {}, client protocol {})", PAXLEDGER_VERSION,
-                  ledger::kFormatVersion, client::protocol_version()));
-  app.require_subcommand(1);
-  app.option_defaults()->always_capture_default();
-  // CLI11 2.6 refuses an argument `file` beside --file if a configuration file could set them.
-  app.option_defaults()->configurable(false);
-  app.fallthrough();  // the options of every command may follow it
-  app.footer("Options of every command: paxledger --help");
-  line.inputs.push_back(add_connection_options(app, common));
-  app.add_option("-o,--output", common.output, "Output format")
-      ->check(CLI::IsMember({"table", "json", "jsonl"}));
+// The everyday commands come first.
+void group_commands(Command& program) {
+  program.group("Keys", {"put", "get", "scan", "delete", "increment", "txn", "import"});
+  program.group("History", {"history", "diff", "undo", "log", "export", "verify", "prune"});
+  program.group("Run a cluster", {"up", "status", "down", "restart", "console", "queue", "etcd"});
+  program.group("Coordination", {"watch", "lease", "lock", "elect", "leader"});
+  program.group("Jobs and messages", {"publish", "subscribe", "work", "topic"});
+  program.group("Machines and users", {"init", "join", "member", "user", "keygen"});
+  program.group("Backup and recovery", {"backup", "restore", "recover", "lost", "upgrade"});
+  program.group("Test and learn", {"fault", "bench", "sim", "explore", "notebooks"});
 }
 
 // The `paxledger` of the Python package runs this command before it starts this program.
@@ -70,28 +53,23 @@ void add_notebooks_command(CommandLine& line) {
                  "the notebooks come with the Python package, and its command `paxledger "
                  "notebooks`. In a clone of the repository, run `make notebooks`"};
   };
-  line.add(line.app, "notebooks", "Copy the course of notebooks, and open it in JupyterLab",
-           explain_package)
-      ->fallthrough(false)
-      ->allow_extras();
+  Command& command = line.add(
+      "notebooks", "Copy the course of notebooks, and open it in JupyterLab", explain_package);
+  command.takes_any_words = true;
+  command.example("Only copy it into a folder", "paxledger notebooks course --copy-only");
 }
 
 // Whether `-o jsonl` makes the chosen command print a line for each item.
-bool prints_items(const CLI::App& app) {
-  const CLI::App& command = *app.get_subcommands().front();
-  const std::string& name = command.get_name();
-  if (name == "lease") return command.got_subcommand("list");
-  if (name == "topic") return command.count("--dead") > 0;
-  if (name == "leader") return command.count("--follow") > 0;
+bool prints_items(const Command& command) {
+  const std::string name = command.path().at(1);
+  if (name == "lease") return command.name == "list";
+  if (name == "topic") return command.has("--dead");
+  if (name == "leader") return command.has("--follow");
   return std::set<std::string>{"scan", "history", "diff", "log", "watch", "subscribe"}.contains(
       name);
 }
 
-int parse_and_run(const std::vector<std::string>& arguments) {
-  CommandLine line;
-  CommonOptions common;
-  common.arguments = arguments;
-  add_common_options(line, common);
+void add_all_commands(CommandLine& line) {
   add_cluster_commands(line);
   add_join_commands(line);
   add_member_commands(line);
@@ -123,26 +101,43 @@ int parse_and_run(const std::vector<std::string>& arguments) {
   add_sim_command(line);
   add_explore_command(line);
   add_notebooks_command(line);
+  add_help_commands(line);
+  group_commands(line.program);
+}
+
+int refuse_usage(const Error& error) {
+  std::cerr << "paxledger: " << escape_message(error.message) << "\n";
+  return static_cast<int>(ExitCode::usage);
+}
+
+int parse_and_run(const std::vector<std::string>& arguments) {
+  CommandLine line;
+  CommonOptions common;
+  common.arguments = arguments;
+  describe_program(line.program, common);
+  add_all_commands(line);
   accept_old_names(line, common);
-  line.app.footer(kExitCodes);
-  // An empty prefix means all keys. The client refuses an empty key, with its own exit code.
-  const std::set<std::string> may_be_empty{"key", "value", "prefix", "--prefix", "command"};
-  config::check_arguments(line.app, may_be_empty);
-  try {
-    line.app.parse(config::parser_input(common.arguments, may_be_empty));
-    common.is_output_taken = line.claim_streams();
-  } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return line.app.exit(error);  // help, or the version
-    std::cerr << "paxledger: " << escape_message(explain(line.app, error)) << "\n";
-    return static_cast<int>(ExitCode::usage);
+  const auto parsed = usage::parse(line.program, common.arguments);
+  if (!parsed) return refuse_usage(parsed.error());
+  const Command& command = *parsed->command;
+  if (parsed->answer) {
+    // If the other program is not built, the common options are still completed.
+    if (!command.delegate.empty() && arguments.front() == usage::kCompleteWord)
+      (void)become_program(command.delegate.c_str(), arguments, "");
+    std::cout << *parsed->answer;
+    return static_cast<int>(ExitCode::ok);
   }
+  line.after_parsing();
+  const auto is_output_taken = claim_streams(command);
+  if (!is_output_taken) return refuse_usage(is_output_taken.error());
+  common.is_output_taken = *is_output_taken;
   // An error must not pass for an item.
-  const bool has_items = common.output == "jsonl" && prints_items(line.app);
+  const bool has_items = common.output == "jsonl" && prints_items(command);
   const auto fail = [&](const Error& error) {
     return report(has_items ? CommonOptions() : common, error);
   };
   try {
-    const auto code = line.chosen(common);
+    const auto code = line.actions.at(&command)(common);
     return static_cast<int>(code ? *code : fail(code.error()));
   } catch (const std::filesystem::filesystem_error& error) {  // a folder that may not be read
     return static_cast<int>(fail({ErrorCode::io, error.what()}));

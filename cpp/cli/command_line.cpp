@@ -13,53 +13,45 @@
 #include "cli/terminal.hpp"
 #include "config/quantities.hpp"
 #include "kv/leases/leases.hpp"
+#include "usage/mistakes.hpp"
 
 namespace paxledger::cli {
 
-CLI::App* CommandLine::add(CLI::App& parent, const char* name, const char* description,
-                           Action action) {
-  CLI::App* command = parent.add_subcommand(name, description);
-  command->callback([this, action = std::move(action)] { chosen = action; });
+Command& CommandLine::add(std::string_view path, std::string_view summary, Action action) {
+  const usage::Words words = usage::split(path, ' ');
+  Command* parent = &program;
+  for (std::size_t i = 0; i + 1 < words.size(); ++i) parent = &parent->command_named(words[i]);
+  Command& command = parent->command(words.back(), summary);
+  actions[&command] = std::move(action);
   return command;
 }
 
-void CommandLine::add_delegate(const char* name, const char* description, Action action) {
-  CLI::App* command = add(app, name, description, std::move(action));
-  command->set_help_flag();
-  command->fallthrough(false);
-  command->allow_extras();
+void CommandLine::add_delegate(const char* name, const char* summary, const char* delegate,
+                               Action action) {
+  Command& command = add(name, summary, std::move(action));
+  command.takes_any_words = true;
+  command.delegate = delegate;
 }
 
-CLI::Option* CommandLine::add_input(CLI::App& command, const std::string& name, std::string& target,
-                                    const std::string& description) {
-  return inputs.emplace_back(add_path(command, name, target, description, kStandardInput));
-}
-
-CLI::Option* CommandLine::add_output(CLI::App& command, const std::string& name,
-                                     std::string& target, const std::string& description) {
-  return outputs.emplace_back(add_path(command, name, target, description, kStandardOutput));
-}
-
-bool CommandLine::claim_streams() const {
-  const auto is_claimed = [](const std::vector<CLI::Option*>& options, const auto& is_standard,
-                             const std::string& stream) {
-    const CLI::Option* first = nullptr;
-    for (const CLI::Option* const option : options) {
-      if (option->empty() || !is_standard(option->results().front())) continue;
-      if (first != nullptr) {
-        throw CLI::ValidationError(fmt::format("{} and {} cannot both use standard {}",
-                                               first->get_name(), option->get_name(), stream));
-      }
-      first = option;
-    }
-    return first != nullptr;
+Result<bool> claim_streams(const Command& command) {
+  usage::Words readers;
+  usage::Words writers;
+  for (const Option* const option : command.visible_options()) {
+    if (option->given.empty()) continue;
+    const std::string& file = option->given.front();
+    // The value of `put` keeps its dash.
+    if (option->stream == Option::Stream::input && (file == "-" || file == kStandardInput))
+      readers.push_back(option->name());
+    if (option->stream == Option::Stream::output && is_standard_output(file))
+      writers.push_back(option->name());
+  }
+  const auto conflict = [&command](const usage::Words& names, const char* stream) {
+    return usage::wrong_usage(
+        command, fmt::format("{} and {} cannot both use standard {}", names[0], names[1], stream));
   };
-  // The value of `put` keeps its dash.
-  const auto is_input = [](const std::string& text) {
-    return text == "-" || text == kStandardInput;
-  };
-  is_claimed(inputs, is_input, "input");
-  return is_claimed(outputs, is_standard_output, "output");
+  if (readers.size() > 1) return conflict(readers, "input");
+  if (writers.size() > 1) return conflict(writers, "output");
+  return !writers.empty();
 }
 
 Result<ExitCode> become_program(const char* name, std::vector<std::string> arguments,
@@ -76,26 +68,39 @@ Result<ExitCode> become_program(const char* name, std::vector<std::string> argum
   return Error{ErrorCode::io, "cannot start " + program + ": " + reason};
 }
 
-CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& target,
-                             const std::string& description) {
-  const auto exists = [](const std::string& file) {
-    return file == kStandardInput ? std::string() : CLI::ExistingFile(file);
+Option& add_keys_option(Command& command, std::string& target, std::string_view help) {
+  const auto is_file = [](const std::string& file) {
+    std::error_code unknown;
+    if (file == kStandardInput) return std::string();
+    if (!std::filesystem::exists(file, unknown)) return "the file does not exist: " + file;
+    return std::filesystem::is_directory(file, unknown) ? file + " is a directory" : std::string();
   };
-  return line.add_input(app, "--keys", target, description)->check(exists);
+  return command.option("--keys", target, help).input().check(is_file);
 }
 
-CLI::Option* add_ttl(CLI::App& app, const std::string& name, std::uint64_t& target,
-                     const std::string& description) {
-  const auto parse = [&target, name](const std::string& text) {
+Option& add_ttl(Command& command, std::string_view name, std::uint64_t& target,
+                std::string_view help) {
+  const auto store = [&target](const std::string& text) -> std::string {
     const auto duration = config::parse_duration_or_seconds(text);
-    if (!duration) throw CLI::ValidationError(name, duration.error().message);
+    if (!duration) return duration.error().message;
     target = static_cast<std::uint64_t>(*duration / std::chrono::milliseconds(1));
-    if (!kv::check_ttl(target))
-      throw CLI::ValidationError(name, "found \"" + text + "\", expected 100ms to 365d");
+    return kv::check_ttl(target) ? "" : "found \"" + text + "\", expected 100ms to 365d";
   };
-  auto* option = app.add_option_function<std::string>(name, parse, description);
-  if (target > 0) option->default_str(config::format_duration(std::chrono::milliseconds(target)));
-  return option->type_name("DURATION");
+  Option& option = command.option(name, help).shown_as("DURATION").check(store);
+  if (target > 0) option.default_text = config::format_duration(std::chrono::milliseconds(target));
+  return option;
+}
+
+Option& add_moment(Command& command, std::string_view name, std::optional<std::string>& target,
+                   std::string_view help) {
+  command.notes =
+      "A MOMENT is a revision, an age such as 10m or 1h, a time such as \"2026-02-01 12:00\" "
+      "(UTC), or what `date` prints.";
+  return command.option(name, target, help).shown_as("MOMENT");
+}
+
+void add_limit(Command& command, std::optional<std::size_t>& target, std::string_view items) {
+  command.option("--limit", target, fmt::format("The largest number of {}", items)).positive();
 }
 
 }  // namespace paxledger::cli

@@ -1,38 +1,39 @@
-// The commands of `paxledger`. Each file declares the options of its commands beside what they do.
-// config/argument_checks.hpp has the rules for all values.
+// The commands of `paxledger`. Each is a description (usage/command.hpp) and a function, which
+// stand in one file.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "base/try.hpp"
 #include "cli/connection.hpp"
 #include "cli/terminal.hpp"
 #include "net/input_file.hpp"
-#include "terminal/options.hpp"
+#include "usage/command.hpp"
 
 namespace paxledger::cli {
 
-// The command line while commands are added to it.
+using usage::Command;
+using usage::Option;
+
+// The descriptions of all commands, and the function of each.
 struct CommandLine {
   using Action = std::function<Result<ExitCode>(const CommonOptions&)>;
 
-  CLI::App app{"Paxledger: a replicated, tamper-evident key-value database", "paxledger"};
-  Action chosen;  // of the command that was given
-
-  // Adds a command to `parent`, which is `app` or a group of commands.
-  CLI::App* add(CLI::App& parent, const char* name, const char* description, Action action);
+  // Adds a command such as "put". For "lease grant", `program` must have "lease" already.
+  Command& add(std::string_view path, std::string_view summary, Action action);
 
   // The same for `run(options, *values...)`, with the values that its options fill in. If its
   // second parameter is a Connection, it gets one to the cluster.
   template <class... Parameters, class... Values>
-  CLI::App* add(CLI::App& parent, const char* name, const char* description,
-                Result<ExitCode> (*run)(const CommonOptions&, Parameters...),
-                const std::shared_ptr<Values>&... values) {
-    return add(parent, name, description, [=](const CommonOptions& options) -> Result<ExitCode> {
+  Command& add(std::string_view path, std::string_view summary,
+               Result<ExitCode> (*run)(const CommonOptions&, Parameters...),
+               const std::shared_ptr<Values>&... values) {
+    return add(path, summary, [=](const CommonOptions& options) -> Result<ExitCode> {
       if constexpr (sizeof...(Parameters) == sizeof...(Values)) {
         return run(options, *values...);
       } else {
@@ -43,34 +44,35 @@ struct CommandLine {
   }
 
   // Adds a command that leaves all its options, --help too, to another program.
-  void add_delegate(const char* name, const char* description, Action action);
+  void add_delegate(const char* name, const char* summary, const char* delegate, Action action);
 
-  // A file to read or to write. `-` becomes kStandardInput or kStandardOutput
-  // (terminal/streams.hpp).
-  CLI::Option* add_input(CLI::App& command, const std::string& name, std::string& target,
-                         const std::string& description);
-  CLI::Option* add_output(CLI::App& command, const std::string& name, std::string& target,
-                          const std::string& description);
-
-  // After parsing: whether a file goes to standard output. Throws CLI::ValidationError if two
-  // files want the same stream.
-  [[nodiscard]] bool claim_streams() const;
-
-  std::vector<CLI::Option*> inputs;
-  std::vector<CLI::Option*> outputs;
+  Command program{"paxledger", "Paxledger: a replicated key-value database with history and undo"};
+  std::map<const Command*, Action> actions;
+  std::function<void()> after_parsing = [] {};
 };
+
+// Tells after parsing whether a file goes to standard output. Errors: configuration, if two files
+// want the same stream.
+[[nodiscard]] Result<bool> claim_streams(const Command& command);
 
 // Replaces this process by the program next to it. Returns only with an error: io.
 [[nodiscard]] Result<ExitCode> become_program(const char* name, std::vector<std::string> arguments,
                                               const char* build_command);
 
-// --keys, a cluster.pub.
-CLI::Option* add_keys_option(CommandLine& line, CLI::App& app, std::string& target,
-                             const std::string& description);
+inline constexpr const char* kPrefixHelp = "Only keys that start with this";
 
-// A time to live, in milliseconds.
-CLI::Option* add_ttl(CLI::App& app, const std::string& name, std::uint64_t& target,
-                     const std::string& description);
+// Adds --keys, which names a cluster.pub.
+Option& add_keys_option(Command& command, std::string& target, std::string_view help);
+
+// Adds a time to live, which is stored in milliseconds.
+Option& add_ttl(Command& command, std::string_view name, std::uint64_t& target,
+                std::string_view help);
+
+// Adds an option such as --since, whose text moment_of() reads. The help explains moments.
+Option& add_moment(Command& command, std::string_view name, std::optional<std::string>& target,
+                   std::string_view help);
+
+void add_limit(Command& command, std::optional<std::size_t>& target, std::string_view items);
 
 void add_cluster_commands(CommandLine& line);  // up, down, restart, status and queue
 void add_join_commands(CommandLine& line);     // init and join
@@ -99,6 +101,7 @@ void add_verify_command(CommandLine& line);
 void add_fault_commands(CommandLine& line);
 void add_console_command(CommandLine& line);
 void add_etcd_command(CommandLine& line);
+void add_help_commands(CommandLine& line);  // help and completion
 void add_bench_command(CommandLine& line);
 // The program `paxledger-sim` runs these two; `paxledger` starts it (start_simulator.cpp).
 void add_sim_command(CommandLine& line);

@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "config/local_time.hpp"
 #include "config/quantities.hpp"
 
 namespace paxledger::config {
@@ -14,6 +15,7 @@ namespace {
 
 namespace chrono = std::chrono;
 
+constexpr chrono::microseconds kRestOfSecond(999'999);
 constexpr std::string_view kDecimalDigits = "0123456789";
 constexpr std::array<std::string_view, 12> kMonths{"january",   "february", "march",    "april",
                                                    "may",       "june",     "july",     "august",
@@ -25,7 +27,8 @@ struct Zone {
   std::string_view name;
   int hours;
 };
-// Not BST, CST or IST: each is the name of several widely used zones.
+// Not BST, CST or IST: each is the name of several widely used zones. Those count only where
+// they name the local zone.
 constexpr std::array<Zone, 19> kZones{{{"z", 0},
                                        {"utc", 0},
                                        {"gmt", 0},
@@ -68,6 +71,9 @@ class TimeReader {
     return time;
   }
 
+  // Tells after read() whether the zone has two meanings on this machine.
+  [[nodiscard]] bool is_contradicted() const { return is_contradicted_; }
+
  private:
   void require(bool holds, std::string_view problem) {
     if (!holds && problem_.empty()) problem_ = problem;
@@ -96,7 +102,7 @@ class TimeReader {
   }
 
   chrono::microseconds fraction() {
-    if (rest_.starts_with(", ") || !skip(".,")) return chrono::microseconds(999'999);
+    if (rest_.starts_with(", ") || !skip(".,")) return kRestOfSecond;
     std::string digits(take(kDecimalDigits));
     digits.resize(6, '0');
     return chrono::microseconds(*parse_decimal<unsigned>(digits));
@@ -114,8 +120,26 @@ class TimeReader {
       read_part();
       take(" \t,");
     }
-    const chrono::minutes offset = offset_.value_or(zone_.value_or(chrono::hours(0)));
+    const chrono::minutes offset = utc_offset();
     return date(offset) + clock_.value_or(chrono::microseconds(0)) - offset;
+  }
+
+  chrono::minutes utc_offset() {
+    if (!zone_) return offset_.value_or(chrono::minutes(0));
+    const auto* const known = std::ranges::find(kZones, *zone_, &Zone::name);
+    if (known != kZones.end() && offset_) return *offset_;
+    const auto local = local_zone_offset(*zone_, date(chrono::minutes(0)));
+    const std::string name = "\"" + std::string(*zone_) + "\"";
+    const std::string advice = "; write a zone as an offset such as +01:00";
+    if (known == kZones.end()) {
+      require(local.has_value(), name + " is unknown or ambiguous" + advice);
+      return offset_.value_or(local.value_or(chrono::minutes(0)));
+    }
+    const chrono::hours usual(known->hours);
+    is_contradicted_ = local && *local != usual;
+    require(!is_contradicted_,
+            name + " is ambiguous: the zone of this machine has that name too" + advice);
+    return usual;
   }
 
   chrono::days date(chrono::minutes offset) {
@@ -185,12 +209,11 @@ class TimeReader {
     if (const unsigned month = place_of_name(word, kMonths)) return set(month_, month);
     if (const unsigned weekday = place_of_name(word, kWeekdays)) return set(weekday_, weekday);
     if (word == "today" || word == "yesterday") return set(days_ago_, word == "today" ? 0 : 1);
-    const auto* const zone = std::ranges::find(kZones, word, &Zone::name);
-    if (zone != kZones.end()) return set(zone_, chrono::hours(zone->hours));
+    const bool is_known = std::ranges::count(kZones, word, &Zone::name) > 0;
     // Go ends a time with the offset and the name of its zone: +0530 IST.
-    require(offset_ && rest_.empty() && word.size() <= 4 && word.ends_with('t'),
-            "\"" + std::string(word) + "\" is unknown or ambiguous; " +
-                (clock_ ? "write a zone as an offset such as +01:00" : "a duration needs \"ago\""));
+    if (!is_known && offset_ && rest_.empty() && word.size() <= 4 && word.ends_with('t')) return;
+    require(is_known || clock_, "\"" + std::string(word) + "\" is unknown or ambiguous");
+    set(zone_, word);
   }
 
   std::string_view rest_;
@@ -202,14 +225,23 @@ class TimeReader {
   std::optional<unsigned> weekday_;
   std::optional<int> days_ago_;
   std::optional<chrono::microseconds> clock_;
-  std::optional<chrono::hours> zone_;
+  std::optional<std::string_view> zone_;
+  bool is_contradicted_ = false;
   std::optional<chrono::minutes> offset_;  // wins over the zone, as in GMT+0100
 };
 
 Result<chrono::microseconds> time_since_1970(std::string_view text, chrono::microseconds now) {
   const std::string lower = lower_ascii(text);
   const bool has_sign = text.starts_with('-');
-  if (!has_sign && !lower.ends_with("ago")) return TimeReader(lower, now).read();
+  if (!has_sign && !lower.ends_with("ago")) {
+    TimeReader reader(lower, now);
+    auto time = reader.read();
+    if (time || reader.is_contradicted()) return time;
+    if (is_bare_duration(text))
+      return now - chrono::floor<chrono::microseconds>(*parse_duration(text));
+    if (const auto second = parse_output_of_date(text)) return *second + kRestOfSecond;
+    return time;
+  }
   const auto age = parse_duration(
       trimmed(has_sign ? text.substr(1) : text.substr(0, text.size() - 3)), " as its duration");
   if (!age) return age.error();
@@ -217,6 +249,10 @@ Result<chrono::microseconds> time_since_1970(std::string_view text, chrono::micr
 }
 
 }  // namespace
+
+bool is_bare_duration(std::string_view text) {
+  return trimmed(text) != "0" && parse_duration(text).ok();
+}
 
 Result<Timestamp> parse_time(std::string_view text, chrono::system_clock::time_point now) {
   const auto time =

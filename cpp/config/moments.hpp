@@ -1,10 +1,11 @@
 // Times as people and their tools write them (docs/guide/command-line.md#times-and-durations).
 //
 //   moment := revision | time
-//   time   := "now" | duration "ago" | "-" duration | "@" seconds | { date | clock | zone | weekday
-//   }+ date   := 2026-02-01 | 2026/02/01 | Feb 1 2026 | 1 February 2026 | "today" | "yesterday"
+//   time   := "now" | duration [ "ago" ] | "-" duration | "@" seconds | the output of `date`
+//           | { date | clock | zone | weekday }+
+//   date   := 2026-02-01 | 2026/02/01 | Feb 1 2026 | 1 February 2026 | "today" | "yesterday"
 //   clock  := 12:00 [ :00 [ .123456 ] ] [ "AM" | "PM" ]
-//   zone   := "Z" | "UTC" | "CET" | … | +01 | +0100 | +01:00
+//   zone   := "Z" | "UTC" | "CET" | … | +01 | +0100 | +01:00 | the name of the local zone
 //
 // A time without a zone is UTC. One with whole seconds is the end of that second, so that it
 // includes the changes that `history` shows with it. A time before 1970 is 0.
@@ -20,6 +21,9 @@
 #include "kv/changes/moment.hpp"
 
 namespace paxledger::config {
+
+// Tells whether the text is a duration with a unit and without "ago", such as 1h.
+[[nodiscard]] bool is_bare_duration(std::string_view text);
 
 // Errors of both: configuration, as `found "TEXT"`, then what is expected, then the reason.
 [[nodiscard]] Result<Timestamp> parse_time(

@@ -14,5 +14,5 @@ paxledger_module(etcd_server FOLDERS server DEPS base net LIBS paxledger::etcd_a
 paxledger_module(etcd_service FOLDERS service auth operation DEPS base kv client ledger
                  LIBS paxledger::etcd_server paxledger::etcd_store
                  PRIVATE_LIBS paxledger::json paxledger::log paxledger::bcrypt)
-paxledger_program(paxledger-etcd FOLDER program DEPS terminal config net
-                  LIBS paxledger::etcd_service paxledger::json paxledger::cli11)
+paxledger_program(paxledger-etcd FOLDER program DEPS usage terminal config net
+                  LIBS paxledger::etcd_service paxledger::json)

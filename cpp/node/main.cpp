@@ -6,7 +6,6 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 #include <cstdio>
 #include <memory>
@@ -16,13 +15,13 @@
 #include <vector>
 
 #include "compat/old_node.hpp"
-#include "config/argument_checks.hpp"
 #include "config/configuration.hpp"
 #include "net/polling/descriptors.hpp"
 #include "node/clients/admin.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
+#include "usage/parser.hpp"
 
 namespace {
 
@@ -38,41 +37,43 @@ struct Options {
   pid_t parent = 0;
 };
 
-void declare(CLI::App& app, Options& options) {
-  app.set_version_flag("--version", "paxledgerd " PAXLEDGER_VERSION);
-  app.add_option("-f,--config", options.config, "The cluster's configuration")
-      ->capture_default_str();
-  app.add_option("-n,--node", options.node,
-                 "Id of the node to run; default: the only one whose secret key is here")
-      ->check(CLI::PositiveNumber);
-  app.add_option("--bind", options.bind,
-                 "Listen at this address or name, not at those of the configuration; :: is all")
-      ->type_name("HOST")
-      ->transform([](const std::string& text) {
-        const auto host = net::parse_host(text);
-        if (!host) throw CLI::ValidationError(text + ": " + host.error().message);
-        return *host == "localhost" ? "127.0.0.1" : *host;
-      });
-  app.add_flag("--initialise", options.initialise,
-               "Found a new cluster: all its nodes start with this flag, once. Without it, a node "
-               "with an empty data directory fetches the history from the others");
-  app.add_option(
-         "--fault", options.faults,
-         "A fault that the link to a peer has from the start, as the admin action \"fault\" "
-         "takes it, e.g. '{\"peer\": 2, \"drop\": 0.1}'. May be repeated. Wants "
-         "fault_injection: true")
-      ->allow_extra_args(false)
-      ->type_name("JSON");
-  app.add_option("--log-level", options.log_level, "trace, debug, info, warning, error or off")
-      ->check(CLI::IsMember({"trace", "debug", "info", "warning", "error", "off"}))
-      ->capture_default_str();
-  app.add_option("--die-with-parent", options.parent,
-                 "The process that starts this node; when it ends, the node is killed")
-      ->type_name("PID");
-  compat::add_old_node_flags(app);
-  app.footer(
-      "Exit codes: 0 stopped, 64 wrong command line, 65 data directory refused,\n"
-      "69 port not available, 74 disk failed, 78 configuration wrong.");
+void declare(usage::Command& command, Options& options) {
+  const auto read_host = [](std::string& text) {
+    const auto host = net::parse_host(text);
+    if (!host) return text + ": " + host.error().message;
+    text = *host == "localhost" ? "127.0.0.1" : *host;
+    return std::string();
+  };
+  command.version = "paxledgerd " PAXLEDGER_VERSION;
+  command.option("-f,--config", options.config, "The cluster's configuration");
+  command
+      .option("-n,--node", options.node,
+              "Id of the node to run [the only one whose secret key is here]")
+      .positive();
+  command
+      .option("--bind", options.bind,
+              "Listen at this address or name, not at those of the configuration; :: is all")
+      .shown_as("HOST")
+      .check(read_host);
+  command.option("--initialise", options.initialise,
+                 "Found a new cluster: all its nodes start with this flag, once. Without it, a "
+                 "node with an empty data directory fetches the history from the others");
+  command
+      .option(
+          "--fault", options.faults,
+          "A fault that the link to a peer has from the start, as the admin action \"fault\" takes "
+          "it, e.g. '{\"peer\": 2, \"drop\": 0.1}'. May be repeated. Needs fault_injection: true")
+      .shown_as("JSON");
+  command.option("--log-level", options.log_level, "The least important events to log")
+      .one_of({"trace", "debug", "info", "warning", "error", "off"});
+  command
+      .option("--die-with-parent", options.parent,
+              "The process that starts this node; when it ends, the node is killed")
+      .shown_as("PID");
+  compat::add_old_node_flags(command);
+  command.notes =
+      "Exit codes: 0 stopped, 64 wrong command line, 65 data directory refused, 69 port not "
+      "available, 74 disk failed, 78 configuration wrong.";
 }
 
 // One line per event on standard error: time, level, node.
@@ -200,13 +201,14 @@ int run(Options options) {
 
 int main(int argc, char** argv) {
   Options options;
-  CLI::App app("Runs one node of a Paxledger cluster.", "paxledgerd");
-  declare(app, options);
-  config::check_arguments(app, {});
-  try {
-    app.parse(config::parser_input({argv + 1, argv + argc}, {}));
-  } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? node::kExitStopped : node::kExitUsage;
+  usage::Command program("paxledgerd", "Run one node of a Paxledger cluster");
+  declare(program, options);
+  const auto parsed = usage::parse(program, {argv + 1, argv + argc});
+  if (!parsed) {
+    std::fprintf(stderr, "paxledgerd: %s\n", parsed.error().message.c_str());
+    return node::kExitUsage;
   }
-  return run(options);
+  if (!parsed->answer) return run(options);
+  std::fputs(parsed->answer->c_str(), stdout);
+  return node::kExitStopped;
 }

@@ -1,13 +1,22 @@
-"""Reads what `--help` prints, whose layout depends on the version of CLI11."""
+"""Reads what `--help` prints, also that of older releases, where CLI11 chose the layout."""
 
 import re
 
-# From CLI11 2.5 on: "  -f,     --file, --credentials FILE", or "          --timeout DURATION".
 _FLAGS = re.compile(r"^ {2,10}(-\S+(?:(?<=,) +-\S+)*)", re.M)
+_CHOICES = re.compile(r"^(  \S+) \{", re.M)
+_KINDS = {name: name for name in ("options", "positionals", "examples")}
+_KINDS["arguments"] = "positionals"
 
 
 def sections(text: str) -> dict[str, str]:
-    """The entries under each heading, which is in lower case. Flags read "  -f,--file FILE"."""
+    """The entries of "options", "positionals", "examples", and of all groups as "subcommands".
+
+    Options read "  -f,--file FILE" or "  --role TEXT:{read,write}".
+    """
     text = _FLAGS.sub(lambda flags: "  " + flags[1].replace(" ", ""), text)
-    found = re.findall(r"^(\w+):\n((?:  .*\n)+)", text, re.M)
-    return {heading.lower(): entries for heading, entries in found}
+    text = _CHOICES.sub(r"\1 TEXT:{", text)
+    found: dict[str, str] = {}
+    for heading, entries in re.findall(r"^(\w[\w ]*):\n((?:  .*\n)+)", text, re.M):
+        kind = _KINDS.get(heading.lower(), "subcommands")
+        found[kind] = found.get(kind, "") + entries
+    return found

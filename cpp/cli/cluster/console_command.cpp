@@ -81,14 +81,14 @@ Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArgument
 
 void add_console_command(CommandLine& line) {
   const auto arguments = std::make_shared<ConsoleArguments>();
-  auto* app =
-      line.add(line.app, "console", "Show the cluster live in a browser, and break it there",
-               run_console, arguments);
-  app->add_option("--port", arguments->port, "Port on 127.0.0.1; 0: any that is free");
-  app->add_option("--listen", arguments->listen,
-                  "Another address, HOST:PORT, for people who may only watch");
-  app->add_flag("--end-with-input", arguments->end_with_input,
-                "End when standard input does, for programs that start it");
+  Command& command = line.add("console", "Show the cluster live in a browser, and break it there",
+                              run_console, arguments);
+  command.option("--port", arguments->port, "Port on 127.0.0.1; 0: any that is free");
+  command.option("--listen", arguments->listen,
+                 "Another address, HOST:PORT, for people who may only watch");
+  command.option("--end-with-input", arguments->end_with_input,
+                 "End when standard input does, for programs that start it");
+  command.example("Serve it on a free port, and print the URL", "paxledger console --port 0");
 }
 
 }  // namespace paxledger::cli

@@ -17,11 +17,12 @@ void add_etcd_command(CommandLine& line) {
     if (options.timeout > Duration::zero()) {
       arguments.push_back("--timeout=" + config::format_duration(options.timeout));
     }
-    const auto rest = line.app.get_subcommand("etcd")->remaining();
+    const usage::Words& rest = line.program.command_named("etcd").rest;
     arguments.insert(arguments.end(), rest.begin(), rest.end());
     return become_program(control::kEtcdProgram, arguments, control::kEtcdBuildCommand);
   };
-  line.add_delegate("etcd", "Serve the API of etcd, for Kubernetes and other clients", start);
+  line.add_delegate("etcd", "Serve the API of etcd, for Kubernetes and other clients",
+                    control::kEtcdProgram, start);
 }
 
 }  // namespace paxledger::cli

@@ -6,6 +6,7 @@
 #include <random>
 #include <string>
 
+#include "base/try.hpp"
 #include "cli/connection.hpp"
 #include "cli/members/own_address.hpp"
 #include "config/replace_file.hpp"
@@ -20,23 +21,34 @@ bool is_free_port(std::size_t port) {
 
 // Node N gets 7100 + N for clients, 7200 + N for peers and 7300 + N for HTTP. If one of the ports
 // is taken, all move up by ten.
-Result<std::string> local_nodes_text(std::size_t nodes) {
+Result<std::size_t> find_base_port(std::size_t nodes) {
   for (std::size_t base = 7100; base < 7200; base += 10) {
-    std::string text;
     bool is_free = true;
-    for (std::size_t id = 1; id <= nodes && is_free; ++id) {
-      const std::size_t port = base + id;
+    for (std::size_t port = base + 1; port <= base + nodes && is_free; ++port)
       is_free = is_free_port(port) && is_free_port(port + 100) && is_free_port(port + 200);
-      text += fmt::format(
-          "  - {{id: {}, peer: \"127.0.0.1:{}\", client: \"127.0.0.1:{}\", http: "
-          "\"127.0.0.1:{}\"}}\n",
-          id, port + 100, port, port + 200);
-    }
-    if (is_free) return text;
+    if (is_free) return base;
   }
   return Error{ErrorCode::io,
                "too many ports from 7101 to 7399 are in use; stop another cluster with `paxledger "
                "down` in its folder"};
+}
+
+Result<std::string> local_nodes_text(const config::Configuration& wanted, std::size_t nodes,
+                                     bool is_secure) {
+  ASSIGN_OR_RETURN(base, find_base_port(nodes));
+  std::string text;
+  for (std::uint32_t id = 1; id <= nodes; ++id) {
+    const std::size_t port = base + id;
+    text += fmt::format(
+        R"(  - {{id: {}, peer: "127.0.0.1:{}", client: "127.0.0.1:{}", http: "127.0.0.1:{}")", id,
+        port + 100, port, port + 200);
+    if (is_secure) {
+      ASSIGN_OR_RETURN(keys, net::read_or_make_key(wanted.secret_key_file(NodeId(id))));
+      text += fmt::format(R"(, key: "{}")", keys.public_key);
+    }
+    text += "}\n";
+  }
+  return text;
 }
 
 }  // namespace
@@ -65,12 +77,19 @@ Result<void> check_no_node(const config::Configuration& configuration, bool keys
   return {};
 }
 
-Result<bool> write_local_configuration(const CommonOptions& options, std::size_t nodes) {
+Result<bool> write_local_configuration(const CommonOptions& options, std::size_t nodes,
+                                       bool is_secure) {
   const auto wanted = new_configuration(options);
   if (!wanted) return wanted.error();
   if (std::filesystem::exists(std::filesystem::symlink_status(wanted->file))) {
     const auto present = config::read_configuration(wanted->file);
     if (!present) return present.error();
+    if (is_secure && !present->has_keys()) {
+      return Error{
+          ErrorCode::configuration,
+          wanted->file.string() +
+              " exists, and its cluster is not secured; for --secure, use an empty folder"};
+    }
     if (present->nodes.size() == nodes) return false;
     return Error{ErrorCode::configuration,
                  fmt::format("{} has {} nodes, not {}. `paxledger up` starts those; for another "
@@ -78,7 +97,7 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
                              wanted->file.string(), present->nodes.size(), nodes)};
   }
   if (auto empty = check_no_node(*wanted, true); !empty) return empty.error();
-  const auto list = local_nodes_text(nodes);
+  const auto list = local_nodes_text(*wanted, nodes, is_secure);
   if (!list) return list.error();
   // By the random name, commands notice another cluster that runs on the same ports.
   const std::string text = fmt::format(

@@ -17,8 +17,9 @@ namespace paxledger::cli {
 
 // Describes a cluster of so many nodes on free ports of this machine, unless the file exists.
 // Returns whether it wrote the file. Errors: configuration (the file has another number of nodes,
-// or the folder has data), io.
+// is not secured as asked, or the folder has data), io. A secured cluster also gets its secret
+// keys.
 [[nodiscard]] Result<bool> write_local_configuration(const CommonOptions& options,
-                                                     std::size_t nodes);
+                                                     std::size_t nodes, bool is_secure);
 
 }  // namespace paxledger::cli

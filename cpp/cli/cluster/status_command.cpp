@@ -188,8 +188,9 @@ bool is_stopped(const Json& node) {
 }
 
 void add_status_command(CommandLine& line) {
-  line.add(line.app, "status", "Show every node, and whether the cluster takes writes",
-           show_status);
+  line.add("status", "Show every node, and whether the cluster takes writes", show_status)
+      .example("Check the cluster", "paxledger status")
+      .example("Check it in a script", "paxledger status -o json");
 }
 
 }  // namespace paxledger::cli

@@ -92,10 +92,11 @@ Result<void> check_upgraded(const config::Configuration& configuration) {
 
 void add_upgrade_command(CommandLine& line) {
   const auto accepts_loss = std::make_shared<bool>(false);
-  line.add(line.app, "upgrade", "Convert the data of an older release; `up` does that too", upgrade,
-           accepts_loss)
-      ->add_flag("--accept-data-loss", *accepts_loss,
-                 "Go on without the logs of a majority, which may hold the last writes");
+  Command& command = line.add("upgrade", "Convert the data of an older release; `up` does that too",
+                              upgrade, accepts_loss);
+  command.option("--accept-data-loss", *accepts_loss,
+                 "Continue without the logs of a majority, which may hold the last writes");
+  command.example("Convert the data of stopped nodes, if they need it", "paxledger upgrade");
 }
 
 }  // namespace paxledger::cli

@@ -179,34 +179,37 @@ Result<ExitCode> set_old_link(const CommonOptions& options, const OldLinkArgumen
 
 void add_old_kv_command(CommandLine& line, std::shared_ptr<const Duration> deadline) {
   const auto arguments = std::make_shared<OldKvArguments>();
-  auto* app = line.add(line.app, "kv", "Show the keys of all nodes side by side",
-                       [arguments, deadline = std::move(deadline)](const CommonOptions& options) {
-                         return show_old_kv(options, *arguments, *deadline);
-                       });
-  app->add_option("prefix", arguments->prefix, "Only keys that start with this");
-  app->add_option("--node", arguments->node, "Only this node");
-  app->add_flag("--full", arguments->full, "Do not cut long keys and values");
+  const auto show = [arguments, deadline = std::move(deadline)](const CommonOptions& options) {
+    return show_old_kv(options, *arguments, *deadline);
+  };
+  Command& command = line.add("kv", "Show the keys of all nodes side by side", show);
+  command.option("prefix", arguments->prefix, kPrefixHelp).may_be_empty();
+  command.option("--node", arguments->node, "Only this node");
+  command.option("--full", arguments->full, "Do not cut long keys and values");
 }
 
 void add_old_link_command(CommandLine& line) {
   const auto link = std::make_shared<OldLinkArguments>();
-  auto* app = line.add(*line.app.get_subcommand("fault"), "link",
-                       "Replace the faults of a link; cut it unless an option names others",
-                       set_old_link, link);
-  app->add_option("a", link->a, "A node")->required();
-  app->add_option("b", link->b, "Another node")->required();
-  app->add_flag("--one-way", link->one_way, "Only messages from a to b");
-  const auto add_share = [app](const char* name, double& target) {
-    return app->add_option(name, target, "Probability")->check(CLI::Range(0.0, 1.0));
-  };
+  Command& command =
+      line.add("fault link", "Replace the faults of a link; cut it unless an option names others",
+               set_old_link, link);
+  command.option("a", link->a, "A node").required();
+  command.option("b", link->b, "Another node").required();
+  command.option("--one-way", link->one_way, "Only messages from a to b");
   link->setting.block = true;
-  for (CLI::Option* const milder :
-       {add_share("--drop", link->setting.drop), add_share("--duplicate", link->setting.duplicate),
-        add_share("--reorder", link->setting.reorder),
-        add_delay(*app, "--delay", link->delay, "E.g. 50ms"),
-        add_delay(*app, "--jitter", link->jitter, "Additional random delay, up to this")}) {
-    milder->each([link](const std::string&) { link->setting.block = false; });
-  }
+  const auto unblock = [link](const std::string&) {
+    link->setting.block = false;
+    return std::string();
+  };
+  command.option("--drop", link->setting.drop, "Probability").between(0, 1).check(unblock);
+  command.option("--duplicate", link->setting.duplicate, "Probability")
+      .between(0, 1)
+      .check(unblock);
+  command.option("--reorder", link->setting.reorder, "Probability").between(0, 1).check(unblock);
+  command.option("--delay", link->delay, "E.g. 50ms").with_unit().check(unblock);
+  command.option("--jitter", link->jitter, "Additional random delay, up to this")
+      .with_unit()
+      .check(unblock);
 }
 
 }  // namespace paxledger::cli

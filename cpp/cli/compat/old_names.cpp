@@ -116,44 +116,43 @@ void rewrite_tampering(std::vector<std::string>& arguments, const Words& words) 
   kinds->replace(begin + at, kOld.size(), "forgery");
 }
 
-// The group that hides an option from the help also takes its name out of the error for a missing
-// value.
-std::string group_of(std::string_view option, const CommonOptions& common) {
-  return !common.arguments.empty() && common.arguments.back() == option ? "Options" : "";
-}
-
 // Commands that had --timeout too keep that apart from the deadline.
 std::shared_ptr<const Duration> add_old_deadline(CommandLine& line, CommonOptions& common,
                                                  const std::string& command) {
   const auto deadline = std::make_shared<Duration>(0);
   const bool is_apart = command == "status" || command == "queue" || command == "kv";
-  const CLI::Option* const option =
-      add_duration(line.app, "--deadline", *deadline, "")->group(group_of("--deadline", common));
-  line.app.callback([&common, deadline, is_apart, option] {
-    if (option->empty()) return;
+  line.program.option("--deadline", *deadline, "").hidden();
+  line.after_parsing = [&line, &common, deadline, is_apart] {
+    if (!line.program.has("--deadline")) return;
     warn_of_old("--deadline", "--timeout");
     if (!is_apart && common.timeout == Duration::zero()) common.timeout = *deadline;
-  });
+  };
   return deadline;
 }
 
 // `up` lets a node without data fetch the history by itself.
-void add_old_rejoin(CommandLine& line, const CommonOptions& common) {
-  const auto warn = [](const std::vector<std::uint32_t>&) { warn_of_old("up --rejoin", "up"); };
-  line.app.get_subcommand("up")
-      ->add_option_function<std::vector<std::uint32_t>>("--rejoin", warn)
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->group(group_of("--rejoin", common));
+void add_old_rejoin(CommandLine& line) {
+  const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
+  const auto warn_once = [nodes](const std::string&) {
+    if (nodes->empty()) warn_of_old("up --rejoin", "up");
+    return std::string();
+  };
+  line.program.command_named("up")
+      .option("--rejoin", *nodes, "")
+      .comma_separated()
+      .hidden()
+      .check(warn_once);
 }
 
 // Sizes such as 1.5KiB.
 void add_old_sizes(CommandLine& line) {
-  const auto to_bytes = [](const std::string& text) {
+  const auto to_bytes = [](std::string& text) {
     const auto bytes = config::parse_size(text);
-    return bytes && text.find('.') != std::string::npos ? std::to_string(*bytes) : text;
+    if (bytes && text.find('.') != std::string::npos) text = std::to_string(*bytes);
+    return std::string();
   };
-  line.app.get_subcommand("bench")->get_option("--value-size")->transform(to_bytes);
+  auto& checks = line.program.command_named("bench").option_named("--value-size").checks;
+  checks.insert(checks.begin(), to_bytes);
 }
 
 }  // namespace
@@ -169,7 +168,7 @@ void accept_old_names(CommandLine& line, CommonOptions& common) {
     common.amend = add_old_done;
   }
   if (command == "up") {
-    add_old_rejoin(line, common);
+    add_old_rejoin(line);
   } else if (command == "status") {
     common.amend = add_old_status_fields;
   } else if (command == "del") {

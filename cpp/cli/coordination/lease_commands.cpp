@@ -11,6 +11,7 @@ namespace {
 struct LeaseArguments {
   std::uint64_t ttl_ms = 0;
   std::uint64_t id = 0;
+  std::optional<std::size_t> limit;
   bool full = false;
 };
 
@@ -73,12 +74,13 @@ Result<ExitCode> list_all_leases(const CommonOptions& options, Connection& conne
         [&](const auto& done) { connection.client->leases(query, {}, done); });
     if (!page) return listing.fail(page.error());
     for (const kv::LeaseInfo& lease : page->leases) {
+      if (count == arguments.limit) break;
       if (count++ == 0) listing.add_row({"LEASE", "TTL", "LEFT", "OWNER", "KEYS"});
       list_lease(lease, arguments, listing);
       if (auto flushed = listing.flush_if_large(); !flushed) return listing.fail(flushed.error());
     }
     query.first = page->next;
-  } while (query.first != kNoLease);
+  } while (query.first != kNoLease && count != arguments.limit);
   listing.close();
   if (count == 0) listing.add_text("no leases\n");
   return listing.finish();
@@ -88,22 +90,30 @@ Result<ExitCode> list_all_leases(const CommonOptions& options, Connection& conne
 
 void add_lease_commands(CommandLine& line) {
   const auto lease = std::make_shared<LeaseArguments>();
-  CLI::App* group = line.app.add_subcommand("lease", "Grant, renew, revoke and list leases");
-  group->require_subcommand(1);
-  auto* grant =
-      line.add(*group, "grant", "Print the id of a new lease, for put --lease", grant_lease, lease);
-  add_ttl(*grant, "ttl", lease->ttl_ms, "It ends so long after its last renewal")->required();
-  for (const bool revokes : {false, true}) {
-    line.add(*group, revokes ? "revoke" : "renew",
-             revokes ? "End a lease, and delete its keys" : "Start its time to live again",
-             [lease, revokes](const CommonOptions& options) {
-               return use_lease(options, *lease, revokes);
-             })
-        ->add_option("id", lease->id)
-        ->required();
-  }
-  line.add(*group, "list", "Show the leases with their keys", list_all_leases, lease)
-      ->add_flag("--full", lease->full, "Name all keys, and do not cut them");
+  line.program.command("lease", "Grant, renew, revoke and list leases");
+  Command& grant =
+      line.add("lease grant", "Print the id of a new lease, for put --lease", grant_lease, lease);
+  add_ttl(grant, "ttl", lease->ttl_ms, "The time to live after each renewal").required();
+  grant.example("Get a lease for a minute", "LEASE=$(paxledger lease grant 1m)");
+  grant.example("Attach a key to it", R"(paxledger put services/web up --lease "$LEASE")");
+
+  Command& renew =
+      line.add("lease renew", "Start the time to live of a lease again",
+               [lease](const CommonOptions& options) { return use_lease(options, *lease, false); });
+  renew.option("id", lease->id, "The id that `lease grant` printed").required();
+  renew.example("Keep its keys alive", R"(paxledger lease renew "$LEASE")");
+
+  Command& revoke =
+      line.add("lease revoke", "End a lease, and delete its keys",
+               [lease](const CommonOptions& options) { return use_lease(options, *lease, true); });
+  revoke.option("id", lease->id, "The id that `lease grant` printed").required();
+  revoke.example("Delete its keys now", R"(paxledger lease revoke "$LEASE")");
+
+  Command& listing =
+      line.add("lease list", "Show the leases with their keys", list_all_leases, lease);
+  listing.option("--full", lease->full, "Name all keys, and do not cut them");
+  add_limit(listing, lease->limit, "leases");
+  listing.example("Show the first ten", "paxledger lease list --limit 10");
 }
 
 }  // namespace paxledger::cli

@@ -8,7 +8,6 @@
 #include "cli/terminal.hpp"
 #include "client/coordination/locks.hpp"
 #include "client/coordination/overview.hpp"
-#include "config/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -140,20 +139,29 @@ Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& 
 void add_lock_commands(CommandLine& line) {
   const auto lock = std::make_shared<LockArguments>();
   const auto take = [lock](const CommonOptions& options) { return take_lock(options, *lock); };
-  auto* lock_app = line.add(line.app, "lock", "Run a command while holding a lock", take);
-  auto* elect_app = line.add(line.app, "elect", "Become the leader, and publish a value", take);
-  for (CLI::App* app : {lock_app, elect_app}) {
-    app->add_option("name", lock->name)->required();
-    if (app == elect_app)
-      config::add_optional_text(*app, "value", lock->value, "What `leader` shows")->required();
-    app->add_option("command", lock->command, "After --; without one, hold it until Ctrl-C");
-    add_ttl(*app, "--ttl", lock->ttl_ms, "Others get it so long after this process has died");
-    add_duration(*app, "--wait", lock->wait, "Give up after this time [never]")->default_str("");
+  Command& locking = line.add("lock", "Run a command while holding a lock", take);
+  locking.option("name", lock->name, "The name of the lock").required();
+  locking.example("Run one deployment at a time",
+                  "paxledger lock deploy --wait 1m -- echo deploying");
+
+  Command& electing =
+      line.add("elect", "Become the leader of an election, and publish a value", take);
+  electing.option("name", lock->name, "The name of the election").required();
+  electing.option("value", lock->value, "What `leader` shows").required().may_be_empty();
+  electing.example("Lead while a command runs", "paxledger elect scheduler host-1 -- echo leading");
+
+  for (Command* const each : {&locking, &electing}) {
+    each->option("command", lock->command, "After --; without one, hold it until Ctrl-C")
+        .may_be_empty();
+    add_ttl(*each, "--ttl", lock->ttl_ms, "How long others wait after this process has died");
+    each->option("--wait", lock->wait, "Give up after this time [never]");
   }
-  auto* leader_app = line.add(line.app, "leader", "Show who leads an election, or holds a lock",
-                              show_leader, lock);
-  leader_app->add_option("name", lock->name)->required();
-  leader_app->add_flag("--follow", lock->follow, "And each later one");
+
+  Command& leader =
+      line.add("leader", "Show who leads an election, or holds a lock", show_leader, lock);
+  leader.option("name", lock->name, "The name of the election or lock").required();
+  leader.option("--follow", lock->follow, "Also show each later leader");
+  leader.example("Follow an election until Ctrl-C", "paxledger leader scheduler --follow");
 }
 
 }  // namespace paxledger::cli

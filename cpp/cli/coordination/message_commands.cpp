@@ -8,7 +8,6 @@
 #include "cli/coordination/topic_arguments.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
-#include "config/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -142,24 +141,28 @@ Result<ExitCode> subscribe(const CommonOptions& options, const MessageArguments&
 
 void add_message_commands(CommandLine& line) {
   const auto topic = std::make_shared<MessageArguments>();
-  CLI::App* app = line.add(line.app, "publish", "Add a message to a topic", publish, topic);
-  app->add_option("topic", topic->name)->required();
-  auto* value =
-      config::add_optional_text(*app, "value", topic->value, "The message; - reads standard input");
-  line.inputs.push_back(value);
-  add_duration(*app, "--delay", topic->delay, "Deliver it only after this time");
-  auto* id =
-      app->add_option("--id", topic->id, "Drop it if a message with this id was published lately");
-  add_ttl(*app, "--id-ttl", topic->id_ms, "For how long the id is remembered")->needs(id);
-  app->add_flag("--lines", topic->has_lines,
-                "A message for each line of standard input that is not empty")
-      ->excludes(value, id);
+  Command& sending = line.add("publish", "Add a message to a topic", publish, topic);
+  sending.option("topic", topic->name, "The name of the topic").required();
+  Option& value =
+      sending.option("value", topic->value, "The message; - reads standard input").may_be_empty();
+  value.stream = Option::Stream::input;
+  sending.option("--delay", topic->delay, "Deliver it only after this time");
+  sending.option("--id", topic->id, "Drop it if a message with this id was published lately");
+  add_ttl(sending, "--id-ttl", topic->id_ms, "How long the id is remembered").needs("--id");
+  sending
+      .option("--lines", topic->has_lines,
+              "A message for each line of standard input that is not empty")
+      .excludes({"value", "--id"});
+  sending.example("Add a job", "paxledger publish jobs 'resize 17.jpg'");
+  sending.example("Add one for each line", "seq 3 | paxledger publish jobs --lines");
 
-  app = line.add(line.app, "subscribe", "Print the messages of a topic, one per line", subscribe,
-                 topic);
-  app->add_option("topic", topic->name)->required();
-  add_member_options(*app, *topic);
-  app->add_option("--limit", topic->limit, "End after so many")->check(at_least_one());
+  Command& reading =
+      line.add("subscribe", "Print the messages of a topic, one per line", subscribe, topic);
+  reading.option("topic", topic->name, "The name of the topic").required();
+  add_member_options(reading, *topic);
+  add_limit(reading, topic->limit, "messages");
+  reading.example("Take the next message of a consumer group",
+                  "paxledger subscribe jobs --group audit --limit 1");
 }
 
 }  // namespace paxledger::cli

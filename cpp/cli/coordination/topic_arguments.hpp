@@ -21,19 +21,15 @@ struct TopicArguments {
   return checked ? connect(options) : checked.error();
 }
 
-[[nodiscard]] inline CLI::Validator at_least_one() {
-  return CLI::Range(std::uint64_t{1}, UINT64_MAX).description("");
-}
-
-// --group, which it returns, --new and --ttl.
-inline CLI::Option* add_member_options(CLI::App& app, TopicArguments& arguments) {
-  auto* group =
-      app.add_option("--group", arguments.group, "Share them with its members, and resume");
-  app.add_flag("--new", arguments.member.skips_old,
-               "Leave out the present ones; of a group, when it is new");
-  add_ttl(app, "--ttl", arguments.member.ttl_ms,
-          "Another member gets a message so long after a crash")
-      ->needs(group);
+// Adds --group, which it returns, --new and --ttl.
+inline Option& add_member_options(Command& command, TopicArguments& arguments) {
+  Option& group = command.option("--group", arguments.group,
+                                 "A consumer group: its members share the messages, and resume");
+  command.option("--new", arguments.member.skips_old,
+                 "Leave out the present messages; for a group, only when it is new");
+  add_ttl(command, "--ttl", arguments.member.ttl_ms,
+          "How long after a crash another member gets the message")
+      .needs("--group");
   return group;
 }
 

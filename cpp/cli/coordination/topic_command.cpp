@@ -15,6 +15,7 @@ struct TopicEdits : TopicArguments {
   bool keeps_all = false;
   std::optional<client::Topic::Action> action;
   std::optional<std::uint64_t> message;
+  std::optional<std::size_t> limit;
   bool lists_dead = false;
 };
 
@@ -95,12 +96,15 @@ Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client
                             const TopicEdits& arguments) {
   Rows rows{{"MESSAGE", "ATTEMPTS", "VALUE", "ERROR"}};
   std::vector<std::size_t> widths;
-  for (Revision from(1); from != Revision(0);) {
+  std::size_t left = arguments.limit.value_or(SIZE_MAX);
+  for (Revision from(1); from != Revision(0) && left > 0;) {
     const auto page = client::await<Result<client::DeadPage>>([&](const auto& done) {
       client::Topic(arguments.name).dead(client, *arguments.group, from, done);
     });
     if (!page) return page.error();
     for (const auto& [number, value, attempt, error] : page->messages) {
+      if (left == 0) break;
+      --left;
       Json json{{"revision", number.value()}, {"attempt", attempt}, {"error", error}};
       set_bytes(json, "value", value.view());
       if (options.json()) std::cout << dump(json) << '\n';
@@ -142,11 +146,13 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
   if (const auto edited = edit_topic(client, arguments); !edited.ok())
     return report(options, edited.error(), edited.outcome_unknown);
   if (arguments.lists_dead) return print_dead(options, client, arguments);
-  const auto page = client::await<Result<kv::TopicPage>>([&](const auto& done) {
+  auto page = client::await<Result<kv::TopicPage>>([&](const auto& done) {
     client::list_topics(client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix, {},
                         done);
   });
   if (!page) return page.error();
+  if (arguments.limit && page->topics.size() > *arguments.limit)
+    page->topics.resize(*arguments.limit);
   if (lists) return print_topics(options, page->topics);
   return print_topic(options,
                      page->topics.empty() ? kv::TopicStatus{arguments.name} : page->topics.front());
@@ -157,47 +163,53 @@ Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& argu
 void add_topic_command(CommandLine& line) {
   using enum client::Topic::Action;
   const auto topic = std::make_shared<TopicEdits>();
-  CLI::App* app = line.add(line.app, "topic", "Show topics and their groups, or change them",
-                           show_topic, topic);
-  auto* name = app->add_option("topic", topic->name, "Without one, show all");
-  app->add_option("--prefix", topic->prefix, "Only topics whose names begin so")->excludes(name);
-  auto* keep = app->add_option("--keep", topic->retention.keep, "Only the newest so many")
-                   ->check(at_least_one())
-                   ->needs(name);
-  auto* keep_for =
-      add_ttl(*app, "--keep-for", topic->retention.keep_for_ms, "Each later one for so long")
-          ->needs(name);
-  auto* until = app->add_flag("--until-acked", topic->retention.until_acked,
-                              "Each until all groups have acknowledged it")
-                    ->needs(name);
-  app->add_flag("--keep-all", topic->keeps_all, "No limit")
-      ->excludes(keep, keep_for, until)
-      ->needs(name);
+  Command& command =
+      line.add("topic", "Show topics and their groups, or change them", show_topic, topic);
+  command.option("topic", topic->name, "Without one, show all");
+  command.option("--prefix", topic->prefix, "Only topics whose names start with this")
+      .may_be_empty()
+      .excludes({"topic"});
+  add_limit(command, topic->limit, "topics or dead messages");
+  command.option("--keep", topic->retention.keep, "Keep only this number of messages, the newest")
+      .positive()
+      .needs("topic");
+  add_ttl(command, "--keep-for", topic->retention.keep_for_ms,
+          "Keep each later message for this time")
+      .needs("topic");
+  command
+      .option("--until-acked", topic->retention.until_acked,
+              "Keep each message until all groups have acknowledged it")
+      .needs("topic");
+  command.option("--keep-all", topic->keeps_all, "Keep all messages")
+      .excludes({"--keep", "--keep-for", "--until-acked"})
+      .needs("topic");
 
-  std::vector<CLI::Option*> actions;
-  const auto add = [&](const char* flag, std::optional<client::Topic::Action> action,
-                       const char* description) {
-    const auto choose = [topic, action](const std::string& group) {
-      topic->group = group;
+  usage::Words earlier;
+  const auto add = [&](const char* name, std::optional<client::Topic::Action> action,
+                       const char* help) {
+    Option& option = command.option(name, topic->group, help).shown_as("GROUP").needs("topic");
+    option.check([topic, action](const std::string&) {
       topic->action = action;
       topic->lists_dead = !action;
-    };
-    auto* option = app->add_option_function<std::string>(flag, choose, description)
-                       ->type_name("GROUP")
-                       ->needs(name);
-    for (auto* other : actions) option->excludes(other);
-    return actions.emplace_back(option);
+      return std::string();
+    });
+    option.excluded = earlier;
+    earlier.emplace_back(name);
   };
-  auto* adds = add("--add-group", add_group, "Make a group, so that messages are kept for it");
-  auto* deletes = add("--delete-group", delete_group, "Delete a group");
+  add("--add-group", add_group, "Make a group, so that messages are kept for it");
+  add("--delete-group", delete_group, "Delete a group");
   add("--rewind", rewind, "Give a group all kept messages again, or those from --message on");
-  auto* lists = add("--dead", std::nullopt, "List its dead messages");
-  add("--retry-dead", retry_dead, "Send them again");
-  add("--drop-dead", drop_dead, "Forget them");
-  app->add_option("--message", topic->message,
-                  "The number of the one dead message, or of the first to rewind to")
-      ->excludes(adds, deletes, lists);
-  app->add_flag("--new", topic->member.skips_old, "Leave out the present messages")->needs(adds);
+  add("--dead", std::nullopt, "List the dead messages of a group");
+  add("--retry-dead", retry_dead, "Deliver its dead messages again");
+  add("--drop-dead", drop_dead, "Forget its dead messages");
+  command
+      .option("--message", topic->message,
+              "The number of the one dead message, or of the first to rewind to")
+      .excludes({"--add-group", "--delete-group", "--dead"});
+  command.option("--new", topic->member.skips_old, "Leave out the present messages")
+      .needs("--add-group");
+  command.example("Show the backlog of all topics", "paxledger topic");
+  command.example("List the jobs that failed too often", "paxledger topic jobs --dead workers");
 }
 
 }  // namespace paxledger::cli

@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "cli/coordination/waiting.hpp"
+#include "cli/history/past_options.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 
@@ -15,6 +16,7 @@ struct WatchArguments {
   std::optional<std::string> key;
   kv::KeyRange bounds;
   std::optional<std::uint64_t> after;
+  std::optional<std::string> since;
   bool initial = false;
   bool previous = false;
   bool full = false;
@@ -49,6 +51,7 @@ std::string watched_text(const kv::WatchedChange& change, bool full) {
 }
 
 Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& arguments) {
+  ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
   EndSignals signals{SIGINT, SIGTERM};
   auto connection = connect(options);
   if (!connection) return connection.error();
@@ -61,6 +64,10 @@ Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& 
       arguments.initial,
       arguments.previous};
   if (arguments.after) query.after = Revision(*arguments.after);
+  if (arguments.since) {
+    ASSIGN_OR_RETURN(revision, revision_at(*connection->client, *call, since));
+    query.after = revision;
+  }
   const auto print_change = [&](const client::Change& change) {
     std::cout << (options.json() ? watched_json(change) : watched_text(change, arguments.full))
               << '\n';
@@ -71,20 +78,25 @@ Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& 
 }  // namespace
 
 void add_watch_command(CommandLine& line) {
-  const auto watch = std::make_shared<WatchArguments>();
-  auto* app = line.add(line.app, "watch", "Print each change of some keys as it happens",
-                       watch_keys, watch);
-  auto* prefix = app->add_option("prefix", watch->prefix, "All keys that start with this");
-  auto* start = app->add_option("--start", watch->bounds.from, "Only keys from this one on");
-  auto* stop = app->add_option("--stop", watch->bounds.to, "Only keys below this one");
-  app->add_option("--key", watch->key, "Only this key")->excludes(prefix, start, stop);
-  auto* after = app->add_option("--after", watch->after, "Begin after this revision [now]");
-  app->add_flag("--initial", watch->initial, "Begin with the present keys")->excludes(after);
-  app->add_flag("--previous", watch->previous, "Show what each change replaced");
-  app->add_option("--limit", watch->limit, "End after so many changes")
-      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
-  app->add_option("--node", watch->node, "Ask only this node");
-  app->add_flag("--full", watch->full, "Do not cut keys and values");
+  const auto arguments = std::make_shared<WatchArguments>();
+  Command& command =
+      line.add("watch", "Print each change of some keys as it happens", watch_keys, arguments);
+  command.option("prefix,--prefix", arguments->prefix, kPrefixHelp).may_be_empty();
+  command.option("--start", arguments->bounds.from, "Only keys from this one on");
+  command.option("--stop", arguments->bounds.to, "Only keys below this one");
+  command.option("--key", arguments->key, "Only this key")
+      .excludes({"--prefix", "--start", "--stop"});
+  add_moment(command, "--since", arguments->since,
+             "Begin with the changes after this moment [now]");
+  command.option("--after", arguments->after, "As --since, for a revision").excludes({"--since"});
+  command.option("--initial", arguments->initial, "Begin with the present keys")
+      .excludes({"--after", "--since"});
+  command.option("--previous", arguments->previous, "Show what each change replaced");
+  add_limit(command, arguments->limit, "changes");
+  command.option("--node", arguments->node, "Ask only this node");
+  command.option("--full", arguments->full, "Do not cut keys and values");
+  command.example("Print the changes of the last hour, and then each new one",
+                  "paxledger watch config/ --since 1h");
 }
 
 }  // namespace paxledger::cli

@@ -56,23 +56,26 @@ void add_work_command(CommandLine& line) {
             .backoff_ms_max = 60'000,
             .ack_within_ms = 300'000,
             .concurrency = 1};
-  CLI::App* app =
-      line.add(line.app, "work", "Run a command for each message of a topic", work_on_topic, work);
-  app->add_option("topic", work->name)->required();
-  app->add_option("command", work->command,
-                  "After --. It reads the message; exit code 0 acknowledges it")
-      ->required();
-  add_member_options(*app, *work)->required();
-  app->add_option("--concurrency", member.concurrency, "Commands at a time")
-      ->check(CLI::Range(1U, client::kConcurrencyMax).description(""))
-      ->capture_default_str();
-  app->add_option("--max-attempts", member.attempts_max, "Then a message is dead; 0 is no limit")
-      ->capture_default_str();
-  add_ttl(*app, "--backoff", member.backoff_ms, "The delay after the first failure; it doubles");
-  add_ttl(*app, "--backoff-max", member.backoff_ms_max, "The longest delay");
-  add_ttl(*app, "--ack-within", member.ack_within_ms,
-          "Kill a command after so long; `echo >&3` starts the time again");
-  add_duration(*app, "--idle", work->idle, "End after so long without a message");
+  Command& command =
+      line.add("work", "Run a command for each message of a topic", work_on_topic, work);
+  command.option("topic", work->name, "The name of the topic").required();
+  command
+      .option("command", work->command,
+              "After --. It reads the message; exit code 0 acknowledges it")
+      .required()
+      .may_be_empty();
+  add_member_options(command, *work).required();
+  command.option("--concurrency", member.concurrency, "Commands at a time")
+      .between(1, client::kConcurrencyMax);
+  command.option("--max-attempts", member.attempts_max,
+                 "Failures after which a message is dead; 0 is no limit");
+  add_ttl(command, "--backoff", member.backoff_ms, "The delay after the first failure; it doubles");
+  add_ttl(command, "--backoff-max", member.backoff_ms_max, "The longest delay");
+  add_ttl(command, "--ack-within", member.ack_within_ms,
+          "Kill a command after this time; `echo >&3` starts the time again");
+  command.option("--idle", work->idle, "End after this time without a message");
+  command.example("Pass each job to a program, until none is left",
+                  "paxledger work jobs --group workers --idle 1s -- cat");
 }
 
 }  // namespace paxledger::cli

@@ -15,7 +15,7 @@ struct DiffArguments {
   std::optional<std::string> since;
   std::optional<std::string> until;
   std::optional<std::string> user;
-  std::uint64_t limit = UINT64_MAX;
+  std::optional<std::size_t> limit;
   std::optional<std::uint32_t> node;
   DifferenceStyle style;
   VerifyAnswerArguments verification;
@@ -30,7 +30,7 @@ Result<kv::DiffQuery> question_of(const DiffArguments& arguments) {
                        .since = *since,
                        .until = *until,
                        .user = arguments.user,
-                       .limit = arguments.limit};
+                       .limit = arguments.limit.value_or(UINT64_MAX)};
 }
 
 Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArguments& arguments,
@@ -93,20 +93,22 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
 }  // namespace
 
 void add_diff_command(CommandLine& line) {
-  const auto diff = std::make_shared<DiffArguments>();
-  auto* app = line.add(line.app, "diff", "Show what differs between two moments", show_diff, diff);
-  auto* prefix = app->add_option("prefix,--prefix", diff->prefix, "Only keys that start with this");
-  app->add_option("--key", diff->key, "Only this key")->excludes(prefix);
-  app->add_option("--since", diff->since, "A revision, \"1h ago\" or \"2026-02-01 12:00\" (UTC)")
-      ->required();
-  app->add_option("--until", diff->until, "The second moment [now]");
-  app->add_option("--user", diff->user, "Only keys that this user changed");
-  app->add_option("--limit", diff->limit, "At most so many keys")
-      ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX).description(""))
-      ->default_str("");
-  app->add_option("--node", diff->node, "Ask only this node");
-  add_style_options(*app, diff->style);
-  add_verify_options(line, *app, diff->verification);
+  const auto arguments = std::make_shared<DiffArguments>();
+  Command& command =
+      line.add("diff", "Show what differs between two moments", show_diff, arguments);
+  command.option("prefix,--prefix", arguments->prefix, kPrefixHelp).may_be_empty();
+  command.option("--key", arguments->key, "Only this key").excludes({"--prefix"});
+  add_moment(command, "--since", arguments->since, "The first moment").required();
+  add_moment(command, "--until", arguments->until, "The second moment [now]");
+  command.option("--user", arguments->user, "Only keys that this user changed");
+  add_limit(command, arguments->limit, "keys");
+  command.option("--node", arguments->node, "Ask only this node");
+  add_style_options(command, arguments->style);
+  add_verify_options(command, arguments->verification);
+  command.example("Show what changed in the last ten minutes",
+                  "paxledger diff config/ --since 10m");
+  command.example("Compare two revisions line by line",
+                  "paxledger diff --since 1 --until 2 --diff");
 }
 
 }  // namespace paxledger::cli

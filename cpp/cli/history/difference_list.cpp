@@ -21,11 +21,11 @@ void set_side(Json& json, const std::string& name, std::string_view key,
 
 }  // namespace
 
-void add_style_options(CLI::App& app, DifferenceStyle& style) {
-  app.add_flag("--diff", style.by_lines, "Show the lines that differ");
-  app.add_flag("--full", style.full, "Do not cut times, keys and values");
-  app.add_flag("--show-secrets", style.readable.show_secrets,
-               "Show the data of Kubernetes Secrets");
+void add_style_options(Command& command, DifferenceStyle& style) {
+  command.option("--diff", style.by_lines, "Show the lines that differ");
+  command.option("--full", style.full, "Do not cut times, keys and values");
+  command.option("--show-secrets", style.readable.show_secrets,
+                 "Show the data of Kubernetes Secrets");
 }
 
 std::string short_time(Timestamp time) {

@@ -17,7 +17,7 @@ struct DifferenceStyle {
   bool is_history = false;    // the values before are unknown
 };
 // --full, --diff and --show-secrets.
-void add_style_options(CLI::App& app, DifferenceStyle& style);
+void add_style_options(Command& command, DifferenceStyle& style);
 
 // "14:07:11Z", with the date unless it is today.
 [[nodiscard]] std::string short_time(Timestamp time);

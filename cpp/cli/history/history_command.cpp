@@ -13,7 +13,6 @@
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
-#include "config/argument_checks.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::cli {
@@ -24,6 +23,8 @@ struct HistoryArguments {
   std::optional<std::string> prefix;
   std::optional<std::uint64_t> revision;
   std::uint64_t after = 0;
+  std::optional<std::string> since;
+  std::optional<std::string> until;
   std::optional<std::size_t> limit;
   std::optional<std::uint32_t> node;
   bool full = false;
@@ -114,18 +115,19 @@ void add_history_diff(Listing& listing, const CommonOptions& options,
                                diff_text(values, arguments.readable)));
 }
 
-// One page; with --verify, all changes.
+// One page; with --verify, all changes. The nodes then sign the question with its times, so that no
+// single node decides which revisions they mean.
 Result<client::History::Page> next_changes(const CommonOptions& options,
                                            const HistoryArguments& arguments,
                                            const Connection& connection,
                                            const client::CallOptions& call,
-                                           client::History& history, Json& members) {
+                                           const kv::DiffQuery& question, client::History& history,
+                                           Json& members) {
   if (!arguments.verification.verify) {
     return client::await<Result<client::History::Page>>(
         [&](const auto& done) { history.next(*connection.client, call, done); });
   }
-  auto answer =
-      ask_verified(options, connection, arguments.verification, history.question(), members);
+  auto answer = ask_verified(options, connection, arguments.verification, question, members);
   if (!answer) return answer.error();
   client::History::Page changes;
   for (kv::Difference& row : answer->rows) changes.push_back(std::move(row.last));
@@ -160,7 +162,9 @@ class HistoryList {
   Result<ExitCode> fail(const Error& error) { return listing_.fail(error); }
 
   Result<ExitCode> finish(const Json& members) {
-    if (count_ == 0 && arguments_.key && arguments_.after == 0 && !arguments_.revision) {
+    const bool is_part =
+        arguments_.after != 0 || arguments_.revision || arguments_.since || arguments_.until;
+    if (count_ == 0 && arguments_.key && !is_part) {
       return Error{ErrorCode::not_found, shorten(*arguments_.key) + " was never written"};
     }
     listing_.close(members);
@@ -192,27 +196,53 @@ Result<ExitCode> show_backup_history(const CommonOptions& options,
                              : list.end_with(before_backup(answer->since));
 }
 
+Result<kv::DiffQuery> history_question(const HistoryArguments& arguments) {
+  ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+  ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
+  if (!arguments.since) since.revision = Revision(arguments.after);
+  if (arguments.revision) until.revision = Revision(*arguments.revision);
+  return kv::DiffQuery{.range = arguments.prefix ? kv::KeyRange::of_prefix(*arguments.prefix)
+                                                 : kv::KeyRange::of_key(*arguments.key),
+                       .since = since,
+                       .until = until,
+                       .every_change = true,
+                       .limit = arguments.limit.value_or(SIZE_MAX)};
+}
+
+Result<std::shared_ptr<client::History>> open_history(client::Client& client,
+                                                      const client::CallOptions& call,
+                                                      const kv::DiffQuery& question) {
+  std::optional<Revision> newest;
+  if (!question.until.is_present()) {
+    ASSIGN_OR_RETURN(until, revision_at(client, call, question.until));
+    newest = until;
+  }
+  // For a pruned time, the list has all changes that are kept, and then says that more are gone.
+  const auto since = revision_at(client, call, question.since);
+  if (!since && since.error().code != ErrorCode::pruned) return since.error();
+  return std::make_shared<client::History>(question.range, newest, since ? *since : Revision(0),
+                                           question.limit);
+}
+
 Result<ExitCode> show_history(const CommonOptions& options, const HistoryArguments& arguments) {
   if (!arguments.prefix && arguments.key.value_or("").empty()) {
     return Error{ErrorCode::configuration, "name a key that is not empty, or --prefix"};
   }
   if (auto checked = arguments.verification.check(); !checked) return checked.error();
-  const auto history = std::make_shared<client::History>(
-      arguments.prefix ? kv::KeyRange::of_prefix(*arguments.prefix)
-                       : kv::KeyRange::of_key(*arguments.key),
-      std::optional<Revision>(arguments.revision), Revision(arguments.after),
-      arguments.limit.value_or(SIZE_MAX));
+  ASSIGN_OR_RETURN(question, history_question(arguments));
   if (!arguments.verification.backup.empty()) {
-    return show_backup_history(options, arguments, history->question());
+    return show_backup_history(options, arguments, question);
   }
   auto connection = connect(options);
   const auto call = connection ? connection->call_to(arguments.node) : connection.error();
   if (!call) return call.error();
+  ASSIGN_OR_RETURN(history, open_history(*connection->client, *call, question));
   HistoryList list(options, arguments);
   Json members = Json::object();
   for (bool has_more = true; has_more;
        has_more = !arguments.verification.verify && history->has_more()) {
-    const auto reply = next_changes(options, arguments, *connection, *call, *history, members);
+    const auto reply =
+        next_changes(options, arguments, *connection, *call, question, *history, members);
     if (!reply) return list.end_with(reply.error());
     for (const kv::PastChange& change : *reply) {
       ListedChange listed{change};
@@ -228,24 +258,32 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
 }  // namespace
 
 void add_history_command(CommandLine& line) {
-  const auto history = std::make_shared<HistoryArguments>();
-  auto* app = line.add(line.app, "history", "Show who changed a key, when, and to what",
-                       show_history, history);
-  auto* key = config::add_optional_text(*app, "key", history->key, "It need not exist any more");
-  config::add_optional_text(*app, "--prefix", history->prefix, "All keys that start with this")
-      ->excludes(key);
-  app->add_option("--revision", history->revision, "Only changes up to this revision");
-  app->add_option("--after", history->after, "Only changes above this revision");
-  app->add_option("--limit", history->limit, "At most so many changes")
-      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
-  app->add_option("--node", history->node, "Ask only this node");
-  app->add_flag("--full", history->full, "Do not cut times, keys and values");
-  auto* diff = app->add_flag("--diff", history->diff, "Show the lines that each change changed");
-  app->add_flag("--show-secrets", history->readable.show_secrets,
-                "With --diff, show the data of Kubernetes Secrets")
-      ->needs(diff);
-  add_verify_options(line, *app, history->verification);
-  diff->excludes("--verify");  // the values before are not part of the signed answer
+  const auto arguments = std::make_shared<HistoryArguments>();
+  Command& command =
+      line.add("history", "Show who changed a key, when, and to what", show_history, arguments);
+  command.option("key", arguments->key, "The key; it need not exist any more").may_be_empty();
+  command.option("--prefix", arguments->prefix, "All keys that start with this")
+      .may_be_empty()
+      .excludes({"key"});
+  add_moment(command, "--since", arguments->since, "Only changes after this moment");
+  add_moment(command, "--until", arguments->until, "Only changes up to this moment [now]");
+  command.option("--after", arguments->after, "As --since, for a revision").excludes({"--since"});
+  command.option("--revision", arguments->revision, "As --until, for a revision")
+      .excludes({"--until"});
+  add_limit(command, arguments->limit, "changes, the newest");
+  command.option("--node", arguments->node, "Ask only this node");
+  command.option("--full", arguments->full, "Do not cut times, keys and values");
+  // The values before are not part of the signed answer.
+  command.option("--diff", arguments->diff, "Show the lines that each change changed")
+      .excludes({"--verify"});
+  command
+      .option("--show-secrets", arguments->readable.show_secrets,
+              "Show the data of Kubernetes Secrets")
+      .needs("--diff");
+  add_verify_options(command, arguments->verification);
+  command.example("Show all changes of a key", "paxledger history config/timeout");
+  command.example("Show the newest changes of many keys",
+                  "paxledger history --prefix config/ --since 1h --limit 20");
 }
 
 }  // namespace paxledger::cli

@@ -9,11 +9,14 @@
 
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
+#include "cli/history/block_search.hpp"
 #include "cli/history/block_view.hpp"
 #include "cli/history/export_file.hpp"
+#include "cli/history/past_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
 #include "compat/old_directory.hpp"
+#include "config/quantities.hpp"
 #include "ledger/block.hpp"
 #include "ledger/chain.hpp"
 #include "storage/disk/posix_disk.hpp"
@@ -25,10 +28,14 @@ struct LogArguments {
   std::optional<std::uint32_t> node;
   std::optional<std::uint64_t> from;  // heights, both included
   std::optional<std::uint64_t> to;
-  std::uint64_t last = 10;  // without `from`
+  std::optional<std::uint64_t> last;  // without `from`
+  std::optional<std::string> since;
+  std::optional<std::string> until;
   bool full = false;
   bool before_upgrade = false;
   bool hides_housekeeping = false;
+
+  [[nodiscard]] std::uint64_t count() const { return last.value_or(since ? UINT64_MAX : 10); }
 };
 
 // From the files of this machine, which are read twice: first to check them, and for the height.
@@ -41,7 +48,7 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
       compat::read_old_history(disk, data_dir, [](const ledger::Block&) { return Result<void>(); });
   if (!head) return head.error();
   const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
-  const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.last) + 1);
+  const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.count()) + 1);
   Listing listing(options, Listing::Lines::allowed);
   listing.open({{"head", head->value()}}, "blocks");
   BlockLister lister{&listing, options.json(), arguments.full};
@@ -90,6 +97,40 @@ Result<std::uint64_t> find_first_shown(client::Client& client, const client::Cal
   return lowest;
 }
 
+struct ShownBlocks {
+  Height first;
+  Height last;
+};
+
+Result<ShownBlocks> choose_blocks(client::Client& client, const client::CallOptions& call,
+                                  const LogArguments& arguments, Height head) {
+  ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+  ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
+  ASSIGN_OR_RETURN(oldest, read_first_height(client, call));
+  std::uint64_t last = std::min(arguments.to.value_or(head.value()), head.value());
+  if (arguments.until) {
+    ASSIGN_OR_RETURN(later, first_block_after(client, call, until, oldest, head));
+    last = later.value() - 1;
+  }
+  if (arguments.from) return ShownBlocks{Height(*arguments.from), Height(last)};
+
+  // If the last block is pruned, let the node say so.
+  std::uint64_t lowest = oldest.value();
+  if (arguments.to || arguments.until) lowest = std::min(lowest, last);
+  if (arguments.since && last >= oldest.value()) {
+    ASSIGN_OR_RETURN(later, first_block_after(client, call, since, oldest, head));
+    if (later == oldest && oldest > Height(1))
+      say(fmt::format("warning: the blocks below {} are pruned", oldest.value()));
+    lowest = later.value();
+  }
+  const std::uint64_t count = arguments.count();
+  if (!arguments.hides_housekeeping || count == UINT64_MAX)
+    return ShownBlocks{Height(std::max(lowest, last - std::min(last, count) + 1)), Height(last)};
+  ASSIGN_OR_RETURN(first,
+                   find_first_shown(client, call, std::max<std::uint64_t>(lowest, 1), last, count));
+  return ShownBlocks{Height(first), Height(last)};
+}
+
 Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
   if (arguments.before_upgrade) return show_old_log(options, arguments);
   auto connection = connect(options);
@@ -100,17 +141,7 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
   call = fresh_source(client, *call);
   const auto head = read_height(client, *call);
   if (!head) return head.error();
-  const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
-  const auto oldest = read_first_height(client, *call);
-  if (!oldest) return oldest.error();
-  // If --to names a pruned block, let the node say so.
-  const std::uint64_t lowest = arguments.to ? std::min(oldest->value(), last) : oldest->value();
-  Result<std::uint64_t> first =
-      arguments.from.value_or(std::max(lowest, last - std::min(last, arguments.last) + 1));
-  if (arguments.hides_housekeeping && !arguments.from)
-    first =
-        find_first_shown(client, *call, std::max<std::uint64_t>(lowest, 1), last, arguments.last);
-  if (!first) return first.error();
+  ASSIGN_OR_RETURN(shown, choose_blocks(client, *call, arguments, *head));
   Listing listing(options, Listing::Lines::allowed);
   listing.open({{"head", head->value()}}, "blocks");
   BlockLister lister{&listing,
@@ -119,7 +150,7 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
                      true,
                      arguments.hides_housekeeping,
                      connection->configuration ? &*connection->configuration : nullptr};
-  const auto read = read_blocks(client, *call, Height(*first), Height(last), std::ref(lister));
+  const auto read = read_blocks(client, *call, shown.first, shown.last, std::ref(lister));
   if (!read) return listing.fail(read.error());
   listing.close();
   if (lister.blocks == 0) {
@@ -189,27 +220,42 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
 
 void add_log_commands(CommandLine& line) {
   const auto log = std::make_shared<LogArguments>();
-  auto* log_app = line.add(line.app, "log", "Show the history as a chain of blocks", show_log, log);
-  log_app->add_option("--node", log->node, "Ask only this node");
-  const CLI::Range heights(std::uint64_t{1}, std::uint64_t{1} << 62, "HEIGHT");
-  auto* from = log_app->add_option("--from", log->from, "First height")->check(heights);
-  log_app->add_option("--to", log->to, "Last height [the newest block]")->check(heights);
-  log_app->add_option("--last", log->last, "Number of blocks")->check(heights)->excludes(from);
-  log_app->add_flag("--full", log->full, "Do not cut hashes, keys, values and operations");
-  log_app
-      ->add_flag("--before-upgrade", log->before_upgrade, "Show the chain that `upgrade` has kept")
-      ->excludes("--node");
-  log_app
-      ->add_flag("--no-housekeeping", log->hides_housekeeping,
-                 "Hide sessions, checkpoints, no-ops and changes of the cluster")
-      ->excludes("--before-upgrade");
+  Command& command = line.add("log", "Show the ledger as a chain of blocks", show_log, log);
+  const auto is_height = [](const std::string& text) {
+    const bool fits = config::parse_decimal<std::uint64_t>(text).value_or(0) <= std::uint64_t{1}
+                                                                                    << 62;
+    return fits ? std::string() : "'" + text + "' is too large";
+  };
+  add_moment(command, "--since", log->since, "Only blocks after this moment")
+      .excludes({"--from", "--before-upgrade"});
+  add_moment(command, "--until", log->until, "Only blocks up to this moment [now]")
+      .excludes({"--to", "--before-upgrade"});
+  command
+      .option("--last,--limit", log->last,
+              "The largest number of blocks, the newest [10; with --since: all]")
+      .positive()
+      .check(is_height)
+      .excludes({"--from"});
+  command.option("--from", log->from, "First height").positive().check(is_height);
+  command.option("--to", log->to, "Last height [the newest block]").positive().check(is_height);
+  command.option("--node", log->node, "Ask only this node");
+  command.option("--full", log->full, "Do not cut hashes, keys, values and operations");
+  command.option("--before-upgrade", log->before_upgrade, "Show the chain that `upgrade` has kept")
+      .excludes({"--node"});
+  command
+      .option("--no-housekeeping", log->hides_housekeeping,
+              "Hide sessions, checkpoints, no-ops and changes of the cluster")
+      .excludes({"--before-upgrade"});
+  command.example("Show what clients did in the last five minutes",
+                  "paxledger log --since 5m --no-housekeeping");
 
   const auto file = std::make_shared<std::string>();
-  auto* export_app = line.add(
-      line.app, "export", "Write the whole history to a file",
+  Command& saving = line.add(
+      "export", "Write all blocks of the ledger to a file",
       [=](const CommonOptions& options) { return export_chain(options, *file, log->node); });
-  line.add_output(*export_app, "to", *file, "The file; - is standard output")->required();
-  export_app->add_option("--node", log->node, "Ask only this node");
+  saving.option("to", *file, "The file; - is standard output").output().required();
+  saving.option("--node", log->node, "Ask only this node");
+  saving.example("Save the ledger for an auditor", "paxledger export ledger.jsonl");
 }
 
 }  // namespace paxledger::cli

@@ -120,14 +120,15 @@ Result<ExitCode> dismiss_lost(const CommonOptions& options, Connection& connecti
 }  // namespace
 
 void add_lost_commands(CommandLine& line) {
-  CLI::App& lost = *line.app.add_subcommand("lost", "Show and dismiss writes that may be lost");
-  lost.require_subcommand(1);
-  line.add(lost, "show", "Show the blocks that this machine's nodes had and the majority lacks",
-           show_lost);
+  line.program.command("lost", "Show and dismiss writes that may be lost");
+  line.add("lost show", "Show the blocks that this machine's nodes had and the majority lacks",
+           show_lost)
+      .example("Look at them after `status` has warned", "paxledger lost show");
   const auto node = std::make_shared<std::uint32_t>();
-  line.add(lost, "dismiss", "End the warning of a node, and give up its blocks", dismiss_lost, node)
-      ->add_option("node", *node, "Its id")
-      ->required();
+  Command& command = line.add("lost dismiss", "End the warning of a node, and give up its blocks",
+                              dismiss_lost, node);
+  command.option("node", *node, "Its id").required();
+  command.example("Give up the blocks of node 2", "paxledger lost dismiss 2");
 }
 
 }  // namespace paxledger::cli

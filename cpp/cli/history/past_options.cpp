@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cli/history/difference_list.hpp"
+#include "client/keys/diff.hpp"
 #include "config/moments.hpp"
 
 namespace paxledger::cli {
@@ -48,6 +49,13 @@ Result<kv::Moment> moment_of(const char* option, const std::optional<std::string
                fmt::format("invalid {}: {}", option, moment.error().message)};
 }
 
+Result<Revision> revision_at(client::Client& client, const client::CallOptions& call,
+                             const kv::Moment& moment) {
+  if (moment.revision) return *moment.revision;
+  return client::await<Result<Revision>>(
+      [&](const auto& done) { client::find_revision(client, moment, call, done); });
+}
+
 Result<void> confirm(const std::string& summary) {
   std::cerr << summary << " Continue? [y/N] " << std::flush;
   std::string answer;
@@ -62,18 +70,19 @@ Result<void> confirm(const std::string& summary) {
   return Error{ErrorCode::bad_request, "not confirmed; nothing was written"};
 }
 
-void add_verify_options(CommandLine& line, CLI::App& app, VerifyAnswerArguments& arguments) {
-  auto* verify =
-      app.add_flag("--verify", arguments.verify, "Demand an answer that a majority signed")
-          ->excludes("--node");
-  add_keys_option(line, app, arguments.keys,
+void add_verify_options(Command& command, VerifyAnswerArguments& arguments) {
+  command.option("--verify", arguments.verify, "Demand an answer that a majority signed")
+      .excludes({"--node"});
+  add_keys_option(command, arguments.keys,
                   "File of `paxledger member keys` [those of the first use]");
-  line.add_input(app, "--backup", arguments.backup,
-                 "Read this file of `backup --history`, without a cluster")
-      ->excludes(verify)
-      ->excludes("--node");
-  add_path(app, "--save", arguments.save, "Save the signed answer, for `paxledger verify`")
-      ->needs(verify);
+  command
+      .option("--backup", arguments.backup,
+              "Read this file of `backup --history`, without a cluster")
+      .input()
+      .excludes({"--verify", "--node"});
+  command.option("--save", arguments.save, "Save the signed answer, for `paxledger verify`")
+      .path()
+      .needs("--verify");
 }
 
 Result<void> VerifyAnswerArguments::check() const {

@@ -13,6 +13,10 @@ namespace paxledger::cli {
 [[nodiscard]] Result<kv::Moment> moment_of(const char* option,
                                            const std::optional<std::string>& text);
 
+// Asks the cluster unless the moment is a revision. Errors: pruned, those of a read.
+[[nodiscard]] Result<Revision> revision_at(client::Client& client, const client::CallOptions& call,
+                                           const kv::Moment& moment);
+
 // Asks on the terminal. Errors: bad_request (no), configuration (no answer).
 [[nodiscard]] Result<void> confirm(const std::string& summary);
 
@@ -24,8 +28,8 @@ struct VerifyAnswerArguments {
 
   [[nodiscard]] Result<void> check() const;
 };
-// --verify, --keys, --save and --backup. Precondition: `app` has --node.
-void add_verify_options(CommandLine& line, CLI::App& app, VerifyAnswerArguments& arguments);
+// --verify, --keys, --save and --backup. Precondition: `command` has --node.
+void add_verify_options(Command& command, VerifyAnswerArguments& arguments);
 
 // Gets the signed answer and saves it. Says who signed, and who disagrees; also in `json`.
 [[nodiscard]] Result<client::SignedAnswer> ask_verified(const CommonOptions& options,

@@ -9,6 +9,7 @@
 #include "base/try.hpp"
 #include "cli/cluster/full_disks.hpp"
 #include "cli/cluster/status_command.hpp"
+#include "cli/history/block_search.hpp"
 #include "cli/history/longest_chain.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/history/pruning_watch.hpp"
@@ -27,34 +28,6 @@ struct PruneArguments {
   bool yes = false;
   bool dry_run = false;
 };
-
-// Whether nothing in this block is later than the moment.
-Result<bool> is_before(client::Client& client, const client::CallOptions& call, Height height,
-                       const kv::Moment& moment) {
-  bool is_earlier = false;
-  const auto judge = [&](const ledger::Block& block,
-                         const client::Outcomes& /*outcomes*/) -> Result<void> {
-    is_earlier = block.header.proposal.timestamp <= *moment.time;
-    return {};
-  };
-  if (moment.time) {
-    const auto read = client::read_blocks(client, call, height, height, judge);
-    return read ? Result<bool>(is_earlier) : read.error();
-  }
-  const auto page = client.chain(height, call).get();
-  if (!page) return page.error();
-  if (!page->outcomes || page->outcomes->empty() || page->outcomes->front().empty()) {
-    return Error{ErrorCode::pruned, "the node does not know the revisions of block " +
-                                        std::to_string(height.value()) + "; name a time instead"};
-  }
-  const std::string_view encoded = page->outcomes->front().view();
-  const auto outcomes = kv::decode_outcomes(encoded);
-  if (!outcomes) return outcomes.error();
-  return kv::revision_before(encoded) < *moment.revision &&
-         std::ranges::all_of(*outcomes, [&](const kv::Outcome& outcome) {
-           return outcome.revision <= *moment.revision;
-         });
-}
 
 // A future moment is a mistake, and would prune everything.
 Result<void> check_is_past(client::Client& client, const kv::Moment& moment) {
@@ -78,18 +51,8 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   const auto source = find_longest_chain(connection);
   if (!source) return source.error();
   if (moment.is_present()) return Horizon{source->last.next(), true};
-  Height low = source->first;
-  Height high = source->last.next();
-  while (low < high) {
-    const Height middle((low.value() + high.value()) / 2);
-    const auto is_earlier = is_before(client, source->call, middle, moment);
-    if (!is_earlier) return is_earlier.error();
-    if (*is_earlier) {
-      low = middle.next();
-    } else {
-      high = middle;
-    }
-  }
+  ASSIGN_OR_RETURN(low,
+                   first_block_after(client, source->call, moment, source->first, source->last));
   return Horizon{low == source->first ? Height(0) : low};
 }
 
@@ -296,13 +259,25 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
 
 void add_prune_command(CommandLine& line) {
   const auto arguments = std::make_shared<PruneArguments>();
-  auto* app = line.add(line.app, "prune", "Delete the history before a moment, on all nodes", prune,
-                       arguments);
-  app->add_option("--before", arguments->before,
-                  "A revision, \"30d ago\", \"2026-02-01 12:00\" (UTC) or now")
-      ->required();
-  auto* yes = app->add_flag("-y,--yes", arguments->yes, "Do not ask");
-  app->add_flag("--dry-run", arguments->dry_run, "Only say what would go")->excludes(yes);
+  Command& command =
+      line.add("prune", "Delete the history before a moment, on all nodes", prune, arguments);
+  // 30d could also mean the oldest 30 days, and a prune cannot be taken back.
+  const auto says_ago = [](const std::string& text) {
+    if (!config::is_bare_duration(text)) return std::string();
+    return fmt::format(R"(a duration needs "ago" here: "{} ago")", text);
+  };
+  command
+      .option("--before", arguments->before,
+              R"(A revision, "30d ago", "2026-02-01 12:00" (UTC) or now)")
+      .shown_as("MOMENT")
+      .check(says_ago)
+      .required();
+  command.option("-y,--yes", arguments->yes, "Do not ask");
+  command.option("--dry-run", arguments->dry_run, "Only say what would be deleted")
+      .excludes({"--yes"});
+  command.example("See what keeping 30 days would delete",
+                  "paxledger prune --before '30d ago' --dry-run");
+  command.synonyms = {"compact"};
 }
 
 }  // namespace paxledger::cli

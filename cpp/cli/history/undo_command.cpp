@@ -118,22 +118,26 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
 
 void add_undo_command(CommandLine& line) {
   const auto arguments = std::make_shared<UndoArguments>();
-  auto* app = line.add(line.app, "undo", "Take changes back, with a new write", undo, arguments);
-  auto* revision =
-      app->add_option("revision", arguments->revision, "This revision: all of its keys, or none");
-  auto* key = app->add_option("--key", arguments->query.key,
-                              "Only this key; without a revision or --since, its last change");
-  app->add_option("--prefix", arguments->query.prefix, "Only keys that start with this")
-      ->excludes(key);
-  app->add_option("--since", arguments->since,
-                  "All changes after a revision, \"1h ago\" or \"2026-02-01 12:00\" (UTC)")
-      ->excludes(revision);
-  app->add_option("--until", arguments->until, "Refuse if a key has changed again after this [now]")
-      ->excludes(revision);
-  app->add_option("--user", arguments->query.user, "Only the changes of this user");
-  auto* yes = app->add_flag("-y,--yes", arguments->yes, "Do not ask");
-  app->add_flag("--dry-run", arguments->dry_run, "Only show the plan")->excludes(yes);
-  add_style_options(*app, arguments->style);
+  Command& command = line.add("undo", "Take changes back, with a new write", undo, arguments);
+  command.option("revision", arguments->revision, "This revision: all of its keys, or none");
+  command.option("--key", arguments->query.key,
+                 "Only this key; without a revision or --since, its last change");
+  command.option("--prefix", arguments->query.prefix, kPrefixHelp)
+      .may_be_empty()
+      .excludes({"--key"});
+  add_moment(command, "--since", arguments->since, "All changes after this moment")
+      .excludes({"revision"});
+  add_moment(command, "--until", arguments->until,
+             "Refuse if a key has changed again after this [now]")
+      .excludes({"revision"});
+  command.option("--user", arguments->query.user, "Only the changes of this user");
+  command.option("-y,--yes", arguments->yes, "Do not ask");
+  command.option("--dry-run", arguments->dry_run, "Only show the plan").excludes({"--yes"});
+  add_style_options(command, arguments->style);
+  command.example("Take back the last change of a key", "paxledger undo --key config/timeout");
+  command.example("See what undoing ten minutes would do",
+                  "paxledger undo --prefix config/ --since 10m --dry-run");
+  command.synonyms = {"revert", "rollback"};
 }
 
 }  // namespace paxledger::cli

@@ -467,26 +467,27 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
 
 void add_verify_command(CommandLine& line) {
   const auto arguments = std::make_shared<VerifyArguments>();
-  auto* app =
-      line.add(line.app, "verify", "Verify the history of every node, a receipt or a backup",
-               verify, arguments);
-  auto* node = app->add_option("--node", arguments->node, "Only this node");
-  auto* data_dir =
-      add_path(*app, "--data-dir", arguments->data_dir, "Data directory of nodes that do not run")
-          ->excludes(node);
-  line.add_input(*app, "--history", arguments->history, "File of `paxledger export`")
-      ->excludes(node)
-      ->excludes(data_dir);
-  auto* file =
-      line.add_input(*app, "proof", arguments->file,
-                     "File of `paxledger put --receipt`, `history --save`, `backup` or `export`")
-          ->excludes(node, data_dir)
-          ->excludes("--history");
-  app->add_flag("--outcomes", arguments->outcomes,
-                "Also apply the blocks of each node here, and compare")
-      ->excludes(data_dir, file)
-      ->excludes("--history");
-  add_keys_option(line, *app, arguments->keys, "File of `paxledger member keys`")->needs(file);
+  Command& command = line.add("verify", "Verify the ledger of every node, a receipt or a backup",
+                              verify, arguments);
+  command.option("--node", arguments->node, "Only this node");
+  command.option("--data-dir", arguments->data_dir, "Data directory of nodes that do not run")
+      .path()
+      .excludes({"--node"});
+  command.option("--history", arguments->history, "File of `paxledger export`")
+      .input()
+      .excludes({"--node", "--data-dir"});
+  command
+      .option("proof", arguments->file,
+              "File of `paxledger put --receipt`, `history --save`, `backup` or `export`")
+      .input()
+      .excludes({"--node", "--data-dir", "--history"});
+  command
+      .option("--outcomes", arguments->outcomes,
+              "Also apply the blocks of each node here, and compare")
+      .excludes({"--data-dir", "proof", "--history"});
+  add_keys_option(command, arguments->keys, "File of `paxledger member keys`").needs("proof");
+  command.example("Let every node check its files", "paxledger verify");
+  command.example("Check a file, without a cluster", "paxledger verify ledger.jsonl");
 }
 
 }  // namespace paxledger::cli

@@ -170,32 +170,34 @@ Result<ExitCode> bench(const CommonOptions& options, Connection& connection,
 
 void add_bench_command(CommandLine& line) {
   const auto arguments = std::make_shared<BenchArguments>();
-  auto* app = line.add(line.app, "bench", "Measure throughput and latency", bench, arguments);
-  app->add_option("--workload,--operation", arguments->workload, "Kind of requests")
-      ->check(CLI::IsMember(std::vector<std::string>(kWorkloads.begin(), kWorkloads.end())));
-  auto* outstanding = app->add_option("--outstanding", arguments->plan.outstanding,
-                                      "Closed loop: concurrent requests")
-                          ->check(CLI::Range(1, 4096));
-  auto* rate =
-      app->add_option("--rate", arguments->plan.rate, "Open loop: requests started per second")
-          ->check(CLI::Range(0.1, 1e6))
-          ->excludes(outstanding);
-  app->add_option("--outstanding-max", arguments->outstanding_max,
-                  "Open loop: concurrent requests at most; others fail as `overloaded`")
-      ->check(CLI::Range(1, 1'000'000))
-      ->needs(rate);
-  add_duration(*app, "--duration", arguments->plan.duration, "Measured time");
-  add_duration(*app, "--warm-up", arguments->plan.warm_up, "Time before that");
-  add_duration(*app, "--grace", arguments->plan.grace, "How long to wait for the last requests");
-  app->add_option("--value-bytes,--value-size", arguments->plan.value_bytes, "Size of a value")
-      ->transform(CLI::AsSizeValue(false))
-      ->check(CLI::Range(0, 2 << 20));
-  app->add_option("--keys", arguments->plan.keys, "Number of keys")
-      ->check(CLI::Range(1, 100'000'000));
-  app->add_option("--connections", arguments->connections,
-                  "Clients, each with a connection of its own")
-      ->check(CLI::Range(std::size_t{1}, std::size_t{256}));
-  app->add_flag("--any-node", arguments->any_node, "Ask all nodes instead of the leader");
+  LoadPlan& plan = arguments->plan;
+  Command& command = line.add("bench", "Measure throughput and latency", bench, arguments);
+  Option& workload =
+      command.option("--workload,--operation", arguments->workload, "Kind of requests");
+  workload.choices.assign(kWorkloads.begin(), kWorkloads.end());
+  command.option("--outstanding", plan.outstanding, "Closed loop: concurrent requests")
+      .between(1, 4096);
+  command.option("--rate", plan.rate, "Open loop: requests started per second")
+      .between(0.1, 1e6)
+      .excludes({"--outstanding"});
+  command
+      .option("--outstanding-max", arguments->outstanding_max,
+              "Open loop: concurrent requests at most; others fail as `overloaded`")
+      .between(1, 1'000'000)
+      .needs("--rate");
+  command.option("--duration", plan.duration, "Measured time");
+  command.option("--warm-up", plan.warm_up, "Time before that");
+  command.option("--grace", plan.grace, "How long to wait for the last requests");
+  command.option("--value-bytes,--value-size", plan.value_bytes, "Size of a value, such as 4KiB")
+      .in_bytes()
+      .between(0, 2 << 20);
+  command.option("--keys", plan.keys, "Number of keys").between(1, 100'000'000);
+  command
+      .option("--connections", arguments->connections, "Clients, each with a connection of its own")
+      .between(1, 256);
+  command.option("--any-node", arguments->any_node, "Ask all nodes instead of the leader");
+  command.example("Measure the latency of 200 writes a second",
+                  "paxledger bench --rate 200 --duration 1s");
 }
 
 }  // namespace paxledger::cli

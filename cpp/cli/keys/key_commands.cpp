@@ -8,7 +8,6 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
-#include "config/argument_checks.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -151,56 +150,75 @@ Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments
   return print(options, json, (is_text ? std::string(value) : escape(value)) + "\n");
 }
 
+// The client refuses an empty key, with its own exit code.
+Option& add_key(Command& command, KeyArguments& arguments, const char* help = "The key") {
+  return command.option("key", arguments.key, help).may_be_empty();
+}
+
+void add_put_command(CommandLine& line, const std::shared_ptr<KeyArguments>& keys) {
+  const auto run = [keys](const CommonOptions& options) {
+    return write_key(options, *keys, false);
+  };
+  Command& command = line.add("put", "Write a value", run);
+  add_key(command, *keys).required();
+  Option& value = command.option("value", keys->value, "The value; - reads standard input")
+                      .required()
+                      .may_be_empty();
+  value.stream = Option::Stream::input;
+  command.option("--if-revision", keys->if_revision,
+                 "Only if the key has this revision; 0: only if it does not exist");
+  add_ttl(command, "--ttl", keys->ttl_ms, "Delete it after this time");
+  command.option("--lease", keys->lease, "Delete it when this lease ends")
+      .positive()
+      .excludes({"--ttl"});
+  add_guard_option(command, keys->guard);
+  add_receipt_options(command, keys->receipt);
+  command.example("Write a value", "paxledger put config/timeout 30");
+  command.example("Create a key that expires, unless it exists",
+                  "paxledger put session/17 alice --ttl 1h --if-revision 0");
+  command.synonyms = {"set", "write"};
+}
+
+void add_delete_command(CommandLine& line, const std::shared_ptr<KeyArguments>& keys) {
+  const auto run = [keys, &line](const CommonOptions& options) -> Result<ExitCode> {
+    if (keys->prefix || keys->all) return delete_prefix(options, *keys);
+    if (line.program.command_named("delete").has("key")) return write_key(options, *keys, true);
+    return Error{ErrorCode::configuration, "key is required, or --prefix"};
+  };
+  Command& command = line.add("delete", "Delete a key, or all with a prefix", run);
+  add_key(command, *keys);
+  command.option("--if-revision", keys->if_revision, "Only if the key has this revision")
+      .positive();
+  command.option("--prefix", keys->prefix, "All keys that start with this, atomically")
+      .may_be_empty()
+      .excludes({"key", "--if-revision"});
+  command.option("--all", keys->all, "All keys").excludes({"key", "--if-revision", "--prefix"});
+  add_guard_option(command, keys->guard);
+  command.example("Delete a key", "paxledger delete session/17");
+  command.example("Delete many", "paxledger delete --prefix session/");
+  command.synonyms = {"rm", "remove"};
+}
+
 }  // namespace
 
 void add_key_commands(CommandLine& line) {
   const auto keys = std::make_shared<KeyArguments>();
-  auto* put_app = line.add(line.app, "put", "Write a value", [keys](const CommonOptions& options) {
-    return write_key(options, *keys, false);
-  });
-  put_app->add_option("key", keys->key)->required();
-  line.inputs.push_back(
-      put_app->add_option("value", keys->value, "The value; - reads standard input")->required());
-  put_app->add_option("--if-revision", keys->if_revision,
-                      "Only if the key has this revision; 0: only if it does not exist");
-  auto* ttl = add_ttl(*put_app, "--ttl", keys->ttl_ms, "Delete it after this time");
-  put_app->add_option("--lease", keys->lease, "Delete it when this lease ends")
-      ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX).description(""))
-      ->excludes(ttl);
-  add_guard_option(*put_app, keys->guard);
-  add_receipt_options(line, *put_app, keys->receipt);
+  add_put_command(line, keys);
+  add_delete_command(line, keys);
 
-  auto* get_app = line.add(line.app, "get", "Read a value", get, keys);
-  get_app->add_option("key", keys->key)->required();
-  get_app->add_option("--consistency", keys->read.consistency, "How fresh the value must be")
-      ->check(CLI::IsMember({"linearizable", "local", "ledger"}));
+  Command& command = line.add("get", "Read a value", get, keys);
+  add_key(command, *keys).required();
+  command.option("--consistency", keys->read.consistency, "How fresh the value must be")
+      .one_of({"linearizable", "local", "ledger"});
+  command.option("--raw", keys->raw, "Print the bytes of the value and nothing else");
+  add_read_options(command, keys->read, "What the key had at this revision");
+  command.example("Read the present value", "paxledger get config/timeout");
+  command.example("Read the value at revision 1", "paxledger get config/timeout --at 1");
 
-  get_app->add_flag("--raw", keys->raw, "Print the bytes of the value and nothing else");
-  add_read_options(line, *get_app, keys->read, "What the key had at this revision");
-
-  auto* delete_app =
-      line.add(line.app, "delete", "Delete a key, or all with a prefix",
-               [keys, &line](const CommonOptions& options) -> Result<ExitCode> {
-                 if (keys->prefix || keys->all) return delete_prefix(options, *keys);
-                 if (line.app.get_subcommand("delete")->count("key") > 0)
-                   return write_key(options, *keys, true);
-                 return Error{ErrorCode::configuration, "key is required, or --prefix"};
-               });
-  auto* key = delete_app->add_option("key", keys->key);
-  auto* if_revision =
-      delete_app
-          ->add_option("--if-revision", keys->if_revision, "Only if the key has this revision")
-          ->check(CLI::Range(std::uint64_t{1}, UINT64_MAX));
-  auto* prefix = config::add_optional_text(*delete_app, "--prefix", keys->prefix,
-                                           "All keys that start with this, atomically")
-                     ->excludes(key, if_revision);
-  delete_app->add_flag("--all", keys->all, "All keys")->excludes(key, if_revision, prefix);
-  add_guard_option(*delete_app, keys->guard);
-
-  auto* increment_app =
-      line.add(line.app, "increment", "Add to a number, and print the result", increment, keys);
-  increment_app->add_option("key", keys->key, "If it does not exist, it counts as 0")->required();
-  increment_app->add_option("amount", keys->amount, "May be negative");
+  Command& adding = line.add("increment", "Add to a number, and print the result", increment, keys);
+  add_key(adding, *keys, "If it does not exist, it counts as 0").required();
+  adding.option("amount", keys->amount, "May be negative");
+  adding.example("Count a visit", "paxledger increment visits");
 }
 
 }  // namespace paxledger::cli

@@ -34,16 +34,15 @@ Result<kv::Moment> ReadArguments::moment() const {
   return revision ? kv::Moment{Revision(*revision), {}} : moment_of("--at", at);
 }
 
-void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments,
-                      const char* revision_help) {
-  app.add_option("--node", arguments.node, "Ask only this node");
-  auto* verify = app.add_flag("--verify", arguments.verify, "Demand a proof of the answer");
-  add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(verify->excludes("--consistency"));
-  app.add_option("--revision", arguments.revision, revision_help)
-      ->excludes("--verify", "--consistency");
-  app.add_option("--at", arguments.at,
-                 "The same at a moment: \"10m ago\", \"2026-02-01 12:00\" (UTC)")
-      ->excludes("--revision", "--verify", "--consistency");
+void add_read_options(Command& command, ReadArguments& arguments, const char* revision_help) {
+  command.option("--node", arguments.node, "Ask only this node");
+  command.option("--verify", arguments.verify, "Demand a proof of the answer")
+      .excludes({"--consistency"});
+  add_keys_option(command, arguments.keys, kKeysHelp).needs("--verify");
+  command.option("--revision", arguments.revision, revision_help)
+      .excludes({"--verify", "--consistency"});
+  add_moment(command, "--at", arguments.at, "The same at any moment")
+      .excludes({"--revision", "--verify", "--consistency"});
 }
 
 void say_verified(const CommonOptions& options, Json& json, Height height,
@@ -74,19 +73,18 @@ Result<std::string> value_or_input(const std::string& argument) {
                                          format_size(kv::kValueBytesMax)};
 }
 
-void add_guard_option(CLI::App& app, std::string& key) {
-  app.add_option("--guard", key, "Only while this lock is held: \"$PAXLEDGER_LOCK\"")
-      ->check([](const std::string& text) {
-        return client::guard_of_key(text)
-                   ? ""
-                   : "expected the key of a lock, which `paxledger lock` puts into $PAXLEDGER_LOCK";
-      });
+void add_guard_option(Command& command, std::string& key) {
+  const auto is_lock = [](const std::string& text) {
+    if (client::guard_of_key(text)) return "";
+    return "expected the key of a lock, which `paxledger lock` puts into $PAXLEDGER_LOCK";
+  };
+  command.option("--guard", key, "Only while this lock is held: \"$PAXLEDGER_LOCK\"")
+      .check(is_lock);
 }
 
-void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments) {
-  auto* const receipt =
-      line.add_output(app, "--receipt", arguments.file, "Save a proof of the write in this file");
-  add_keys_option(line, app, arguments.keys, kKeysHelp)->needs(receipt);
+void add_receipt_options(Command& command, ReceiptArguments& arguments) {
+  command.option("--receipt", arguments.file, "Save a proof of the write in this file").output();
+  add_keys_option(command, arguments.keys, kKeysHelp).needs("--receipt");
 }
 
 Result<client::ReceiptOutcome> run_write(const Connection& connection,

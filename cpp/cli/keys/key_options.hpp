@@ -24,9 +24,8 @@ struct ReadArguments {
   // Errors: configuration.
   [[nodiscard]] Result<kv::Moment> moment() const;
 };
-// --node, --revision, --at, --verify and --keys. Precondition: `app` has --consistency.
-void add_read_options(CommandLine& line, CLI::App& app, ReadArguments& arguments,
-                      const char* revision_help);
+// --node, --revision, --at, --verify and --keys. Precondition: `command` has --consistency.
+void add_read_options(Command& command, ReadArguments& arguments, const char* revision_help);
 void say_verified(const CommonOptions& options, Json& json, Height height, const std::string& note);
 
 // Adds `revision`; and `created`, `version` and `lease`, if it has them.
@@ -37,13 +36,13 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
 [[nodiscard]] Result<std::string> value_or_input(const std::string& argument);
 
 // --guard: the key of a lock, as `paxledger lock` gives it.
-void add_guard_option(CLI::App& app, std::string& key);
+void add_guard_option(Command& command, std::string& key);
 
 struct ReceiptArguments {
   std::string file;  // empty: no receipt
   std::string keys;
 };
-void add_receipt_options(CommandLine& line, CLI::App& app, ReceiptArguments& arguments);
+void add_receipt_options(Command& command, ReceiptArguments& arguments);
 // Runs a write under its guard, and saves its receipt if one is wanted.
 using StartWrite = std::function<void(const client::WriteTerms&, const client::Written&)>;
 [[nodiscard]] Result<client::ReceiptOutcome> run_write(const Connection& connection,

@@ -107,20 +107,22 @@ Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
 
 void add_scan_command(CommandLine& line) {
   const auto scan = std::make_shared<ScanArguments>();
-  auto* app = line.add(line.app, "scan", "List keys", scan_keys, scan);
-  app->add_option("prefix", scan->prefix, "Only keys that start with this");
-  app->add_option("--start", scan->bounds.from, "Only keys from this one on");
-  app->add_option("--stop", scan->bounds.to, "Only keys below this one");
-  app->add_option("--consistency", scan->read.consistency, "How fresh the values must be")
-      ->check(CLI::IsMember({"linearizable", "local"}));
-  app->add_flag("--full", scan->full, "Do not cut long keys and values");
-  app->add_option("--limit", scan->limit, "At most so many keys")
-      ->check(CLI::Range(std::size_t{1}, SIZE_MAX).description(""));
-  add_read_options(line, *app, scan->read, "The keys at this revision");
-  app->add_flag("--reverse", scan->reverse, "The last key first")->excludes("--verify");
-  app->add_flag("--keys-only", scan->keys_only, "One key per line, without values");
-  app->add_flag("--count", scan->count, "Only the number of keys")
-      ->excludes("--verify", "--limit", "--keys-only");
+  Command& command = line.add("scan", "List keys", scan_keys, scan);
+  command.option("prefix,--prefix", scan->prefix, kPrefixHelp).may_be_empty();
+  command.option("--start", scan->bounds.from, "Only keys from this one on");
+  command.option("--stop", scan->bounds.to, "Only keys below this one");
+  command.option("--consistency", scan->read.consistency, "How fresh the values must be")
+      .one_of({"linearizable", "local"});
+  command.option("--full", scan->full, "Do not cut long keys and values");
+  add_limit(command, scan->limit, "keys");
+  add_read_options(command, scan->read, "The keys at this revision");
+  command.option("--reverse", scan->reverse, "The last key first").excludes({"--verify"});
+  command.option("--keys-only", scan->keys_only, "One key per line, without values");
+  command.option("--count", scan->count, "Only the number of keys")
+      .excludes({"--verify", "--limit", "--keys-only"});
+  command.example("List the keys with a prefix", "paxledger scan config/");
+  command.example("List them as they were an hour ago", "paxledger scan config/ --at 1h");
+  command.synonyms = {"ls", "list", "range"};
 }
 
 }  // namespace paxledger::cli

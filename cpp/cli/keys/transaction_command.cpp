@@ -90,12 +90,14 @@ Result<ExitCode> run_transaction(const CommonOptions& options,
 
 void add_transaction_command(CommandLine& line) {
   const auto arguments = std::make_shared<TransactionArguments>();
-  auto* app = line.add(line.app, "txn", "Run a transaction", run_transaction, arguments);
-  line.add_input(*app, "from", arguments->file,
-                 "JSON with when, then and otherwise [standard input]")
-      ->default_str("");
-  add_guard_option(*app, arguments->guard);
-  add_receipt_options(line, *app, arguments->receipt);
+  Command& command = line.add("txn", "Run a transaction", run_transaction, arguments);
+  command.option("from", arguments->file, "JSON with when, then and otherwise [standard input]")
+      .input();
+  add_guard_option(command, arguments->guard);
+  add_receipt_options(command, arguments->receipt);
+  command.example("Run one from standard input",
+                  R"(echo '{"then": [{"op": "put", "key": "a", "value": "1"}]}' | paxledger txn)");
+  command.synonyms = {"transaction"};
 }
 
 }  // namespace paxledger::cli

@@ -13,11 +13,12 @@ Result<ExitCode> start_simulator(const CommonOptions& options) {
 
 void add_sim_command(CommandLine& line) {
   line.add_delegate("sim", "Simulate whole clusters under faults, each from its seed",
-                    start_simulator);
+                    "paxledger-sim", start_simulator);
 }
 
 void add_explore_command(CommandLine& line) {
-  line.add_delegate("explore", "Check every interleaving of a small cluster", start_simulator);
+  line.add_delegate("explore", "Check every interleaving of a small cluster", "paxledger-sim",
+                    start_simulator);
 }
 
 }  // namespace paxledger::cli

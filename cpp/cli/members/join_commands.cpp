@@ -390,32 +390,39 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
 void add_join_commands(CommandLine& line) {
   const auto machine = std::make_shared<Machine>();
   const auto name = std::make_shared<std::string>("paxledger");
-  const auto add_common = [&](CLI::App& app) {
-    app.add_flag("!--no-start", machine->starts, "Only prepare the node, which a service starts");
-    auto* const wait =
-        add_duration(app, "--wait", machine->wait,
-                     "How long to wait for the node [10min; for the cluster to reach it: 30s]");
-    wait->each([machine](const std::string&) { machine->has_wait = true; });
-    app.add_option("--listen", machine->listen, "An IP address or a name of this machine")
-        ->type_name("HOST");
-    app.add_option("--advertise", machine->advertise,
-                   "The address or name that other machines use, if this one does not have it")
-        ->type_name("HOST");
-    machine->ports.add_options(app);
+  const auto note_wait = [machine](const std::string&) {
+    machine->has_wait = true;
+    return std::string();
   };
-  auto* init_app =
-      line.add(line.app, "init", "Create a cluster on this machine, which others can join", init,
-               machine, name);
-  add_common(*init_app);
-  init_app->add_option("--name", *name, "Of the cluster")->capture_default_str();
+  const auto add_common = [&](Command& command) {
+    command.option("--no-start", machine->starts, "Only prepare the node, which a service starts")
+        .negated();
+    command
+        .option("--wait", machine->wait,
+                "How long to wait for the node [10min; for the cluster to reach it: 30s]")
+        .check(note_wait);
+    command.option("--listen", machine->listen, "An IP address or a name of this machine")
+        .shown_as("HOST");
+    command
+        .option("--advertise", machine->advertise,
+                "The address or name that other machines use, if this one does not have it")
+        .shown_as("HOST");
+    machine->ports.add_options(command);
+  };
+  Command& first = line.add("init", "Create a cluster on this machine, which others can join", init,
+                            machine, name);
+  add_common(first);
+  first.option("--name", *name, "The name of the cluster");
+  first.example("Start the first node, in an empty folder", "paxledger init --listen 10.0.0.1");
 
   const auto server = std::make_shared<std::string>();
   const auto token = std::make_shared<std::string>();
-  auto* join_app =
-      line.add(line.app, "join", "Join a cluster as a new node", join, machine, server, token);
-  join_app->add_option("address", *server, "Of a node, for clients: HOST:7101")->required();
-  join_app->add_option("token", *token, "That `paxledger member add` printed")->required();
-  add_common(*join_app);
+  Command& next = line.add("join", "Join a cluster as a new node", join, machine, server, token);
+  next.option("address", *server, "The client address of a node: HOST:7101").required();
+  next.option("token", *token, "The token that `init` or `member add` printed").required();
+  add_common(next);
+  next.example("Start another node, in an empty folder",
+               R"(paxledger join 10.0.0.1:7101 "$TOKEN")");
 }
 
 }  // namespace paxledger::cli

@@ -268,37 +268,50 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
 }  // namespace
 
 void add_member_commands(CommandLine& line) {
-  auto& member = *line.app.add_subcommand("member", "Show and change the nodes of the cluster");
-  member.require_subcommand(1);
-  line.add(member, "list", "Show which nodes vote", list);
-  line.add(member, "keys", "Print the keys that sign checkpoints, to keep as cluster.pub",
-           print_keys);
+  line.program.command("member", "Show and change the nodes of the cluster");
+  line.add("member list", "Show which nodes vote", list)
+      .example("List the nodes", "paxledger member list");
+  line.add("member keys", "Print the keys that sign checkpoints, to keep as cluster.pub",
+           print_keys)
+      .example("Save them, to verify proofs and backups", "paxledger member keys > cluster.pub");
+
   const auto trust = std::make_shared<TrustArguments>();
-  CLI::App* const trusting =
-      line.add(member, "trust", "Replace the keys that verified reads remember", trust_keys, trust);
-  line.add_input(*trusting, "keys", trust->keys, "File of `paxledger member keys`")->required();
-  add_path(*trusting, "--trust-file", trust->file, "That of a Python client [the command's own]");
+  Command& trusting =
+      line.add("member trust", "Replace the keys that verified reads remember", trust_keys, trust);
+  trusting.option("keys", trust->keys, "File of `paxledger member keys`").input().required();
+  trusting
+      .option("--trust-file", trust->file, "The trust file of a Python client [the command's own]")
+      .path();
+  trusting.example("Trust the keys after a change of nodes", "paxledger member trust cluster.pub");
+
   const auto nodes = std::make_shared<std::vector<std::uint32_t>>();
-  line.add(member, "add", "Print the command with which a new machine joins; or let nodes vote",
-           [=](const CommonOptions& options) {
-             return add(options, Voters(nodes->begin(), nodes->end()));
-           })
-      ->add_option("node", *nodes, "Ids of nodes that do not vote yet");
-  const auto leaving = std::make_shared<LeavingNode>();
-  const auto add_leaving_options = [leaving](CLI::App* app) {
-    app->add_option("node", leaving->id, "Its id")->required();
-    app->add_flag("-y,--yes", leaving->is_confirmed,
-                  "Do not ask if it has the last copy of history");
+  const auto add_nodes = [nodes](const CommonOptions& options) {
+    return add(options, Voters(nodes->begin(), nodes->end()));
   };
-  add_leaving_options(
-      line.add(member, "replace",
+  Command& adding =
+      line.add("member add", "Print the command with which a new machine joins; or let nodes vote",
+               add_nodes);
+  adding.option("node", *nodes, "Ids of nodes that do not vote yet");
+  adding.example("Invite a machine", "paxledger member add");
+
+  const auto leaving = std::make_shared<LeavingNode>();
+  Command& replacing =
+      line.add("member replace",
                "Cut a node off, and print the command with which another machine takes its place",
-               replace, leaving));
-  add_move_command(line, member);
-  line.add(member, "renew-key", "Give the node of this machine a new secret key, and restart it",
-           renew_key);
-  add_leaving_options(
-      line.add(member, "remove", "Remove a node from the cluster", remove, leaving));
+               replace, leaving);
+  replacing.example("Replace a machine that was lost", "paxledger member replace 3");
+  Command& removing = line.add("member remove", "Remove a node from the cluster", remove, leaving);
+  removing.example("Shrink the cluster", "paxledger member remove 3");
+  for (Command* const each : {&replacing, &removing}) {
+    each->option("node", leaving->id, "Its id").required();
+    each->option("-y,--yes", leaving->is_confirmed,
+                 "Do not ask if it has the last copy of history");
+  }
+
+  add_move_command(line);
+  line.add("member renew-key", "Give the node of this machine a new secret key, and restart it",
+           renew_key)
+      .example("Rotate the key", "paxledger member renew-key");
 }
 
 }  // namespace paxledger::cli

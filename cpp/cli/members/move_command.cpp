@@ -238,13 +238,14 @@ Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& a
 
 }  // namespace
 
-void add_move_command(CommandLine& line, CLI::App& member) {
+void add_move_command(CommandLine& line) {
   const auto arguments = std::make_shared<MoveArguments>();
-  CLI::App* const app =
-      line.add(member, "move", "Change the addresses of nodes, also while the cluster is down",
+  Command& command =
+      line.add("member move", "Change the addresses of nodes, also while the cluster is down",
                move_nodes, arguments);
-  app->add_option("moves", arguments->nodes, "Each NODE=HOST, such as 3=10.0.1.3")->required();
-  arguments->ports.add_options(*app);
+  command.option("moves", arguments->nodes, "Each NODE=HOST, such as 3=10.0.1.3").required();
+  arguments->ports.add_options(command);
+  command.example("Record the new address of machine 3", "paxledger member move 3=10.0.1.3");
 }
 
 }  // namespace paxledger::cli

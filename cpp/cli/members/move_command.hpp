@@ -5,6 +5,6 @@
 
 namespace paxledger::cli {
 
-void add_move_command(CommandLine& line, CLI::App& member);
+void add_move_command(CommandLine& line);
 
 }  // namespace paxledger::cli

@@ -1,10 +1,10 @@
 // The options that choose the ports of a node.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <cstdint>
 
 #include "config/configuration.hpp"
+#include "usage/command.hpp"
 
 namespace paxledger::cli {
 
@@ -14,11 +14,10 @@ struct Ports {
   std::uint16_t peer = 0;
   std::uint16_t http = 0;
 
-  void add_options(CLI::App& app) {
-    const CLI::Range is_port(1, 65'535);
-    app.add_option("--client-port", client, "Port for clients")->check(is_port)->default_str("");
-    app.add_option("--peer-port", peer, "Port for other nodes")->check(is_port)->default_str("");
-    app.add_option("--http-port", http, "Port for /metrics")->check(is_port)->default_str("");
+  void add_options(usage::Command& command) {
+    command.option("--client-port", client, "Port for clients").between(1, 65'535);
+    command.option("--peer-port", peer, "Port for other nodes").between(1, 65'535);
+    command.option("--http-port", http, "Port for /metrics").between(1, 65'535);
   }
 
   [[nodiscard]] config::NodeEntry applied_to(config::NodeEntry node) const {

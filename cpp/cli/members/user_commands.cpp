@@ -222,47 +222,49 @@ Result<ExitCode> remove_user(const CommonOptions& options, const std::string& na
 
 void add_user_commands(CommandLine& line) {
   const auto file = std::make_shared<std::string>();
-  auto* const keygen_app = line.add(
-      line.app, "keygen", "Write a secret key to a file if there is none, and print its public key",
-      keygen, file);
-  line.add_output(*keygen_app, "file", *file, "For node 1 data/node-1.key")->required();
+  Command& making =
+      line.add("keygen", "Write a secret key to a file if there is none, and print its public key",
+               keygen, file);
+  making.option("file", *file, "The file; node 1 reads data/node-1.key").output().required();
+  making.example("Make a key for a new node", "paxledger keygen node-4.key");
 
-  auto& group = *line.app.add_subcommand("user", "Show and change who may use the cluster");
-  group.require_subcommand(1);
-  line.add(group, "list", "Show all users", list_users);
+  line.program.command("user", "Show and change who may use the cluster");
+  line.add("user list", "Show all users", list_users)
+      .example("List them with their rights", "paxledger user list");
+
   const auto user = std::make_shared<kv::User>();
   const auto role = std::make_shared<std::string>("read");
-  auto* add_app = line.add(group, "add", "Add a user, and print the credentials",
-                           [=](const CommonOptions& options) {
-                             user->role = kv::parse_role(*role).value();
-                             return add_user(options, *user);
-                           });
-  const CLI::Validator is_name(
-      [](const std::string& name) {
-        return config::is_plain_name(name)
-                   ? std::string()
-                   : std::string("a name has 1 to 64 letters, digits, '-', '_' and '.'");
-      },
-      "NAME");
-  add_app->add_option("name", user->name, "Of the user")->required()->check(is_name);
-  add_app->add_option("--role", *role, "What the user may do")
-      ->check(CLI::IsMember({"read", "write", "admin"}))
-      ->capture_default_str();
-  add_app->add_option("--prefix", user->prefix, "Only keys that begin with this");
-  line.add(group, "remove", "Remove a user, who is cut off at once",
-           [=](const CommonOptions& options) { return remove_user(options, user->name); })
-      ->add_option("name", user->name, "Of the user")
-      ->required();
+  const auto add_with_role = [=](const CommonOptions& options) {
+    user->role = kv::parse_role(*role).value();
+    return add_user(options, *user);
+  };
+  const auto is_name = [](const std::string& name) {
+    return config::is_plain_name(name) ? ""
+                                       : "a name has 1 to 64 letters, digits, '-', '_' and '.'";
+  };
+  Command& adding = line.add("user add", "Add a user, and print the credentials", add_with_role);
+  adding.option("name", user->name, "The name of the user").required().check(is_name);
+  adding.option("--role", *role, "What the user may do").one_of({"read", "write", "admin"});
+  adding.option("--prefix", user->prefix, kPrefixHelp).may_be_empty();
+  adding.example("Let a program write some keys",
+                 "paxledger user add deploy --role write --prefix config/ > deploy.credentials");
+  adding.example("Act as that user", "paxledger -f deploy.credentials scan config/");
+
+  Command& removing =
+      line.add("user remove", "Remove a user, who is cut off at once",
+               [=](const CommonOptions& options) { return remove_user(options, user->name); });
+  removing.option("name", user->name, "The name of the user").required();
+  removing.example("Revoke the credentials of a user", "paxledger user remove deploy");
 
   const auto accounts = std::make_shared<AccountsArguments>();
-  auto* const accounts_app = line.add(
-      group, "accounts", "Show whom etcd fronts let in, and unlock one", user_accounts, accounts);
-  accounts_app->add_option("user", accounts->user, "A name or an id [list all]");
-  accounts_app->add_option("--adopt", accounts->adopt,
-                           "Give it the accounts and leases of this other user");
-  accounts_app->add_flag("--open", accounts->open, "Let its front serve with authentication off");
-  accounts_app->add_flag("--drop", accounts->drop, "Delete the accounts of this removed user");
-  accounts_app->add_flag("--yes", accounts->confirmed, "Make the change, instead of showing it");
+  Command& command = line.add("user accounts", "Show whom etcd fronts let in, and unlock one",
+                              user_accounts, accounts);
+  command.option("user", accounts->user, "A name or an id [list all]");
+  command.option("--adopt", accounts->adopt, "Give it the accounts and leases of this other user");
+  command.option("--open", accounts->open, "Let its front serve with authentication off");
+  command.option("--drop", accounts->drop, "Delete the accounts of this removed user");
+  command.option("--yes", accounts->confirmed, "Make the change, instead of showing it");
+  command.example("List the accounts of all fronts", "paxledger user accounts");
 }
 
 }  // namespace paxledger::cli

@@ -269,40 +269,40 @@ Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& fil
 }
 
 void add_backup_commands(CommandLine& line) {
+  constexpr const char* kSignersHelp = "cluster.pub: a majority must have signed the data";
   const auto arguments = std::make_shared<BackupArguments>();
-  auto* const backup_app =
-      line.add(line.app, "backup", "Save all keys and users, with their proofs, to a file", backup,
-               arguments);
-  line.add_output(*backup_app, "backup", arguments->file, "The file; - is standard output")
-      ->required();
-  auto* const restore_app =
-      line.add(line.app, "restore", "Make a new cluster of a backup, or of a snapshot of etcd",
-               restore, arguments);
-  line.add_input(*restore_app, "backup", arguments->file, "The file; - is standard input")
-      ->required();
-  for (CLI::App* const app : {backup_app, restore_app}) {
-    add_keys_option(line, *app, arguments->keys,
-                    "cluster.pub: a majority must have signed the data");
-  }
-  auto* const history =
-      backup_app->add_flag("--history", arguments->history,
-                           "Keep every change: add the new blocks to the file, or begin it");
-  auto* const keep =
-      backup_app
-          ->add_option("--keep", arguments->rotation.keep,
-                       "Write into a folder instead, and keep so many complete files there")
-          ->check(CLI::Range(1U, 100'000U))
-          ->needs(history);
-  add_duration(*backup_app, "--new-after", arguments->rotation.new_after,
-               "Begin a new file in the folder when the newest is so old")
-      ->needs(keep);
-  restore_app->add_option("--at", arguments->at,
-                          "A revision or a time, of a file of `backup --history` [its end]");
-  restore_app->add_flag("--lower-revisions", arguments->revisions.may_be_lower,
-                        kLowerRevisionsHelp);
-  restore_app->add_flag(
+  Command& saving = line.add("backup", "Save all keys and users, with their proofs, to a file",
+                             backup, arguments);
+  saving.option("backup", arguments->file, "The file; - is standard output").output().required();
+  add_keys_option(saving, arguments->keys, kSignersHelp);
+  saving.option("--history", arguments->history,
+                "Keep every change: add the new blocks to the file, or begin it");
+  saving
+      .option("--keep", arguments->rotation.keep,
+              "Write into a folder instead, and keep this number of complete files there")
+      .between(1, 100'000)
+      .needs("--history");
+  saving
+      .option("--new-after", arguments->rotation.new_after,
+              "Begin a new file in the folder when the newest has this age")
+      .needs("--keep");
+  saving.example("Save the present keys", "paxledger backup monday.backup");
+  saving.example("Save every change, in a folder of four files",
+                 "paxledger backup backups --history --keep 4");
+  saving.synonyms = {"snapshot", "dump"};
+
+  Command& command = line.add("restore", "Make a new cluster of a backup, or of a snapshot of etcd",
+                              restore, arguments);
+  command.option("backup", arguments->file, "The file; - is standard input").input().required();
+  add_keys_option(command, arguments->keys, kSignersHelp);
+  add_moment(command, "--at", arguments->at,
+             "The point in time, in a file of `backup --history` [its end]");
+  command.option("--lower-revisions", arguments->revisions.may_be_lower, kLowerRevisionsHelp);
+  command.option(
       "--bump-revision", arguments->revisions.bump,
       "etcd went on after its snapshot: begin far above all revisions that it can have used");
+  command.example("Fill the nodes of cluster.yaml, which have no data yet",
+                  "paxledger restore monday.backup");
 }
 
 }  // namespace paxledger::cli

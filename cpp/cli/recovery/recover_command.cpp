@@ -293,11 +293,12 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
 
 void add_recover_command(CommandLine& line) {
   const auto arguments = std::make_shared<RecoverArguments>();
-  CLI::App* app = line.add(line.app, "recover",
-                           "Make a new cluster of one node's data, after a majority was lost",
-                           recover, arguments);
-  app->add_flag("--yes", arguments->confirmed, "Give up the old cluster");
-  app->add_flag("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
+  Command& command =
+      line.add("recover", "Make a new cluster of one node's data, after a majority was lost",
+               recover, arguments);
+  command.option("--yes", arguments->confirmed, "Give up the old cluster");
+  command.option("--lower-revisions", arguments->lower_revisions, kLowerRevisionsHelp);
+  command.example("Continue with the data of this machine", "paxledger recover --yes");
 }
 
 }  // namespace paxledger::cli

@@ -62,24 +62,26 @@ Result<ExitCode> explore(const CommonOptions& options, sim::ExploreOptions wante
 
 void add_explore_command(CommandLine& line) {
   const auto wanted = std::make_shared<sim::ExploreOptions>();
-  auto* app =
-      line.add(line.app, "explore", "Check every interleaving of a small cluster", explore, wanted);
+  Command& command =
+      line.add("explore", "Check every interleaving of a small cluster", explore, wanted);
   sim::SmallWorldBounds& bounds = wanted->bounds;
-  app->add_option("--nodes", bounds.nodes, "Nodes");
-  app->add_option("--leaders", bounds.leaders, "Nodes that may become leader");
-  app->add_option("--candidacies", bounds.candidacies, "Elections");
-  app->add_option("--commands", bounds.commands, "Commands of clients");
-  app->add_option("--strays", bounds.strays, "Commands sent to followers");
-  app->add_option("--retries", bounds.retries, "Repetitions of the newest command");
-  app->add_option("--changes", bounds.changes, "Changes of the voters");
-  app->add_option("--losses", bounds.losses, "Lost messages");
-  app->add_option("--duplicates", bounds.duplicates, "Messages delivered twice");
-  app->add_option("--crashes", bounds.crashes, "Crashes with a restart");
-  app->add_option("--timers", bounds.timers, "Heartbeats and resends");
-  app->add_flag("--slow-logs", bounds.slow_logs, "Writes of followers take time too");
-  app->add_flag("--cold", bounds.cold, "Start without a leader");
-  app->add_option("--states-max", wanted->states_max, "Give up after so many states")
-      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{UINT32_MAX}));
+  command.option("--nodes", bounds.nodes, "Nodes");
+  command.option("--leaders", bounds.leaders, "Nodes that may become leader");
+  command.option("--candidacies", bounds.candidacies, "Elections");
+  command.option("--commands", bounds.commands, "Commands of clients");
+  command.option("--strays", bounds.strays, "Commands sent to followers");
+  command.option("--retries", bounds.retries, "Repetitions of the newest command");
+  command.option("--changes", bounds.changes, "Changes of the voters");
+  command.option("--losses", bounds.losses, "Lost messages");
+  command.option("--duplicates", bounds.duplicates, "Messages delivered twice");
+  command.option("--crashes", bounds.crashes, "Crashes with a restart");
+  command.option("--timers", bounds.timers, "Heartbeats and resends");
+  command.option("--slow-logs", bounds.slow_logs, "Writes of followers take time too");
+  command.option("--cold", bounds.cold, "Start without a leader");
+  command.option("--states-max", wanted->states_max, "Give up after so many states")
+      .between(1, UINT32_MAX);
+  command.example("Check one command and one election",
+                  "paxledger explore --duplicates 0 --crashes 0");
 }
 
 }  // namespace paxledger::cli

@@ -429,32 +429,34 @@ Result<ExitCode> simulate(const CommonOptions& options, const SimArguments& argu
 
 void add_sim_command(CommandLine& line) {
   const auto arguments = std::make_shared<SimArguments>();
-  auto* app = line.add(line.app, "sim", "Simulate whole clusters under faults, each from its seed",
-                       simulate, arguments);
-  auto* seed = app->add_option("--seed,--seeds", arguments->seeds, "A seed, or A..B");
-  app->add_option("--jobs", arguments->jobs, "Parallel processes")->check(CLI::Range(1, 256));
-  app->add_option("--nodes", arguments->nodes, "Number of nodes")->check(CLI::Range(1, 9));
-  app->add_option("--watchers", arguments->watchers, "Clients that watch")
-      ->check(CLI::Range(0, 1000));
-  app->add_option("--workers", arguments->workers, "Clients with leases, a lock and a topic")
-      ->check(CLI::Range(0, 1000));
-  app->add_option("--members", arguments->members, "Clients that share a queue of jobs")
-      ->check(CLI::Range(0, 8));
-  app->add_option("--minutes", arguments->minutes, "Simulated time under faults")
-      ->check(CLI::Range(0.001, 1440.0));
-  app->add_option(
+  Command& command = line.add("sim", "Simulate whole clusters under faults, each from its seed",
+                              simulate, arguments);
+  command.option("--seed,--seeds", arguments->seeds, "A seed, or A..B");
+  command.option("--jobs", arguments->jobs, "Parallel processes").between(1, 256);
+  command.option("--nodes", arguments->nodes, "Number of nodes").between(1, 9);
+  command.option("--watchers", arguments->watchers, "Clients that watch").between(0, 1000);
+  command.option("--workers", arguments->workers, "Clients with leases, a lock and a topic")
+      .between(0, 1000);
+  command.option("--members", arguments->members, "Clients that share a queue of jobs")
+      .between(0, 8);
+  command.option("--minutes", arguments->minutes, "Simulated time under faults")
+      .between(0.001, 1440);
+  command.option(
       "--faults", arguments->faults,
       fmt::format("all, none, or a list of {}", fmt::join(sim::FaultProfile::kinds(), ", ")));
-  line.add_input(*app, "--case", arguments->case_file, "Run this saved case instead of a seed")
-      ->excludes(seed);
-  line.add_output(*app, "--trace", arguments->trace_file,
-                  "Write every event to this file, as JSON lines");
-  app->add_flag("--minimize", arguments->minimize, "Find a small case that fails in the same way");
-  line.add_output(*app, "--save", arguments->save_file,
-                  "Write the case (the small one) to this file");
-  app->add_flag("--play", arguments->play, "Watch and break this cluster in a browser");
-  app->add_option("--port", arguments->port, "Port of that page; 0: any that is free");
-  app->add_flag("--stop-at-first", arguments->stop_at_first, "Stop at the first seed that fails");
+  command.option("--case", arguments->case_file, "Run this saved case instead of a seed")
+      .input()
+      .excludes({"--seed"});
+  command.option("--trace", arguments->trace_file, "Write every event to this file, as JSON lines")
+      .output();
+  command.option("--minimize", arguments->minimize, "Find a small case that fails in the same way");
+  command.option("--save", arguments->save_file, "Write the case (the small one) to this file")
+      .output();
+  command.option("--play", arguments->play, "Watch and break this cluster in a browser");
+  command.option("--port", arguments->port, "Port of that page; 0: any that is free");
+  command.option("--stop-at-first", arguments->stop_at_first, "Stop at the first seed that fails");
+  command.example("Simulate three nodes that crash",
+                  "paxledger sim --seed 7 --nodes 3 --faults crashes");
 }
 
 }  // namespace paxledger::cli

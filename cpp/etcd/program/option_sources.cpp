@@ -32,6 +32,11 @@ std::string take_value(Words& words, EtcdOption::Type type) {
     const bool is_given = !words.empty() && parse_boolean(words.front()).ok();
     return is_given ? take_word(words) : "true";
   }
+  if (type == EtcdOption::Type::path && !words.empty()) {
+    // parse_path() refuses both, and names the mistake. The next option stays in its place.
+    if (words.front() == "-") return take_word(words);
+    if (words.front().starts_with("--")) return words.front();
+  }
   return begins_with_value(words) ? take_word(words) : "";
 }
 
@@ -50,6 +55,9 @@ std::vector<GivenOption> take_etcd_arguments(std::vector<std::string>& arguments
     const EtcdOption* const option = find_etcd_option(name);
     if (option == nullptr && (dashes != 2 || std::ranges::count(own_names, name) != 0)) {
       arguments.push_back(word);
+      // The parser refuses an option in the place of this path.
+      const bool needs_path = word == "-f" || word == "--file" || word == "--credentials";
+      if (needs_path && !words.empty()) arguments.push_back(take_word(words));
       continue;
     }
     const auto type = option == nullptr ? EtcdOption::Type::text : option->type;

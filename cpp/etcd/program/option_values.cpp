@@ -45,11 +45,16 @@ Result<std::uint32_t> parse_bounded(std::string_view text, std::uint32_t least,
                                     std::uint32_t most) {
   const auto number = config::parse_count(lower_ascii(trimmed(text)));
   if (number && *number >= least && *number <= most) return static_cast<std::uint32_t>(*number);
-  return wrong_value(
-      text, "a whole number from " + std::to_string(least) + " to " + std::to_string(most));
+  std::string expected =
+      "a whole number from " + std::to_string(least) + " to " + std::to_string(most);
+  if (config::parse_decimal<double>(trimmed(text)).value_or(0) > most)
+    expected += "; it is too large";
+  return wrong_value(text, expected);
 }
 
 Result<std::string> parse_path(const std::string& text) {
+  if (text == "-") return Error{ErrorCode::configuration, "needs a path, and cannot use a pipe"};
+  if (text.starts_with("--")) return wrong_value(text, "a path; put ./ before it if it is one");
   // A shell leaves the tilde of --key-file=~/x alone.
   std::error_code unknown;
   if (!text.starts_with("~/") || std::filesystem::exists("~", unknown)) return text;

@@ -11,7 +11,9 @@ USAGE, REFUSED, CORRUPT, OTHER = 2, 6, 7, 8
 MAY_BE_EMPTY = {
     "put value",
     "scan prefix",
+    "scan --prefix",
     "watch prefix",
+    "watch --prefix",
     "publish value",
     "user add --prefix",
     "history --prefix",
@@ -56,7 +58,6 @@ def test_every_empty_value_is_refused_with_its_name(tmp_path):
 )
 def test_every_value_that_could_be_misread_is_refused(tmp_path, kind, value, cause):
     options = [each for each in all_options() if each.kind == kind]
-    options = [each for each in options if each.name != "--value-bytes"]  # has units
     assert options
     for option in options:
         assert cause in refusal(option.given(value), tmp_path), option
@@ -165,6 +166,7 @@ def test_up_writes_a_configuration_and_finds_free_ports(tmp_path):
         shell(second, "paxledger get greeting", 1)
         shell(first, "paxledger up --nodes 3")
         assert "has 3 nodes, not 5" in shell(first, "paxledger up --nodes 5", USAGE).stderr
+        assert "not secured" in shell(first, "paxledger up --nodes 3 --secure", USAGE).stderr
         assert (first / "cluster.yaml").read_text() == written
     finally:
         for folder in (first, second):

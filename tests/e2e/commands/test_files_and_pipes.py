@@ -94,8 +94,6 @@ def kept(make_cluster):
 def test_every_file_can_be_a_pipe(kept):
     files = {str(each) for each in all_options() if each.kind == "FILE"} - {"etcd --file"}
     tested = {"restore backup", "restore --keys"}.union(*(each[0] for each in PIPES))
-    if "delete --file" in files:  # from CLI11 2.6 on, each command's help repeats the common one
-        files -= {each for each in files - tested if each.endswith(" --file")}
     assert files == tested
     for _, line, text in PIPES:
         assert text in shell(kept.root, line).stdout, line

@@ -6,6 +6,8 @@ import subprocess
 import pytest
 
 from cluster import COMMAND
+from typed_input import shell
+from waiting import TIME_SCALE
 
 REFUSED = 6
 KEYS = {"a/b": "x, é", "c": ""}
@@ -93,7 +95,7 @@ def test_an_ambiguous_file_names_the_option_that_decides(text, option, keys):
         ('[\n{"key": "a", "flags": 0, "value": "?"}]', "is not base64"),
         ('{"height": 1, "items": [], "error": "timeout"}', "a command that failed"),
         ("[" * 200, "nested too deeply"),
-        ("a: 1\n---\nb: 2", "line 3: a second document"),
+        ("a: 1\n---\na: 2", "line 3: a has another value in line 1"),
         ('a: "1\nb: 2\n', "expected YAML"),
         ("---\n,", "expected YAML"),
         ("a: &a [*a]", "line 1: the alias contains itself"),
@@ -102,6 +104,19 @@ def test_an_ambiguous_file_names_the_option_that_decides(text, option, keys):
 )
 def test_a_bad_file_is_refused_with_the_cause(text, cause):
     assert cause in dry_run(text, "--prefix", "p/")
+
+
+@pytest.mark.skipif(TIME_SCALE != 1, reason="sanitizers need more address space")
+@pytest.mark.parametrize("name", ["weights", '"weights"'])
+def test_a_file_that_does_not_fit_into_memory_is_refused(tmp_path, name):
+    (tmp_path / "table.yaml").write_text(f"{{{name}: [{'1,' * 1_100_000}1]}}")
+    line = "ulimit -v 262144; paxledger import table.yaml --dry-run"
+    assert "split it" in shell(tmp_path, line, REFUSED).stderr
+
+
+@pytest.mark.long
+def test_yaml_in_brackets_is_refused_before_it_fills_the_memory():
+    assert "in brackets has too many" in dry_run("{a: [" + "1," * 3_000_000 + "]}", "--format=yaml")
 
 
 def test_only_a_whole_good_file_is_written(make_cluster):

@@ -121,7 +121,7 @@ def test_a_saved_case_runs_as_its_seed_did(tmp_path: Path) -> None:
     [
         (["--seeds", "5..1"], "--seeds: invalid value '5..1': expected a number or A..B"),
         (["--faults", "crashes,foo"], "--faults: unknown kind 'foo': expected all, none"),
-        (["--nodes", "10"], "--nodes: "),  # the rest is the wording of CLI11
+        (["--nodes", "10"], "--nodes: found '10', expected 1 to 9"),
         (["--case", "/no/such/file"], "cannot read /no/such/file"),
         (["--seeds", "1..3", "--minimize"], "are about one seed or case"),
     ],

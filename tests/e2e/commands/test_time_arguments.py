@@ -1,5 +1,12 @@
 """Options take moments and durations; tests/unit/config has their spellings."""
 
+import json
+from pathlib import Path
+
+import pytest
+
+from typed_input import shell
+
 
 def test_options_take_moments_and_bare_seconds(make_cluster):
     one = make_cluster(1).start()
@@ -9,3 +16,65 @@ def test_options_take_moments_and_bare_seconds(make_cluster):
     assert one.json("get", "k", "--at", "@9999999999")["value"] == "new"
     one.json("get", "k", "--at", "1w ago", code=1)
     assert "the unit is missing" in one.command("fault", "delay", 1, 2, 50).stderr
+
+
+def test_since_until_prefix_and_limit_mean_the_same_everywhere(make_cluster):
+    one = make_cluster(1, with_keys=True).start()
+    puts = [one.json("put", f"k/{i}", i) for i in range(4)]
+    one.json("put", "other", "")
+    changes = one.json("history", "--prefix", "k/", "--since", "1h")["changes"][::-1]
+    assert [each["revision"] for each in changes] == [each["revision"] for each in puts]
+    backup = one.root / "backup"
+    one.json("backup", backup, "--history")
+
+    def column(member, *arguments):
+        done = one.command(*arguments, "-o", "jsonl")
+        assert done.returncode == 0, done.stderr
+        return sorted(json.loads(line)[member] for line in done.stdout.splitlines())
+
+    for kind in ("revision", "time"):
+        since = ("--since", changes[0][kind])
+        span = (*since, "--until", changes[2][kind])
+        for source in ([], ["--verify"], ["--backup", backup]):
+            for command in ("history", "diff"):
+                assert column("key", command, "--prefix", "k/", *span, *source) == ["k/1", "k/2"]
+        assert column("key", "watch", "--prefix", "k/", *since, "--limit", 2) == ["k/1", "k/2"]
+        assert column("key", "history", "--prefix", "k/", *span, "--limit", 1) == ["k/2"]
+        heights = list(range(puts[0]["height"] + 1, puts[2]["height"] + 1))
+        assert column("height", "log", *span) == heights
+        assert column("height", "log", *span, "--limit", 1) == heights[-1:]
+    assert column("height", "log", "--until", "1h") == []
+    assert column("height", "log", "--since", "@9999999999") == []
+    assert column("key", "history", "k/0", "--since", "now") == []
+    assert column("key", "scan", "--prefix", "k/", "--limit", 1) == ["k/0"]
+    for name in "ab":
+        one.json("lease", "grant", "1h")
+        one.json("publish", name, "message")
+    assert len(column("lease", "lease", "list", "--limit", 1)) == 1
+    assert [each["name"] for each in one.json("topic", "--limit", 1)["topics"]] == ["a"]
+    refused = one.command("prune", "--before", "1ms", "--yes")
+    assert refused.returncode == 2 and '"1ms ago"' in refused.stderr
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not Path("/usr/share/i18n/locales/de_DE").exists(), reason="needs locales")
+@pytest.mark.parametrize(
+    ("language", "zone"),
+    [
+        ("de_DE", "Europe/Berlin"),
+        ("fr_FR", "Europe/Paris"),
+        ("pt_BR", "America/Sao_Paulo"),
+        ("ru_RU", "Europe/Moscow"),
+        ("en_IN", "Asia/Kolkata"),
+        ("zh_CN", "Asia/Shanghai"),
+    ],
+)
+def test_what_date_prints_is_a_moment_in_any_language(make_cluster, language, zone):
+    one = make_cluster(1).start()
+    one.json("put", "k", "v")
+    time = one.json("history", "k")["changes"][0]["time"]
+    shell(one.root, f"localedef -i {language} -f UTF-8 ./language")
+    local = f"export LOCPATH=$PWD LC_ALL=language TZ={zone}"
+    for date in ("date", "date -u"):
+        for shift, code in (("", 0), ("1 second ago", 1)):
+            shell(one.root, f'{local}; paxledger get k --at "$({date} -d "{time} {shift}")"', code)

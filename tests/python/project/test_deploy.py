@@ -111,6 +111,16 @@ def test_the_service_and_the_client_of_the_debian_package_run(
     for name in ("paxledger-backup.service", "paxledger-backup.timer"):
         assert (installed / "usr/lib/systemd/system" / name).is_file()
 
+    for name in (
+        "man/man1/paxledger.1.gz",
+        "man/man1/paxledger-lease-grant.1.gz",
+        "man/man1/paxledgerd.1.gz",
+        "bash-completion/completions/paxledger",
+        "zsh/vendor-completions/_paxledger",
+        "fish/vendor_completions.d/paxledger.fish",
+    ):
+        assert (installed / "usr/share" / name).stat().st_size > 100
+
     defaults = "/etc/default/paxledger-etcd"
     assert "CREDENTIALS=" in (installed / defaults[1:]).read_text(encoding="utf-8")
     kept = subprocess.check_output(["dpkg-deb", "--info", package, "conffiles"], text=True)

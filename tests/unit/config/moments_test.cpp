@@ -31,12 +31,48 @@ TEST(Moments, OtherTimesAreExact) {
   expect_time(kMonday, {"now", "2026-02-02 02:40", "2026/2/2 2:40", "2026-02-02T02:40:00.Z"});
   expect_time(kMonday + 120'000, {"@1770000000.12", "2026-02-02T02:40:00,120000999+00:00"});
   expect_time(kMonday - 9'600'000'000,
-              {"2026-02-02", "today", "12:00 AM", "2h 40m ago", "-160min"});
+              {"2026-02-02", "today", "12:00 AM", "2h 40m ago", "2h40m", "-160min"});
   expect_time(kMonday - 86'400'000'000, {"yesterday 02:40", "1 day ago"});
   expect_time(0, {"1969-12-31", "0000-01-01", "9000w ago"});
 }
 
+// Sets the zone of this process while it lives.
+class LocalZone {
+ public:
+  explicit LocalZone(const char* rule) {
+    if (const char* const zone = std::getenv("TZ")) before_ = zone;
+    ::setenv("TZ", rule, 1);
+  }
+  ~LocalZone() {
+    ::unsetenv("TZ");
+    if (before_) ::setenv("TZ", before_->c_str(), 1);
+  }
+
+ private:
+  std::optional<std::string> before_;
+};
+
+TEST(Moments, TheLocalZoneHasItsLocalMeaning) {
+  const LocalZone india("IST-5:30");
+  expect_time(kMonday + 999'999, {"Mon Feb  2 08:10:00 IST 2026", "08:10:00 IST", "02:40:00",
+                                  "2026-02-01 18:40:00 PST"});
+  // The name tells the two halves of a repeated hour apart.
+  const LocalZone chicago("CST6CDT,M3.2.0,M11.1.0");
+  EXPECT_EQ(*parse_time("2026-11-01 01:30 CDT"), *parse_time("2026-11-01 06:30"));
+  EXPECT_EQ(*parse_time("2026-11-01 01:30 CST"), *parse_time("2026-11-01 07:30"));
+  EXPECT_FALSE(parse_time("2026-07-01 12:00 CST").ok());
+}
+
+TEST(Moments, RefusesAZoneThatTheLocalOneContradicts) {
+  const LocalZone manila("PST-8");
+  const auto time = parse_time("Mon Feb  2 10:40:00 PST 2026");
+  ASSERT_FALSE(time.ok());
+  EXPECT_NE(time.error().message.find("ambiguous"), std::string::npos);
+  expect_time(kMonday, {"2026-02-02 10:40 +0800 PST"});
+}
+
 TEST(Moments, RefusesWithTheCause) {
+  const LocalZone utc("UTC0");
   for (const auto& [text, cause] : std::initializer_list<std::pair<const char*, const char*>>{
            {"", "date is missing"},
            {"01/02/2026", "year first"},
@@ -47,7 +83,7 @@ TEST(Moments, RefusesWithTheCause) {
            {"Tue 2026-02-02", "day of the week"},
            {"1770000000", "with @"},
            {"@1770000000000", "milliseconds"},
-           {"10m", "needs \"ago\""},
+           {"0", "needs a year"},
            {"10 ago", "unit is missing"},
            {"1M ago", "unknown"},
            {"12:00 13:00", "twice"}}) {

@@ -1,0 +1,2 @@
+paxledger_module(usage DEPS base net config PRIVATE_LIBS paxledger::cli11)
+paxledger_build_quickly(usage)

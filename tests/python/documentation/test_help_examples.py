@@ -1,0 +1,110 @@
+"""Every command has an example in its help, and every example works."""
+
+import contextlib
+import functools
+import re
+import select
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+import help_text
+from etcd_front import FRONT
+from machines import Machines
+from ports import PortBlock
+from typed_input import environment, run, shell
+from waiting import scaled
+
+# These run until they are stopped.
+ENDLESS = {"watch", "leader", "console", "etcd"}
+# The second test runs these, which make and change clusters of several machines.
+ON_MACHINES = {"init", "join", "restore", "recover", "upgrade", "down"}
+ON_MACHINES |= {f"member {each}" for each in ("add", "renew-key", "move", "replace", "remove")}
+
+
+@functools.cache
+def examples(*path: str) -> dict[str, list[str]]:
+    """The lines for a command and for all below it, in the order of the help."""
+    sections = help_text.sections(run(["paxledger", "help", *path], "/").stdout)
+    found = {" ".join(path): re.findall(r"^  ([^#].*)", sections.get("examples", ""), re.M)}
+    below = re.findall(r"^  (\S+)", sections.get("subcommands", ""), re.M)
+    assert below or found[" ".join(path)], f"{path} has no example"
+    for name in below:
+        if name != "etcd" or FRONT.exists():
+            found |= examples(*path, name)
+    return found
+
+
+@pytest.fixture
+def ports(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[PortBlock]:
+    """Also gives the test a home folder, and stops its clusters."""
+    monkeypatch.setenv("HOME", str(tmp_path))
+    with contextlib.closing(PortBlock()) as block:
+        yield block
+        for file in tmp_path.glob("*/cluster.yaml"):
+            run(["paxledger", "down"], file.parent)
+
+
+def run_until_it_prints(folder: Path, line: str) -> None:
+    with subprocess.Popen(
+        ["bash", "-c", f"exec {line} 2>&1"],
+        cwd=folder,
+        env=environment(folder),
+        stdout=subprocess.PIPE,
+    ) as process:
+        has_printed = select.select([process.stdout], [], [], scaled(20))[0]
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(0.2)
+        code = process.poll()
+        process.kill()
+        assert has_printed and code is None, (line, process.communicate())
+
+
+@pytest.mark.slow
+def test_the_examples_for_one_machine_work(tmp_path: Path, ports: PortBlock) -> None:
+    folder = tmp_path / "cluster"
+    folder.mkdir()
+    (folder / "settings.csv").write_text("key,value\ntimeout,60\n")
+    shell(folder, examples()["up"][0])
+    shell(folder, "paxledger scan --verify")  # It remembers the keys that `member trust` replaces.
+    for name, lines in examples().items():
+        for line in [] if name in ON_MACHINES else lines:
+            if name in ENDLESS:
+                run_until_it_prints(folder, line.replace(":2379", f":{ports.take()}"))
+            elif name == "notebooks":
+                shell(folder, f"{sys.executable} -m {line}")
+            else:
+                # One variable lives on, and each question gets a yes.
+                before = "set -e; touch lease; LEASE=$(<lease); exec <<<y"
+                shell(folder, f'{before}; {line}; echo "$LEASE" >lease')
+
+
+@pytest.mark.long
+def test_the_examples_for_several_machines_work(tmp_path: Path) -> None:
+    left = set(ON_MACHINES)
+    with contextlib.closing(Machines(tmp_path, ["m1", "m2", "m3", "m4"])) as machines:
+
+        def follow(name: str, machine: str, token: str = "") -> str:
+            left.discard(name)
+            (line,) = examples()[name]
+            return str(machines.run(machine, line.replace("$TOKEN", token)))
+
+        tokens = re.findall(r"pax\.[\w.-]+", follow("init", "m1"))
+        follow("join", "m2", tokens[0])
+        follow("join", "m3", tokens[1])
+        machines.run("m1", "paxledger put k v && paxledger backup ../m4/monday.backup")
+        follow("member renew-key", "m2")
+        follow("down", "m3")
+        for name in ("member move", "member replace", "member remove", "member add"):
+            follow(name, "m1")
+        follow("down", "m2")
+        for name in ("down", "upgrade", "recover"):
+            follow(name, "m1")
+        machines.run("m4", "paxledger init --listen 10.0.0.4 --no-start")
+        follow("restore", "m4")
+        for machine in ("m1", "m4"):
+            assert machines.run(machine, "paxledger get k") == "v\n"
+    assert not left

@@ -1,0 +1,143 @@
+#include "importer/checked_keys.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <fstream>
+#include <map>
+
+namespace paxledger::importer {
+namespace {
+
+using testing::HasSubstr;
+using Keys = std::map<std::string, std::string>;
+
+struct Imported {
+  Keys keys;
+  std::string warnings;
+  std::string error;
+};
+
+Imported import_text(const std::string& ending, const std::string& text,
+                     const ImportFormat& format = {}) {
+  const std::string path = testing::TempDir() + "/import-" + std::to_string(::getpid()) + ending;
+  std::ofstream(path) << text;
+  auto file = net::InputFile::open(path);
+  std::filesystem::remove(path);
+  Imported found;
+  ImportFilter filter([](std::string_view) { return Revision(1); }, {});
+  const Observer observer{.warn = [&](const std::string& warning) { found.warnings += warning; }};
+  const auto read =
+      read_checked_keys(*file, {format}, filter, observer, [&](const ImportedKey& each) {
+        found.keys[each.key] = each.value;
+        return Result<void>();
+      });
+  if (read) return found;
+  found.error = read.error().message;
+  EXPECT_EQ(found.keys, Keys()) << "a file with an error gives no key";
+  return found;
+}
+
+TEST(Properties, AreReadAsJavaReadsThem) {
+  const Imported found = import_text(".properties",
+                                     "! a comment is not continued \\\n"
+                                     "url=jdbc\\:pg\\://db\r\n"
+                                     "  colour = #f00 \n"
+                                     "a\\ b\\=c:\"q\"\n"
+                                     "blank  = =x\n"
+                                     "word two words\n"
+                                     "long=a \\\n   #b\\\\\n"
+                                     "text=\\u00\\\n fc\\uD83D\\uDE00\\t\\q\n"
+                                     "alone\n"
+                                     "last=x\\");
+  EXPECT_EQ(found.keys, (Keys{{"url", "jdbc:pg://db"},
+                              {"colour", "#f00 "},
+                              {"a b=c", "\"q\""},
+                              {"blank", "=x"},
+                              {"word", "two words"},
+                              {"long", "a #b\\"},
+                              {"text", "ü😀\tq"},
+                              {"alone", ""},
+                              {"last", "x"}}));
+}
+
+TEST(Properties, ABrokenEscapeIsRefused) {
+  for (const std::string value : {"C:\\users", "\\u12", "\\uD83D"})
+    EXPECT_THAT(import_text(".properties", "a=1\nb=" + value).error,
+                HasSubstr("line 2: \\u needs"));
+}
+
+TEST(Properties, WithoutTheirNameAreNotTakenForAnotherFormat) {
+  for (const char* text : {"URL=a\\:b", "a=\\u00fc", "a = #f00", "a=b \\\n c=d", "a: 1\nb=c://d\n"})
+    EXPECT_THAT(import_text("", text).error, HasSubstr("properties")) << text;
+  EXPECT_EQ(import_text(".env", "a=b\\:c #d").keys, (Keys{{"a", "b\\:c"}}));
+}
+
+TEST(Yaml, DocumentsAreJoinedUnlessTheirKeysCollide) {
+  EXPECT_EQ(import_text(".yaml", "a: {x: 1}\n---\n---\na: {x: 1, y: 2}").keys,
+            (Keys{{"a/x", "1"}, {"a/y", "2"}}));
+  EXPECT_THAT(import_text(".yaml", "a: 1\n---\na: 2").error,
+              HasSubstr("line 3: a has another value in line 1"));
+}
+
+TEST(Yaml, EscapesBecomeWholeCharacters) {
+  EXPECT_EQ(import_text(".yaml", R"("a\_": ["à\_\N\xA0"])").keys,
+            (Keys{{"a\u00a0", "[\"à\u00a0\xc2\x85\u00a0\"]"}}));
+}
+
+TEST(Yaml, ANameWithoutAValueIsNull) {
+  EXPECT_EQ(import_text(".yaml", "ééééé:\n? b\nc: {\n d }\ne:").keys,
+            (Keys{{"ééééé", "null"}, {"b", "null"}, {"c/d", "null"}, {"e", "null"}}));
+}
+
+TEST(Exports, AFilteredOneNeedsItsFormat) {
+  const std::string etcd = R"({"key": "YQ==", "mod_revision": 9, "value": "ZGIx"})";
+  const std::string consul = R"({"key": "a", "flags": 0, "value": "ZGIx"})";
+  const Keys formats{{etcd + "\n" + etcd, "etcd"},
+                     {"[" + etcd + "]", "etcd"},
+                     {"{\"kvs\": [" + etcd + "]}", "etcd"},
+                     {consul, "consul"}};
+  for (const auto& [text, format] : formats) {
+    EXPECT_THAT(import_text(".json", text).error, HasSubstr("--format " + format));
+    EXPECT_EQ(import_text(".json", text, {format}).keys, (Keys{{"a", "db1"}}));
+  }
+  EXPECT_EQ(import_text(".json", consul, {"jsonl"}).keys, (Keys{{"a", "ZGIx"}}));
+}
+
+TEST(Exports, ValuesThatAllLookEncodedGetAWarning) {
+  EXPECT_THAT(import_text("", R"({"key": "a", "value": "ZGIx"})").warnings, HasSubstr("base64"));
+  EXPECT_EQ(import_text("", R"({"key": "a", "value": "true"})").warnings, "");
+  EXPECT_EQ(import_text("", R"({"key": "a", "value": "ZGIx", "revision": 1})").warnings, "");
+}
+
+TEST(Exports, OneThatSaysItIsIncompleteIsRefused) {
+  const std::string start =
+      R"({"header": {"cluster_id": 1}, "kvs": [{"key": "YQ==", "value": "MQ=="}], )";
+  EXPECT_THAT(import_text("", start + R"("more": true})", {"etcd"}).error, HasSubstr("incomplete"));
+  EXPECT_THAT(import_text("", start + R"("count": "2"})").error, HasSubstr("1 of 2 keys"));
+  EXPECT_EQ(import_text("", start + R"("count": 1, "more": false})").keys, (Keys{{"a", "1"}}));
+}
+
+TEST(Encodings, AreNamedAndNeverGuessed) {
+  const ImportFormat excel{.encoding = "windows-1252"};
+  const Keys price{{"a", "5 €"}};
+  for (const char* text : {"key;value\r\na;5 \x80", "{\"key\": \"a\", \"value\": \"5 \x80\"}"}) {
+    EXPECT_THAT(import_text("", text).error, HasSubstr("--encoding windows-1252"));
+    EXPECT_EQ(import_text("", text, excel).keys, price);
+  }
+  EXPECT_EQ(import_text("", "\ufeffa=5 €", excel).keys, price);
+  EXPECT_THAT(import_text("", "a=1\nb=\x81", excel).error,
+              HasSubstr("line 2: it is binary, or not in"));
+  EXPECT_FALSE(Encoding::named("ascii//IGNORE").ok());
+  EXPECT_FALSE(Encoding::named("unknown").ok());
+}
+
+TEST(Encodings, ACharacterMaySpanTwoPieces) {
+  auto encoding = Encoding::named("shift_jis");
+  EXPECT_EQ(encoding->convert("a\x82", false), "a");
+  EXPECT_EQ(encoding->convert("\xa0\x82", true), "あ\xff");
+}
+
+}  // namespace
+}  // namespace paxledger::importer
