@@ -26,7 +26,9 @@ Result<void> DetachedBlocks::list() {
   if (!exists) return {};
   ASSIGN_OR_RETURN(names, disk_.list(place_.detached()));
   for (const std::string& name : names) {
-    const auto first = parse_block_file_name(name.substr(name.find('.') + 1));
+    // A file that an operator has put here has no number before its name.
+    auto first = parse_block_file_name(name);
+    if (!first) first = parse_block_file_name(name.substr(name.find('.') + 1));
     if (first > Height(0) && first < kHeightMax) entries_.push_back({name, unsurveyed(*first)});
   }
   std::ranges::stable_sort(entries_, {}, [](const Entry& entry) { return entry.file.first; });

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/try.hpp"
+#include "storage/blocks/block_file.hpp"
+#include "storage/recovery/quarantine.hpp"
 
 namespace paxledger::upkeep {
 namespace {
@@ -62,6 +64,25 @@ void release_unneeded(Context& context) {
   }
 }
 
+// The pruner deletes the files below the first block. But one that the node should keep may have
+// been put back by an operator, and be the last copy. Only a lack of room overrules that.
+Result<void> detach_stray_files(Context& context) {
+  const bool is_tight = context.host.free_bytes() < context.options.reserve_bytes;
+  if (is_tight || !context.options.archive.empty()) return {};
+  const storage::BlockPlace place = context.blocks.place();
+  ASSIGN_OR_RETURN(firsts, storage::list_block_files(context.disk, place.directory));
+  for (const Height first : firsts) {
+    if (first < context.first_to_keep() || first >= context.blocks.first()) continue;
+    const std::string name = storage::block_file_name(first);
+    RETURN_IF_ERROR(context.disk.make_directories(place.detached()));
+    RETURN_IF_ERROR(context.disk.sync_directory(context.paths.root));
+    RETURN_IF_ERROR(
+        storage::quarantine_durably(context.disk, place.directory, name, place.detached()));
+    context.info("found " + name + " below its first block, and takes from it what it lacks");
+  }
+  return {};
+}
+
 void feed_replica(Context& context) {
   if (!context.situation.is_catching_up) return;
   const Height next = context.blocks.height().next();
@@ -72,6 +93,9 @@ void feed_replica(Context& context) {
 }  // namespace
 
 Task<> feed_detached_blocks(Context& context) {
+  if (const auto moved = detach_stray_files(context); !moved) {
+    context.error("cannot keep the files below its first block: " + moved.error().message);
+  }
   while (!context.detached.list()) co_await context.next_event();
   std::vector<DetachedFile>& files = context.detached.entries();
   for (;;) {

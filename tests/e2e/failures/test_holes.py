@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -120,6 +121,43 @@ def test_the_undo_outlasts_all_disks_of_a_pruned_cluster(make_cluster):
         node.start()
         wait_whole(cluster)
     assert cluster.command("verify").returncode == 0
+    expect_undo(cluster, revision)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("folder", ["detached", "blocks"])
+def test_lost_history_is_put_back_from_an_old_directory(make_cluster, tmp_path, folder):
+    cluster = make_cluster(settings=SMALL).start()
+    revision = pruned_cluster(cluster)
+    cluster.stop()
+    old = shutil.copytree(cluster.node(3).directory, tmp_path / "old")
+    # All nodes are left as if the last holder had gone while they copied.
+    for node in cluster.nodes:
+        oldest, second, *_ = node.files("blocks/*.blocks")
+        (mark,) = node.files("blocks/*.first")
+        mark.rename(second.with_suffix(".first"))
+        (node.directory / f"{oldest.stem}.vanished").touch()
+        for file in oldest, *node.files("history/*"):
+            file.unlink()
+        node.start()
+    node = cluster.node(1)
+    node.wait_status("it knows the loss", lambda status: "lost" in str(status["holes"]))
+
+    def put_back(files, into):
+        node.kill()
+        (node.directory / into).mkdir(exist_ok=True)
+        for file in files:
+            shutil.copy(file, node.directory / into)
+        node.start()
+        cluster.wait_serving()
+
+    blocks = sorted(old.glob("blocks/*.blocks"))
+    put_back(blocks if folder == "detached" else blocks[:1], folder)
+    for each in cluster.nodes:
+        each.wait_status("has the blocks", lambda status: status["first_block"] == int(mark.stem))
+    wait_until("the copies are removed", lambda: not node.files("detached/*"))
+    put_back([*old.glob("history/*.history"), *old.glob("history/*.base")], "history")
+    wait_until("nothing is lost", lambda: cluster.json("status")["history_copies"] == 3, 40)
     expect_undo(cluster, revision)
 
 
