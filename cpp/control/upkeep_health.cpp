@@ -70,10 +70,21 @@ std::string holes_text(const std::vector<NodeReport>& holes) {
                      counted(holes.size() - 1, "more range", "more ranges"));
 }
 
+// A lost range has heights, but `prune` takes a moment: that of the block after the newest range.
+std::string prune_advice(const std::vector<NodeReport>& holes) {
+  std::string moment;
+  for (const NodeReport& hole : holes) {
+    if (text_in(hole, "part") != "base") moment = std::max(moment, text_in(hole, "before"));
+  }
+  if (moment.empty()) return {};
+  return fmt::format(", put it back or give it up with `paxledger prune --before {}`", moment);
+}
+
 Health::Problem hole_problem(std::uint32_t node, const NodeReport& report,
                              const std::string& state) {
-  const std::string what = holes_text(holes_in(report, state));
-  if (state == "lost") return {"history_lost", node, "no node has " + what};
+  const std::vector<NodeReport> holes = holes_in(report, state);
+  const std::string what = holes_text(holes);
+  if (state == "lost") return {"history_lost", node, "no node has " + what + prune_advice(holes)};
   if (state == "unconfirmed") return {"history_unconfirmed", node, "no majority confirms " + what};
   if (state != "filling") {
     return {"history_waiting", node, "waiting for a peer or for room to restore " + what};
