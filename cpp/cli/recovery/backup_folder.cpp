@@ -38,6 +38,8 @@ class BackupFolder {
     if (!saved || is_new_file_due()) {
       ASSIGN_OR_RETURN(begun, begin_file());
       saved = std::move(begun);
+    } else if (files_.back().suffix == kIncompleteSuffix) {
+      RETURN_IF_ERROR(try_complete_file(*saved));
     }
     saved->lacks.insert(saved->lacks.end(), lacks_.begin(), lacks_.end());
     if (saved->lacks.empty() && source_.is_current())
@@ -121,6 +123,18 @@ class BackupFolder {
     RETURN_IF_ERROR(disk_.sync_directory(folder_));
     files_.push_back({.name = name + kCompleteSuffix, .suffix = kCompleteSuffix});
     return saved;
+  }
+
+  // Continuing a file adds nothing that it lacks from its beginning, so each run tries a new one.
+  // That stays only if it is complete, or the folder would grow with every run.
+  Result<void> try_complete_file(ContinuedBackup& saved) {
+    ASSIGN_OR_RETURN(begun, begin_file());
+    if (begun.lacks.empty()) {
+      saved = std::move(begun);
+      return {};
+    }
+    saved.lacks = std::move(begun.lacks);
+    return disk_.remove(begun.file);
   }
 
   Result<void> remove_old_files(std::vector<std::string>& removed) {

@@ -30,23 +30,34 @@ constexpr std::size_t kLookupsAtOnce = 32;
 // Reads one stretch from one node. Errors: too_large, unless it has one revision; those of calls.
 class StretchReader {
  public:
-  StretchReader(client::Client& client, std::size_t endpoint, Revision since, Revision until)
-      : client_(client), call_{.endpoint = endpoint}, stretch_{since, until} {}
+  StretchReader(client::Client& client, std::size_t endpoint, Revision since, Revision until,
+                bool accepts_holes)
+      : client_(client),
+        call_{.endpoint = endpoint},
+        stretch_{since, until},
+        accepts_holes_(accepts_holes) {}
 
   Result<Stretch> read() {
     RETURN_IF_ERROR(read_changes());
     for (Stretch::Change& change : stretch_.changes) oldest_[change.row.last.key.view()] = &change;
     // One value that is pruned makes all differences fail. The lookups then find the others.
     const auto differences = read_differences();
-    if (!differences && differences.error().code != ErrorCode::pruned) return differences.error();
+    if (!differences && !is_gone(differences.error())) return differences.error();
     std::erase_if(oldest_, [](const auto& each) { return each.second->row.last.version == 1; });
     while (!oldest_.empty()) RETURN_IF_ERROR(look_up_some());
     return std::move(stretch_);
   }
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] bool has_met_hole() const { return has_met_hole_; }
 
  private:
+  // Whether the stretch does without an earlier value that gives this error.
+  [[nodiscard]] bool is_gone(const Error& error) const {
+    return error.code == ErrorCode::pruned ||
+           (accepts_holes_ && error.code == ErrorCode::repairing);
+  }
+
   Result<void> count(std::size_t bytes) {
     bytes_ += bytes;
     if (bytes_ <= kStretchBytesMax || stretch_.until == stretch_.since.next()) return {};
@@ -102,7 +113,8 @@ class StretchReader {
     for (auto& [change, answer] : asked) {
       auto reply = answer.get();
       while (reply && reply->page.next) reply = look_up(*change, *reply->page.next).get();
-      if (!reply && reply.error().code != ErrorCode::pruned) return reply.error();
+      if (!reply && !is_gone(reply.error())) return reply.error();
+      if (!reply && reply.error().code == ErrorCode::repairing) has_met_hole_ = true;
       change->is_before_lost = !reply;
       if (!reply || reply->page.changes.empty()) continue;
       change->row.before = value_after(reply->page.changes.front());
@@ -114,6 +126,8 @@ class StretchReader {
   client::Client& client_;
   client::CallOptions call_;
   Stretch stretch_;
+  bool accepts_holes_;
+  bool has_met_hole_ = false;
   // The oldest change of each key whose earlier value is still unknown.
   std::map<std::string_view, Stretch::Change*> oldest_;
   std::size_t bytes_ = 0;
@@ -133,7 +147,11 @@ class KeptHistory {
       if (stretch) {
         RETURN_IF_ERROR(writer.add_stretch(*stretch));
         has_saved_ = true;
-      } else if (stretch.error().code == ErrorCode::too_large && until > since.next()) {
+        if (has_met_hole_ &&
+            std::ranges::any_of(stretch->changes, &Stretch::Change::is_before_lost)) {
+          lacks_values_through_ = until;
+        }
+      } else if (is_worth_narrowing(stretch.error(), since, until)) {
         width_ = std::max<std::uint64_t>((until.value() - since.value()) / 4, 1);
         continue;
       } else if (const Revision floor = find_floors(); floor > since) {
@@ -151,7 +169,11 @@ class KeptHistory {
                       unsigned_through_.value()));
     }
     std::vector<std::string> lacks;
-    lacks.reserve(gaps_.size());
+    if (lacks_values_through_ > Revision(0)) {
+      lacks.push_back(
+          fmt::format("it lacks some values that the changes up to revision {} replaced",
+                      lacks_values_through_.value()));
+    }
     for (const Gap& gap : gaps_) {
       lacks.push_back(fmt::format("it lacks the changes of the revisions {} to {}: {}",
                                   gap.since.next().value(), gap.until.value(), gap.reason));
@@ -204,6 +226,16 @@ class KeptHistory {
     return std::min(since.plus(width_), floor == floors_.end() ? end_ : *floor);
   }
 
+  // A hole must not cost the revisions around it. Within a long gap the steps grow, so that the
+  // number of attempts stays small: they pass its end by at most an eighth of its length.
+  [[nodiscard]] bool is_worth_narrowing(const Error& error, Revision since, Revision until) const {
+    const std::uint64_t width = until.value() - since.value();
+    if (width == 1) return false;
+    if (error.code != ErrorCode::repairing) return error.code == ErrorCode::too_large;
+    if (gaps_.empty() || gaps_.back().until != since) return true;
+    return width > (since.value() - gaps_.back().since.value()) / 8;
+  }
+
   void widen() { width_ = std::min(2 * width_, end_.value()); }
 
   void note_gap(Revision since, Revision until, const Error& error) {
@@ -253,8 +285,9 @@ class KeptHistory {
   }
 
   Result<Stretch> fetch_from(std::size_t endpoint, Revision since, Revision until) {
-    StretchReader reader(client_, endpoint, since, until);
+    StretchReader reader(client_, endpoint, since, until, /*accepts_holes=*/has_waited_);
     ASSIGN_OR_RETURN(stretch, reader.read());
+    if (reader.has_met_hole()) has_met_hole_ = true;
     ASSIGN_OR_RETURN(changes_note, collect_signatures(stretch, Stretch::Answer::changes));
     stretch.changes_note = std::move(changes_note);
     if (std::ranges::none_of(stretch.changes, &Stretch::Change::is_before_lost)) {
@@ -286,7 +319,8 @@ class KeptHistory {
     for (;;) {
       auto stretch = fetch(since, until);
       const bool may_heal = !stretch && stretch.error().code == ErrorCode::repairing;
-      if (!may_heal || !gaps_.empty() || std::chrono::steady_clock::now() >= limit) return stretch;
+      if (!may_heal || has_waited_) return stretch;
+      has_waited_ = std::chrono::steady_clock::now() >= limit;
       std::this_thread::sleep_for(kBackupRetryPause);
     }
   }
@@ -297,6 +331,9 @@ class KeptHistory {
   std::set<Revision> floors_;
   std::uint64_t width_ = kFirstStretchRevisions;
   bool has_saved_ = false;
+  bool has_waited_ = false;    // A repair did not come in time.
+  bool has_met_hole_ = false;  // A node could not read an earlier value.
+  Revision lacks_values_through_;
   Revision unsigned_through_;
   std::vector<Gap> gaps_;
 };

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import time
 from pathlib import Path
@@ -180,11 +181,22 @@ def test_a_backup_asks_other_nodes_and_names_what_none_can_read(
     partial = rotate(cluster, folder, "--timeout=1s", keep=1, code=OTHER)
     assert "no node can read" in partial["lacks"][-1]
     assert partial["file"].endswith(".incomplete.backup")
+    assert partial["history_revision"] < partial["first_revision"], "it has the later changes"
+    assert rotate(cluster, folder, "--timeout=1s", keep=1, code=OTHER)["file"] == partial["file"]
+    assert len(list(folder.glob("*.incomplete.backup"))) == 1
     assert max(node.status()["last_backup"] for node in cluster.nodes) == told
-    assert rotate(cluster, folder, keep=1)["file"] == partial["file"]
     assert old.exists(), "an incomplete file does not count"
     new = make_cluster(1)
     assert new.json("restore", partial["file"])["keys"] == len(cluster.json("scan")["items"])
+
+    # The command that `status` names ends the loss.
+    advice = wait_until(
+        "status names a prune",
+        lambda: re.search(r"`paxledger (prune --before \S+)`", cluster.command("status").stdout),
+    )
+    assert cluster.json(*advice[1].split(), "--yes")["ok"]
+    for node in cluster.nodes:
+        node.wait_status("lacks no block", lambda status: "blocks" not in str(status["holes"]))
 
 
 @pytest.mark.long
