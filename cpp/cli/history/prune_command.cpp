@@ -30,14 +30,20 @@ struct PruneArguments {
 };
 
 // A future moment is a mistake, and would prune everything.
-Result<void> check_is_past(client::Client& client, const kv::Moment& moment) {
+Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
   const auto now = config::parse_moment("now");
   if (now && moment.time > now->time) {
     return Error{ErrorCode::configuration, "--before is in the future; `now` prunes everything"};
   }
   if (!moment.revision) return {};
   const auto known = client::await<Result<Revision>>(
-      [&](const auto& done) { client::find_revision(client, moment, {}, done); });
+      [&](const auto& done) { client::find_revision(*connection.client, moment, {}, done); });
+  // Nodes with full disks answer no question about the past, but they tell their revision.
+  if (!known && known.error().code == ErrorCode::repairing) {
+    for (const Json& node : node_status(connection)) {
+      if (get_or(node, "revision", std::uint64_t{0}) >= moment.revision->value()) return {};
+    }
+  }
   return known || known.error().code == ErrorCode::pruned ? Result<void>() : known.error();
 }
 
@@ -46,11 +52,25 @@ struct Horizon {
   bool is_now = false;
 };
 
+Height first_above_holes(const Json& node) {
+  Height last;
+  for (const Json& hole : node.value("holes", Json::array())) {
+    last = std::max(last, Height(get_or(hole, "last", std::uint64_t{0})));
+  }
+  return last.next();
+}
+
 Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   client::Client& client = *connection.client;
   const auto source = find_longest_chain(connection);
   if (!source) return source.error();
   if (moment.is_present()) return Horizon{source->last.next(), true};
+  // The search cannot read a hole, so it first tries the blocks above all of them.
+  const Height whole = first_above_holes(node_status(connection).at(*source->call.endpoint));
+  if (whole > source->first) {
+    ASSIGN_OR_RETURN(later, first_block_after(client, source->call, moment, whole, source->last));
+    if (later > whole) return Horizon{later};
+  }
   ASSIGN_OR_RETURN(low,
                    first_block_after(client, source->call, moment, source->first, source->last));
   return Horizon{low == source->first ? Height(0) : low};
@@ -230,7 +250,7 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
       arguments.before == "now" ? kv::Moment() : moment_of("--before", arguments.before);
   auto connection = moment ? connect(options) : moment.error();
   if (!connection) return connection.error();
-  if (auto past = check_is_past(*connection->client, *moment); !past) return past.error();
+  if (auto past = check_is_past(*connection, *moment); !past) return past.error();
   const auto horizon = find_horizon(*connection, *moment);
   if (!horizon) return horizon.error();
   if (horizon->first == Height(0)) {

@@ -146,7 +146,7 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
                     chain.head.substr(0, kHashDigits), std::to_string(chain.blocks),
                     format_size(chain.bytes)});
     if (chain.first > 1)
-      details += fmt::format("{}: the blocks below {} are pruned\n", chain.name, chain.first);
+      details += fmt::format("{}: has no blocks below {}\n", chain.name, chain.first);
     if (!chain.error.empty()) details += fmt::format("{}: {}\n", chain.name, chain.error);
     for (const Json& problem : chain.problems) {
       const auto file = get_or(problem, "file", std::string());

@@ -63,6 +63,7 @@ def test_nodes_with_full_disks_sign_a_backup_of_all_writes(
         new.json("restore", file, "--keys", keys)
         assert contents(new) == data
 
+    assert cluster.json("prune", "--before", "1", "--dry-run")["first_block"] > 1
     began = time.monotonic()
     run = cluster.command("prune", "--before", "now", "--yes")
     assert run.returncode == OTHER and "cannot make room" in run.stderr, run.stderr
