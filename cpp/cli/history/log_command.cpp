@@ -12,6 +12,7 @@
 #include "cli/history/block_search.hpp"
 #include "cli/history/block_view.hpp"
 #include "cli/history/export_file.hpp"
+#include "cli/history/longest_chain.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
@@ -106,7 +107,7 @@ Result<ShownBlocks> choose_blocks(client::Client& client, const client::CallOpti
                                   const LogArguments& arguments, Height head) {
   ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
   ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
-  ASSIGN_OR_RETURN(oldest, read_first_height(client, call));
+  ASSIGN_OR_RETURN(oldest, find_first_height(client, call));
   std::uint64_t last = std::min(arguments.to.value_or(head.value()), head.value());
   if (arguments.until) {
     ASSIGN_OR_RETURN(later, first_block_after(client, call, until, oldest, head));

@@ -5,6 +5,14 @@
 
 namespace paxledger::cli {
 
+Result<Height> find_first_height(client::Client& client, const client::CallOptions& call) {
+  auto first = client::read_first_height(client, call);
+  if (first || first.error().code != ErrorCode::repairing) return first;
+  const client::Outcome status = client.admin("status", "", call).get();
+  if (!status.ok()) return first;
+  return Height(get_or(parse(status.value.view()), "first_block", std::uint64_t{1}));
+}
+
 Result<LongestChain> find_longest_chain(Connection& connection) {
   client::Client& client = *connection.client;
   const std::vector<Json> nodes = node_status(connection);
@@ -20,7 +28,7 @@ Result<LongestChain> find_longest_chain(Connection& connection) {
       client::await([&](const auto& done) { client.catch_up(call, done); });
   if (!fresh.ok()) return fresh.error();
   call.endpoint = fresh.endpoint;
-  const auto first = client::read_first_height(client, call);
+  const auto first = find_first_height(client, call);
   const auto last = first ? client::read_height(client, call) : first;
   if (!last) return last.error();
   return LongestChain{call, *first, *last};

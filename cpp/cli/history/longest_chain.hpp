@@ -14,4 +14,8 @@ struct LongestChain {
 // Among the nodes that are ready. Errors: those of a linearizable read.
 [[nodiscard]] Result<LongestChain> find_longest_chain(Connection& connection);
 
+// Returns where the blocks of a node begin, also if the first one is in a hole.
+[[nodiscard]] Result<Height> find_first_height(client::Client& client,
+                                               const client::CallOptions& call);
+
 }  // namespace paxledger::cli

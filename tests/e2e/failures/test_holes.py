@@ -174,6 +174,7 @@ def test_prune_does_not_overtake_a_repair(make_cluster):
         node.client().admin("verify")
     for node in damaged:
         node.wait_status("it is stuck", lambda status: "waiting" in str(status["holes"]))
+    assert cluster.json("log", "--limit", 1)["blocks"]
     refused = cluster.command("prune", "--before", revision, "--yes")
     assert refused.returncode != 0 and "nothing was pruned" in refused.stderr
 
