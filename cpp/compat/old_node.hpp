@@ -11,12 +11,14 @@ namespace paxledger::compat {
 
 // Inline, so that this library need not link `usage`.
 inline void add_old_node_flags(usage::Command& program) {
-  const auto warn = [](const std::string&) {
-    std::fputs("warning: --rejoin is deprecated; leave it out: an empty node rejoins by itself\n",
-               stderr);
-    return std::string();
-  };
-  program.flag("--rejoin", "").hidden().excludes({"--initialise"}).check(warn);
+  program.flag("--rejoin", "").hidden().excludes({"--initialise"});
+}
+
+// Call it once the command line is accepted.
+inline void warn_of_old_node_flags(const usage::Command& program) {
+  if (!program.has("--rejoin")) return;
+  std::fputs("warning: --rejoin is deprecated; leave it out: an empty node rejoins by itself\n",
+             stderr);
 }
 
 }  // namespace paxledger::compat

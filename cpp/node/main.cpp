@@ -208,6 +208,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "paxledgerd: %s\n", parsed.error().message.c_str());
     return node::kExitUsage;
   }
+  compat::warn_of_old_node_flags(program);
   if (!parsed->answer) return run(options);
   std::fputs(parsed->answer->c_str(), stdout);
   return node::kExitStopped;
