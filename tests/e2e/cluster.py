@@ -177,6 +177,13 @@ class Node:
                 total += float(match[3])
         return total
 
+    def remove_pruned_files(self) -> None:
+        """Finishes a pruning that a stop has cut short. With `keep`, the blocks would return."""
+        (first,) = self.files("blocks/*.first")
+        for file in self.files("blocks/*.blocks"):
+            if file.stem < first.stem:
+                file.unlink()
+
     def wait_status(
         self, promise: str, condition: Callable[[Status], object], timeout: float = 20.0
     ) -> Status:

@@ -168,10 +168,11 @@ def test_prune_does_not_overtake_a_repair(make_cluster):
     revision = cluster.client().put(b"other", b"").revision
     assert cluster.client().put(b"config", b"bad").ok
     *damaged, absent = cluster.nodes
-    absent.kill()
+    cluster.stop()
     for node in damaged:
         node.files("blocks/*.blocks")[0].unlink()
-        node.client().admin("verify")
+        node.start()
+    cluster.wait_serving(damaged)
     for node in damaged:
         node.wait_status("it is stuck", lambda status: "waiting" in str(status["holes"]))
     assert cluster.json("log", "--limit", 1)["blocks"]

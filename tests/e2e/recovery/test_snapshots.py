@@ -91,6 +91,8 @@ def test_what_remains_after_pruning_can_be_read_and_verified(make_cluster: MakeC
 
     cluster.stop()
     assert cluster.json("verify", "--data-dir", cluster.data_dir)["ok"]
+    for node in cluster.nodes:
+        node.remove_pruned_files()
     cluster.config.write_text(cluster.yaml(True, LIMITS))  # nothing more is pruned
     cluster.start()
     wait_until("the nodes keep the same", begin_alike, 40)

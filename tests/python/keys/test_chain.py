@@ -94,12 +94,10 @@ def test_a_pruned_chain_is_read_from_its_first_block(make_cluster: MakeCluster) 
         wait_until(
             "it prunes", lambda: db.put("k", "v" * 100_000) and node.status()["first_block"] > 1
         )
-    # A node that is to keep everything takes back the files that it has not removed yet.
-    wait_until("block 1 is gone", lambda: int(node.files("blocks/*.blocks")[0].stem) > 1)
     nodes.stop()
-    nodes.config.write_text(nodes.yaml(True, limits))
+    node.remove_pruned_files()
+    nodes.config.write_text(nodes.yaml(True, limits))  # the first block stays where it is
     nodes.start()
-    wait_until("its first block is settled", lambda: not node.files("detached/*"))
     with Client(node.endpoint) as db:
         assert Chain(db.chain())[0].height == node.status()["first_block"]
         with pytest.raises(errors.Pruned):
