@@ -10,7 +10,7 @@ paxledger_program(paxledger FOLDER launcher DEPS cli LIBS paxledger::json)
 paxledger_program(paxledger-sim FOLDER simulator DEPS cli sim LIBS paxledger::json paxledger::log)
 
 # The programs write their own manual pages and completions, so they must run on this machine.
-if(TARGET program_paxledger AND NOT DEFINED SKBUILD AND NOT CMAKE_CROSSCOMPILING)
+if(TARGET program_paxledger AND NOT CMAKE_CROSSCOMPILING)
   install(CODE "set(programs \"$<TARGET_FILE_DIR:program_paxledger>\")" COMPONENT server)
   install(SCRIPT install_help.cmake COMPONENT server)
 endif()
