@@ -55,8 +55,9 @@ struct RecordOwner {
 // Gives the leases of one owner to another, with their keys and deadlines. One command looks at
 // kLeasesPerCommandMax leases, from the id `first` on.
 //
-//   result := next:u64 moved:u64          `next` is the `first` of the next command, or 0 at the
-//   end
+//   result := next:u64 moved:u64
+//
+// `next` is the `first` of the next command, or 0 at the end.
 struct MoveLeases {
   std::string_view owner;
   std::string_view new_owner;

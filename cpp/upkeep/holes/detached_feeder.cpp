@@ -66,6 +66,7 @@ void release_unneeded(Context& context) {
 
 // The pruner deletes the files below the first block. But one that the node should keep may have
 // been put back by an operator, and be the last copy. Only a lack of room overrules that.
+// With an archive, the pruner moves such a file there, so nothing is lost.
 Result<void> detach_stray_files(Context& context) {
   const bool is_tight = context.host.free_bytes() < context.options.reserve_bytes;
   if (is_tight || !context.options.archive.empty()) return {};
