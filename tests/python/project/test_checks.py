@@ -436,6 +436,25 @@ def test_a_step_prints_one_line_and_the_end_of_the_output_if_it_fails(tmp_path: 
     assert "\n500\n" not in bad.stderr
 
 
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_a_step_shows_how_far_a_build_is(tmp_path: Path, is_terminal: bool) -> None:
+    build, seen = tmp_path / f"build-{is_terminal}", tmp_path / "seen"
+    wait = f"for _ in $(seq 600); do [ -e '{seen}' ] || sleep 0.1; done"
+    write(build, f"#!/bin/sh\necho '[30/60 1.5s] Building'\n{wait}\n")
+    build.chmod(0o755)
+    reader, writer = os.openpty() if is_terminal else os.pipe()
+    shown = b""
+    with subprocess.Popen([ROOT / "scripts/step", "Build", build], stdout=writer) as step:
+        os.close(writer)
+        while b"step 30 of 60" not in shown and (more := os.read(reader, 1000)):
+            shown += more
+        seen.touch()
+    os.close(reader)
+    assert step.returncode == 0
+    assert b"step 30 of 60" in shown
+    assert (b"\r" in shown) == is_terminal
+
+
 def test_down_without_a_build_names_the_nodes_that_run(tmp_path: Path) -> None:
     write(tmp_path / "scripts/down", (ROOT / "scripts/down").read_text(encoding="utf-8"))
     with subprocess.Popen(["paxledgerd", "60"], executable="/bin/sleep") as node:
