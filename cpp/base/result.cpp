@@ -1,5 +1,7 @@
 #include "base/result.hpp"
 
+#include <memory>
+
 namespace paxledger {
 
 std::string_view to_string(ErrorCode code) {
@@ -42,6 +44,20 @@ std::string_view to_string(ErrorCode code) {
       return "not verified";
   }
   return "unknown error";
+}
+
+const Error& Result<void>::error() const {
+  invariant(!ok(), "Result::error() is asked of a success");
+  return *error_;
+}
+
+const Error* Result<void>::copy_to_heap(const Error& error) {
+  invariant(!error.message.empty(), "an error says what happened");
+  return std::make_unique<Error>(error).release();
+}
+
+void Result<void>::free_from_heap(const Error* error) noexcept {
+  delete error;
 }
 
 }  // namespace paxledger

@@ -2,10 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <new>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "base/invariant.hpp"
 
@@ -96,57 +97,92 @@ struct Error {
 };
 
 template <class T>
-class [[nodiscard]] Result {
- public:
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}  // NOLINT: implicit
-  // Precondition: the error has a message.
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {  // NOLINT: implicit
-    invariant(!std::get<1>(state_).message.empty(), "an error says what happened");
-  }
+class Result;
 
-  [[nodiscard]] bool ok() const { return state_.index() == 0; }
-  explicit operator bool() const { return ok(); }
-
-  // Precondition: ok().
-  T& value() & { return check(), std::get<0>(state_); }
-  const T& value() const& { return check(), std::get<0>(state_); }
-  T&& value() && { return check(), std::get<0>(std::move(state_)); }
-  T* operator->() { return &value(); }
-  const T* operator->() const { return &value(); }
-  T& operator*() & { return value(); }
-  const T& operator*() const& { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
-
-  // Precondition: !ok().
-  [[nodiscard]] const Error& error() const {
-    invariant(!ok(), "Result::error() is asked of a success");
-    return std::get<1>(state_);
-  }
-
- private:
-  void check() const { invariant(ok(), "Result::value() is asked of an error"); }
-  std::variant<T, Error> state_;
-};
-
+// A success, or an Error. The error is on the heap, so a success costs one null pointer, and the
+// code that copies and frees errors is compiled once instead of at every `return`.
 template <>
 class [[nodiscard]] Result<void> {
  public:
   Result() = default;
   // Precondition: the error has a message.
-  Result(Error error) : error_(std::move(error)), ok_(false) {  // NOLINT: implicit
-    invariant(!error_.message.empty(), "an error says what happened");
+  Result(const Error& error) : error_(copy_to_heap(error)) {}  // NOLINT: implicit
+  // Moving copies too, so that a failure never turns into a success.
+  Result(const Result& other) noexcept
+      : error_(other.ok() ? nullptr : copy_to_heap(*other.error_)) {}
+  Result& operator=(Result other) noexcept {
+    std::swap(error_, other.error_);
+    return *this;
+  }
+  ~Result() {
+    if (!ok()) free_from_heap(error_);
   }
 
-  [[nodiscard]] bool ok() const { return ok_; }
-  explicit operator bool() const { return ok_; }
-  [[nodiscard]] const Error& error() const {
-    invariant(!ok_, "Result::error() is asked of a success");
-    return error_;
-  }
+  [[nodiscard]] bool ok() const { return error_ == nullptr; }
+  explicit operator bool() const { return ok(); }
+  // Precondition: !ok().
+  [[nodiscard]] const Error& error() const;
 
  private:
-  Error error_;
-  bool ok_ = true;
+  [[gnu::returns_nonnull]] static const Error* copy_to_heap(const Error& error);
+  static void free_from_heap(const Error* error) noexcept;
+
+  const Error* error_ = nullptr;
+};
+
+// A value, or an Error. It does not use std::variant, which is slow to compile for each of the
+// hundreds of types that functions return.
+//
+// Invariant: `value_` is alive exactly if `status_` is a success.
+template <class T>
+class [[nodiscard]] Result {
+ public:
+  Result(T value) : value_(std::move(value)) {}  // NOLINT: implicit
+  // Precondition: the error has a message.
+  Result(const Error& error) : status_(error) {}  // NOLINT: implicit
+  Result(const Result& other) requires std::is_copy_constructible_v<T> : status_(other.status_) {
+    if (other.ok()) ::new (&value_) T(other.value_);
+  }
+  Result(Result&& other) noexcept : status_(other.status_) {
+    if (other.ok()) ::new (&value_) T(std::move(other.value_));
+  }
+  Result& operator=(Result other) noexcept {
+    if (ok()) value_.~T();
+    if (other.ok()) ::new (&value_) T(std::move(other.value_));
+    status_ = other.status_;
+    return *this;
+  }
+  ~Result() {
+    if (ok()) value_.~T();
+  }
+
+  [[nodiscard]] bool ok() const { return status_.ok(); }
+  explicit operator bool() const { return ok(); }
+
+  // Precondition: ok().
+  T& value() & {
+    invariant(ok(), "Result::value() is asked of an error");
+    return value_;
+  }
+  const T& value() const& {
+    invariant(ok(), "Result::value() is asked of an error");
+    return value_;
+  }
+  T&& value() && { return std::move(value()); }
+  T* operator->() { return &value(); }
+  const T* operator->() const { return &value(); }
+  T& operator*() & { return value(); }
+  const T& operator*() const& { return value(); }
+  T&& operator*() && { return std::move(value()); }
+
+  // Precondition: !ok().
+  [[nodiscard]] const Error& error() const { return status_.error(); }
+
+ private:
+  Result<void> status_;
+  union {
+    T value_;
+  };
 };
 
 }  // namespace paxledger

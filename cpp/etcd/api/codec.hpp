@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "etcd/api/messages.hpp"
 #include "etcd/api/status.hpp"

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <variant>
 
 #include "upkeep/context.hpp"
 #include "upkeep/peers/messages.hpp"

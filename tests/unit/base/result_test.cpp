@@ -36,6 +36,22 @@ TEST(Result, OfNothingIsSuccessByDefault) {
   EXPECT_EQ(failed.error().message, "disk full");
 }
 
+TEST(Result, OwnsItsValueThroughCopiesAndAssignments) {
+  const auto value = std::make_shared<int>(7);
+  {
+    Result<std::shared_ptr<int>> first = value;
+    Result<std::shared_ptr<int>> second = first;
+    EXPECT_EQ(value.use_count(), 3);
+    first = Error{ErrorCode::io, "disk full"};
+    EXPECT_EQ(value.use_count(), 2);
+    std::swap(first, second);
+    EXPECT_EQ(**first, 7);
+    second = second.error();
+    EXPECT_EQ(second.error().message, "disk full");
+  }
+  EXPECT_EQ(value.use_count(), 1);
+}
+
 TEST(ResultDeathTest, EndsTheProcessIfTheWrongSideIsAsked) {
   const Result<int> failure = Error{ErrorCode::io, "disk full"};
   const Result<int> success = 7;
