@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
 
-# -O2 rather than CMake's -O3: the code is bound by disk and network, and builds count. -g1 keeps
-# file and line in a backtrace at little cost. -Og takes half as long as -O1 to build with sanitizers.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG" CACHE STRING "Flags of release builds")
+# -O2 rather than CMake's -O3: the code is bound by disk and network, and builds count. -Og takes half as long as
+# -O1 to build with sanitizers, and -g1 gives their reports files and lines.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "Flags of release builds")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-Og -g1" CACHE STRING "Flags of sanitizer builds")
 set(CMAKE_CXX_EXTENSIONS OFF)
 project(paxledger VERSION 0.4.0 LANGUAGES CXX
@@ -15,7 +15,7 @@ endif()
 # Files of a module are compiled together, which takes a third of the time. Preset `debug` turns it off:
 # there one file is changed at a time.
 option(CMAKE_UNITY_BUILD "Compile the files of a module together" ON)
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 25)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 set(PAXLEDGER_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=: address,undefined or thread")
 set(PAXLEDGER_BIN_DIR ${PROJECT_BINARY_DIR}/bin CACHE PATH "Where paxledgerd and paxledger are put")
 set(PAXLEDGER_PREBUILT "" CACHE PATH "A build of the same sources to take libraries and programs of")
@@ -34,12 +34,14 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  # Without this setting, ccache stores nothing that was compiled with a precompiled header.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
 include(Dependencies)
+include(Optimisation)
 include(PaxledgerModule)
 
 add_subdirectory(cpp)

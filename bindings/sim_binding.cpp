@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "errors.hpp"
+#include "json/text.hpp"
 #include "ledger/block.hpp"
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/plan/plan_json.hpp"
@@ -161,7 +162,8 @@ class RecordedSimulation {
     const auto lock = locked();
     if (everything) view_->forget();
     std::vector<std::string> events;
-    for (const auto& event : view_->take_events()) events.push_back(event.dump());
+    for (const auto& event : view_->take_events())
+      events.push_back(paxledger::json::to_text(event));
     return events;
   }
 
@@ -170,9 +172,9 @@ class RecordedSimulation {
     const py::gil_scoped_release released;
     const std::lock_guard lock(mutex_);
     sim::LiveView::Json answer;
-    guarded([&] { answer = view_->run(sim::LiveView::Json::parse(command, nullptr, false)); });
+    guarded([&] { answer = view_->run(paxledger::json::parse<sim::LiveView::Json>(command)); });
     stepped_ = true;
-    return answer.dump();
+    return paxledger::json::to_text(answer);
   }
 
   void apply(std::optional<double> at, const std::string& text) {

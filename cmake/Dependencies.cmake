@@ -6,7 +6,7 @@
 #   paxledger::msgpack  msgpack-cxx without Boost    #include <msgpack.hpp>
 #   paxledger::yaml     yaml-cpp                     #include <yaml-cpp/yaml.h>
 #   paxledger::log      spdlog and its fmt           #include <spdlog/spdlog.h>, <fmt/format.h>
-#   paxledger::json     nlohmann-json                #include <nlohmann/json.hpp>
+#   paxledger::json     nlohmann-json                #include <nlohmann/json.hpp>; this is the module cpp/json
 #   paxledger::cli11    CLI11                        #include <CLI/CLI.hpp>
 #   paxledger::crc32c   ISA-L                        #include <isa-l/crc.h>, crc32_iscsi()
 #   paxledger::http     GNU libmicrohttpd            #include <microhttpd.h>
@@ -75,7 +75,6 @@ else()
 endif()
 
 find_package(nlohmann_json 3.10 REQUIRED)
-paxledger_dependency(json nlohmann_json::nlohmann_json)
 
 find_package(CLI11 2.1 REQUIRED)
 paxledger_dependency(cli11 CLI11::CLI11)

@@ -22,13 +22,14 @@ function(paxledger_library name)
   add_library(paxledger::${name} ALIAS paxledger_${name})
 endfunction()
 
-# paxledger_module(NAME [PART] [FOLDERS subfolder…] [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
+# paxledger_module(NAME [PART] [QUICK] [FOLDERS subfolder…] [DEPS module…] [LIBS library…] [PRIVATE_LIBS library…])
 #
 # One folder = one module = one static library `paxledger_NAME` with the alias `paxledger::NAME`,
 # made of every .cpp file of the folder and FOLDERS but main.cpp. DEPS are the modules that it may include
 # (scripts/check_includes.py checks them against its table). A PART has only the files of FOLDERS.
+# A QUICK module is optimised less, to build it sooner (Optimisation.cmake).
 function(paxledger_module name)
-  cmake_parse_arguments(ARG "PART" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "PART;QUICK" "" "FOLDERS;DEPS;LIBS;PRIVATE_LIBS" ${ARGN})
   list(TRANSFORM ARG_FOLDERS APPEND /*.cpp)
   if(NOT ARG_PART)
     list(APPEND ARG_FOLDERS *.cpp)
@@ -40,6 +41,7 @@ function(paxledger_module name)
   endif()
   paxledger_library(${name} ${sources})
   target_link_libraries(paxledger_${name} PUBLIC paxledger_options)
+  paxledger_optimise(paxledger_${name} QUICK ${ARG_QUICK})
   foreach(dep IN LISTS ARG_DEPS)
     target_link_libraries(paxledger_${name} PUBLIC paxledger::${dep})
   endforeach()
@@ -52,19 +54,12 @@ function(paxledger_module name)
   endif()
 endfunction()
 
-# Optimises a module less, to build it sooner. For modules whose speed matters little.
-function(paxledger_build_quickly name)
-  if(CMAKE_BUILD_TYPE STREQUAL Release)
-    target_compile_options(paxledger_${name} PRIVATE -O1)
-  endif()
-endfunction()
-
-# paxledger_program(NAME [FOLDER subfolder] [DEPS module…] [LIBS library…])
+# paxledger_program(NAME [QUICK] [FOLDER subfolder] [DEPS module…] [LIBS library…])
 #
 # The program NAME from the folder's main.cpp and the files of FOLDER, put into PAXLEDGER_BIN_DIR (build/bin for the
 # release preset) and installed with the project.
 function(paxledger_program name)
-  cmake_parse_arguments(ARG "" "FOLDER" "DEPS;LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "QUICK" "FOLDER" "DEPS;LIBS" ${ARGN})
   if(NOT EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
     message(WARNING "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp is missing, so ${name} is not built")
     return()
@@ -86,6 +81,7 @@ function(paxledger_program name)
   set_target_properties(program_${name} PROPERTIES OUTPUT_NAME ${name}
                                                    RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
   target_link_libraries(program_${name} PRIVATE paxledger_options ${ARG_LIBS})
+  paxledger_optimise(program_${name} QUICK ${ARG_QUICK})
   foreach(dep IN LISTS ARG_DEPS)
     target_link_libraries(program_${name} PRIVATE paxledger::${dep})
   endforeach()

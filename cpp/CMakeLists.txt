@@ -18,6 +18,8 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   target_compile_options(paxledger_options INTERFACE -Wno-restrict)
 endif()
+# GCC need not collect its own garbage before it has a gigabyte of it.
+target_compile_options(paxledger_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
 # Bounds of spans, vectors and optionals are checked in release builds as well: assertions stay on.
 target_compile_definitions(paxledger_options INTERFACE _GLIBCXX_ASSERTIONS)
 
@@ -41,7 +43,7 @@ target_compile_options(paxledger_options INTERFACE ${last_flags})
 # A program that a module declares with add_executable lands beside the others.
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PAXLEDGER_BIN_DIR})
 
-foreach(module base ledger paxos kv recipes engine wire storage history upkeep net config client members usage terminal importer readable node control paxledger console sim compat etcd cli)
+foreach(module base json logging ledger paxos kv recipes engine wire storage history upkeep net config client members usage terminal importer readable node control paxledger console sim compat etcd cli)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

@@ -18,9 +18,11 @@ from pathlib import Path
 # docs/internals/architecture.md describes the modules.
 NET = "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp"
 PACK = "base wire/pack.hpp wire/unpack.hpp"
-CLIENT = f"{PACK} {NET} wire/client ledger kv"
+CLIENT = f"{PACK} {NET} json wire/client ledger kv"
 ROWS = {
     "base": "",
+    "json": "",
+    "logging": "",
     "ledger": "base",
     "paxos": "base",
     "kv": "base ledger",
@@ -41,20 +43,21 @@ ROWS = {
     "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp",
     "members": "base kv client config",
     "usage": "base net/input_file.hpp config",
-    "terminal": f"base {NET} client config members usage",
+    "terminal": f"base json {NET} client config members usage",
     "importer": "base net/input_file.hpp kv recipes client config terminal",
     "readable": "base terminal/escape.hpp terminal/format.hpp",
-    "node": "base ledger paxos kv engine wire storage history upkeep net config members "
-    "usage compat/old_node.hpp",
-    "control": "base client net/addresses config members storage/directory.hpp "
+    "node": "base json logging ledger paxos kv engine wire storage history upkeep net "
+    "config members usage compat/old_node.hpp",
+    "control": "base json client net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
     "paxledger": "base kv client ledger config members",
-    "console": "base client control ledger kv recipes net/addresses config members readable",
-    "sim": "base ledger paxos kv recipes engine wire storage history upkeep",
-    "compat": "base ledger kv engine wire storage net/clients/translator.hpp usage/command.hpp",
-    "etcd": f"base {NET} kv ledger client config terminal usage",
+    "console": "base json client control ledger kv recipes net/addresses config members readable",
+    "sim": "base json ledger paxos kv recipes engine wire storage history upkeep",
+    "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
+    "usage/command.hpp",
+    "etcd": f"base json {NET} kv ledger client config terminal usage",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
-    "cli": f"base {NET} ledger kv recipes client config members terminal control console sim "
+    "cli": f"base json {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
     "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer",
 }

@@ -20,8 +20,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 Entry = dict[str, str]
 
-# Clang cannot read the precompiled header of GCC.
-PRECOMPILED = re.compile(r" -Winvalid-pch| -include \S*cmake_pch\S*")
+# Clang cannot read the precompiled headers of GCC, and does not know its parameters.
+GCC_ONLY = re.compile(r" -Winvalid-pch| -include \S*cmake_pch\S*| --param=\S+")
 
 
 def sources_of(entry: Entry) -> list[Path]:
@@ -45,7 +45,7 @@ def database(entries: list[Entry], files: list[Path], root: Path, output: Path) 
     """The entries of cpp/, and one for each target that has any of `files`."""
     units = [sources_of(entry) for entry in entries]
     kept = [
-        entry
+        {**entry, "command": GCC_ONLY.sub("", entry["command"])}
         for entry, sources in zip(entries, units, strict=True)
         if sources[0].is_relative_to(root / "cpp")
     ]
@@ -56,7 +56,7 @@ def database(entries: list[Entry], files: list[Path], root: Path, output: Path) 
     for (number, _), group in grouped.items():
         entry, unit = entries[number], output / f"{group[0].stem}_{number}.cpp"
         unit.write_text("".join(f'#include "{file}"\n' for file in group), encoding="utf-8")
-        command = PRECOMPILED.sub("", entry["command"]).replace(entry["file"], str(unit))
+        command = GCC_ONLY.sub("", entry["command"]).replace(entry["file"], str(unit))
         kept.append({"directory": entry["directory"], "command": command, "file": str(unit)})
     return kept
 

@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstdint>
 #include <limits>
+#include <string>
 
 namespace paxledger {
 
@@ -53,5 +54,9 @@ class Timestamp {
  private:
   std::uint64_t microseconds_ = 0;
 };
+
+// E.g. "2026-01-31T08:05:00.000250Z". Times come from the clocks of other nodes too, so one that is
+// beyond the year 9999 is shown as the end of that year.
+[[nodiscard]] std::string to_utc_text(Timestamp time);
 
 }  // namespace paxledger

@@ -1,2 +1,1 @@
-paxledger_module(compat DEPS base ledger kv engine wire_client storage PRIVATE_LIBS paxledger::json paxledger::log)
-paxledger_build_quickly(compat)
+paxledger_module(compat QUICK DEPS base ledger kv engine wire_client storage logging PRIVATE_LIBS paxledger::json paxledger::log)

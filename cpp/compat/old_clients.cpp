@@ -1,7 +1,5 @@
 #include "compat/old_clients.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -9,6 +7,7 @@
 
 #include "base/byte_reader.hpp"
 #include "compat/old_packets.hpp"
+#include "logging/log.hpp"
 #include "wire/client/client_codec.hpp"
 
 namespace paxledger::compat {
@@ -40,9 +39,9 @@ wire::ValueReply opening_interrupted() {
 std::optional<SharedBytes> OldClients::import_packet(const SharedBytes& packet) {
   auto imported = import_old_packet(packet);
   if (imported && !std::exchange(has_logged_use_, true)) {
-    spdlog::warn("a client uses protocol 1, which is {}; upgrade it to protocol {}",
-                 settings_.has_keys ? "refused in a cluster with keys" : "deprecated",
-                 wire::kClientProtocolVersion);
+    logging::warn("a client uses protocol 1, which is {}; upgrade it to protocol {}",
+                  settings_.has_keys ? "refused in a cluster with keys" : "deprecated",
+                  wire::kClientProtocolVersion);
   }
   return imported;
 }
@@ -173,7 +172,7 @@ OldClients::Answer OldClients::without_binding(Call& call) {
     const std::string message = "the cluster has reached its limit of " +
                                 std::to_string(settings_.bindings_max) +
                                 " sessions of protocol 1; upgrade the client";
-    if (!std::exchange(has_logged_limit_, true)) spdlog::warn("{}", message);
+    if (!std::exchange(has_logged_limit_, true)) logging::warn("{}", message);
     return failed({ErrorCode::too_large, message});
   }
   if (openings_ >= settings_.openings_max) {

@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "json/text.hpp"
+
 namespace paxledger::compat {
 namespace {
 
@@ -69,7 +71,7 @@ std::string bytes_of_hex(const std::string& hex) {
 }  // namespace
 
 Result<std::uint64_t> append_old_export_line(OldHead& head, std::string_view line) {
-  auto json = nlohmann::json::parse(line, nullptr, false);
+  auto json = json::parse<nlohmann::json>(line);
   if (!json.is_object() || !json["octets"].is_string()) {
     return Error{ErrorCode::damaged, "it is not one JSON object with `octets`"};
   }

@@ -5,6 +5,8 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "json/text.hpp"
+
 namespace paxledger::compat {
 namespace {
 
@@ -38,14 +40,14 @@ void add_old_fields(nlohmann::ordered_json& object) {
 }  // namespace
 
 std::string with_old_status_fields(std::string_view json) {
-  auto status = nlohmann::ordered_json::parse(json, nullptr, false);
+  auto status = json::parse<nlohmann::ordered_json>(json);
   if (!status.is_object()) return std::string(json);
   add_old_fields(status);
   if (status.contains("counters")) add_old_fields(status["counters"]);
   if (status.contains("peers")) {
     for (auto& peer : status["peers"]) add_old_fields(peer);
   }
-  return status.dump();
+  return json::to_text(status);
 }
 
 std::string with_old_metrics(std::string text) {

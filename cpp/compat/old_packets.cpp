@@ -4,6 +4,7 @@
 
 #include "compat/old_block.hpp"
 #include "compat/old_names.hpp"
+#include "json/text.hpp"
 #include "kv/user.hpp"
 #include "wire/client/client_codec.hpp"
 #include "wire/client/client_kinds.hpp"
@@ -91,12 +92,12 @@ Result<kv::Layout> read_old_command(std::string_view bytes) {
 }
 
 std::string old_status(std::string_view json, std::uint64_t hidden_keys) {
-  auto status = nlohmann::ordered_json::parse(with_old_status_fields(json));
+  auto status = json::parse_or_throw<nlohmann::ordered_json>(with_old_status_fields(json));
   const auto ballot = status["ballot"].get<std::string>();
   status["ballot"] = ballot.substr(ballot.find('.') + 1);
   const auto keys = status["keys"].get<std::uint64_t>();
   status["keys"] = keys - std::min(keys, hidden_keys);
-  return status.dump();
+  return json::to_text(status);
 }
 
 }  // namespace paxledger::compat

@@ -5,6 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "json/text.hpp"
+
 namespace paxledger::compat {
 namespace {
 
@@ -50,7 +52,7 @@ std::vector<std::string> adapt_version_1(nlohmann::json& plan) {
 }  // namespace
 
 Result<CasePlan> plan_of_case(std::string_view text) {
-  auto plan = nlohmann::json::parse(text, nullptr, false);
+  auto plan = json::parse<nlohmann::json>(text);
   if (!plan.is_object()) return CasePlan{std::string(text), {}};
   const auto version = take_member(plan, kCaseVersionName);
   std::vector<std::string> left_out;
@@ -61,9 +63,9 @@ Result<CasePlan> plan_of_case(std::string_view text) {
     return Error{ErrorCode::bad_request,
                  fmt::format("the case has version {}, and this program reads up to {}; use the "
                              "release that wrote it",
-                             version.dump(), kCaseVersion)};
+                             json::to_text(version), kCaseVersion)};
   }
-  return CasePlan{plan.dump(), std::move(left_out)};
+  return CasePlan{json::to_text(plan), std::move(left_out)};
 }
 
 std::string case_of_plan(std::string_view plan) {

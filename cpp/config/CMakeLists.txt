@@ -1,2 +1,1 @@
-paxledger_module(config FOLDERS compat DEPS base ledger kv net LIBS paxledger::yaml)
-paxledger_build_quickly(config)
+paxledger_module(config QUICK FOLDERS compat DEPS base ledger kv net LIBS paxledger::yaml)

@@ -1,6 +1,5 @@
-paxledger_module(console DEPS base client control ledger kv recipes config readable
+paxledger_module(console QUICK DEPS base client control ledger kv recipes config readable
                  LIBS paxledger::json PRIVATE_LIBS paxledger::http paxledger::log Threads::Threads)
-paxledger_build_quickly(console)
 
 # The files of the page become part of the program.
 foreach(name index.html console.js console.css)

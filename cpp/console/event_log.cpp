@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "json/text.hpp"
+
 namespace paxledger::console {
 namespace {
 
@@ -17,7 +19,7 @@ std::int64_t milliseconds_since_1970() {
 void EventLog::add(const char* type, Json fields, Keep keep, const std::string& key) {
   fields["type"] = type;
   if (!fields.contains("time")) fields["time"] = milliseconds_since_1970();
-  std::string text = fields.dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string text = json::to_text(fields);
   text.pop_back();
   const auto now = Clock::now();
   const std::lock_guard locked(mutex_);
@@ -41,7 +43,7 @@ void EventLog::add(const char* type, Json fields, Keep keep, const std::string& 
 std::shared_ptr<EventLog::Reader> EventLog::read(const Json& first) {
   auto reader = std::make_shared<Reader>(*this);
   const std::lock_guard locked(mutex_);
-  reader->append(first.dump());
+  reader->append(json::to_text(first));
   std::vector<const Event*> kept;
   kept.reserve(latest_.size() + history_.size());
   for (const auto& [key, event] : latest_) kept.push_back(&event);

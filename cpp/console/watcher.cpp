@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "control/health.hpp"
+#include "json/text.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::console {
@@ -117,7 +118,7 @@ void Watcher::take_answers() {
     nodes_[i].asked = false;
     nodes_[i].answering = outcome.ok();
     if (!outcome.ok()) continue;
-    nodes_[i].status = Json::parse(outcome.value.view(), nullptr, false);
+    nodes_[i].status = json::parse<Json>(outcome.value.view());
     add_messages(i, messages);
   }
   if (!messages.empty()) events_.add("messages", {{"messages", messages}}, Keep::no);
@@ -206,7 +207,7 @@ void Watcher::add_health() {
       if (report["node"] == id.value()) report["etcd_front"] = control::to_string(state);
     }
   }
-  const control::Health health = control::assess(reports.dump());
+  const control::Health health = control::assess(json::to_text(reports));
   // These kinds do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "console/page.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::console {
 namespace {
@@ -174,9 +175,8 @@ class WebServer::Impl {
       if (!header(connection, MHD_HTTP_HEADER_CONTENT_TYPE).starts_with(kJson)) {
         return send(connection, 415, kText, "a command is application/json\n");
       }
-      const Json result = source_.run(Json::parse(body, nullptr, false), is_for_audience());
-      return send(connection, 200, kJson,
-                  result.dump(-1, ' ', false, Json::error_handler_t::replace));
+      const Json result = source_.run(json::parse<Json>(body), is_for_audience());
+      return send(connection, 200, kJson, json::to_text(result));
     }
     if (method != "GET") return send(connection, 405, kText, "only GET, and POST /command\n");
     if (path == "/events") return stream(connection);

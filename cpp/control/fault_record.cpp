@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "config/replace_file.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::control {
 namespace {
@@ -61,7 +62,7 @@ std::string LinkFaultSetting::admin_argument() const {
   json.erase("from");
   json.erase("to");
   json["peer"] = to.value();
-  return json.dump();
+  return json::to_text(json);
 }
 
 Result<void> check(const LinkFaultSetting& fault) {
@@ -107,7 +108,7 @@ std::string to_json(const FaultRecord& record) {
   Json json{{"links", Json::array()}, {"killed", Json::array()}};
   for (const LinkFaultSetting& fault : record.links) json["links"].push_back(link_json(fault));
   for (const NodeId node : record.killed) json["killed"].push_back(node.value());
-  return json.dump(2) + "\n";
+  return json::to_text(json, 2) + "\n";
 }
 
 Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
@@ -116,7 +117,8 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
   if (!in) return record;
   // The library throws if a member is missing or has another type.
   try {
-    const Json json = Json::parse(in);
+    const Json json =
+        json::parse_or_throw<Json>(std::string(std::istreambuf_iterator<char>(in), {}));
     for (const Json& link : json.at("links")) record.set_link(link_of(link));
     for (const Json& id : json.at("killed")) record.killed.insert(NodeId(id.get<std::uint32_t>()));
   } catch (const Json::exception& error) {

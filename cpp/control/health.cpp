@@ -13,6 +13,7 @@
 #include "control/node_report.hpp"
 #include "control/problem_kinds.hpp"
 #include "control/upkeep_health.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::control {
 namespace {
@@ -372,7 +373,7 @@ class Assessment {
 }  // namespace
 
 Health assess(std::string_view reports, WallTime now) {
-  const Json parsed = Json::parse(reports, nullptr, false);
+  const Json parsed = json::parse<Json>(reports);
   return Assessment(parsed.is_array() ? parsed : Json::array()).run(now);
 }
 
@@ -395,7 +396,7 @@ std::string to_json(const Health& health) {
     json["attention"].push_back({{"kind", kind}, {"node", node}, {"text", text}});
   }
   json["summary"] = health.summary();
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json::to_text(json);
 }
 
 }  // namespace paxledger::control

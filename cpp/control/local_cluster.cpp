@@ -15,6 +15,7 @@
 
 #include "base/text.hpp"
 #include "control/voters.hpp"
+#include "json/text.hpp"
 #include "members/client_options.hpp"
 #include "storage/directory.hpp"
 
@@ -529,7 +530,7 @@ void LocalCluster::wait_for_version() const {
     std::uint32_t reached = UINT32_MAX;
     for (const NodeId node : configuration_.node_ids()) {
       const auto answer = await((*client)->admin("status", {}, call_to(node)));
-      const auto status = nlohmann::json::parse(answer.value.view(), nullptr, false);
+      const auto status = json::parse<nlohmann::json>(answer.value.view());
       if (!status.is_object() || !status.contains("versions")) return;
       allowed = std::min(allowed, status["versions"].value("allowed", 1U));
       reached = std::min(reached, status["versions"].value("cluster", 1U));
@@ -542,7 +543,7 @@ bool LocalCluster::is_spare(client::Client& client, NodeId node) const {
   for (const NodeId other : configuration_.node_ids()) {
     if (other == node) continue;
     const auto answer = await(client.admin("status", {}, call_to(other)));
-    const auto status = nlohmann::json::parse(answer.value.view(), nullptr, false);
+    const auto status = json::parse<nlohmann::json>(answer.value.view());
     if (!status.is_object() || !status.value("ready", false)) continue;
     const auto voters = status.value("voters", std::vector<std::uint32_t>());
     return std::find(voters.begin(), voters.end(), node.value()) == voters.end();

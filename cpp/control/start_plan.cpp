@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "control/process.hpp"
+#include "json/text.hpp"
 #include "storage/directory.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "wire/peer/peer_messages.hpp"
@@ -77,7 +78,7 @@ Result<void> mark_uninitialized(const config::Configuration& configuration) {
 }
 
 Result<void> check_peer_protocol(NodeId node, std::string_view status) {
-  const auto json = nlohmann::json::parse(status, nullptr, false);
+  const auto json = json::parse<nlohmann::json>(status);
   if (!json.is_object()) return {};  // it does not answer
   const std::uint64_t spoken = json.value("peer_protocol", std::uint64_t{0});
   if (wire::is_peer_protocol(spoken)) return {};

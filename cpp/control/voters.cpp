@@ -8,6 +8,8 @@
 #include <string>
 #include <thread>
 
+#include "json/text.hpp"
+
 namespace paxledger::control {
 namespace {
 
@@ -20,7 +22,7 @@ constexpr auto kCallTimeout = std::chrono::seconds(1);
 
 // Nothing if the node does not answer, or does not lead.
 std::optional<Leader> parse_leader(std::size_t endpoint, const client::Outcome& answer) {
-  const Json status = Json::parse(answer.value.view(), nullptr, false);
+  const Json status = json::parse<Json>(answer.value.view());
   try {
     if (!status.at("ready").get<bool>() || status.at("role") != "leader") return std::nullopt;
     Leader leader;
@@ -83,7 +85,7 @@ Result<Voters> change_voters(client::Client& client, Duration timeout, const Edi
     if (voters == leader->voters) return voters;
     const Json wanted = {{"epoch", leader->epoch}, {"voters", voters}};
     const auto outcome = client
-                             .admin("voters", wanted.dump(),
+                             .admin("voters", json::to_text(wanted),
                                     {.deadline = kCallTimeout, .endpoint = leader->endpoint})
                              .get();
     if (outcome.ok()) return voters;

@@ -1,6 +1,5 @@
 # Each subfolder is a library, so this folder holds no source but main.cpp.
-paxledger_module(etcd_store FOLDERS store DEPS base kv net LIBS OpenSSL::Crypto Threads::Threads)
-paxledger_build_quickly(etcd_store)
+paxledger_module(etcd_store QUICK FOLDERS store DEPS base kv net LIBS OpenSSL::Crypto Threads::Threads)
 
 # The front is built where its libraries are installed (scripts/install-deps etcd).
 if(NOT TARGET paxledger::http2)

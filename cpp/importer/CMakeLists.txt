@@ -1,2 +1,1 @@
-paxledger_module(importer DEPS base net kv recipes client config terminal PRIVATE_LIBS paxledger::json paxledger::log)
-paxledger_build_quickly(importer)
+paxledger_module(importer QUICK DEPS base net kv recipes client config terminal PRIVATE_LIBS paxledger::json paxledger::log)

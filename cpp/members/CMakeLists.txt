@@ -1,2 +1,1 @@
-paxledger_module(members DEPS base kv client config)
-paxledger_build_quickly(members)
+paxledger_module(members QUICK DEPS base kv client config)

@@ -1,7 +1,5 @@
 // paxledgerd: one node of a cluster.
 #include <signal.h>
-#include <spdlog/sinks/stdout_color_sinks.h>
-#include <spdlog/spdlog.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -16,6 +14,7 @@
 
 #include "compat/old_node.hpp"
 #include "config/configuration.hpp"
+#include "logging/log.hpp"
 #include "net/polling/descriptors.hpp"
 #include "node/clients/admin.hpp"
 #include "node/clock.hpp"
@@ -78,12 +77,9 @@ void declare(usage::Command& command, Options& options) {
 
 // One line per event on standard error: time, level, node.
 void open_log(const Options& options) {
-  auto logger = spdlog::stderr_color_mt("paxledgerd");
-  logger->set_pattern("%Y-%m-%dT%H:%M:%S.%e %^%-7l%$ node " + std::to_string(options.node) +
-                      ": %v");
-  logger->set_level(spdlog::level::from_str(options.log_level));
-  logger->flush_on(spdlog::level::trace);
-  spdlog::set_default_logger(std::move(logger));
+  const std::string pattern =
+      "%Y-%m-%dT%H:%M:%S.%e %^%-7l%$ node " + std::to_string(options.node) + ": %v";
+  logging::start("paxledgerd", pattern, options.log_level);
 }
 
 // SIGTERM and SIGINT as a descriptor that the event loop polls. Before any thread is started, so
@@ -152,36 +148,36 @@ int run(Options options) {
   }
   open_log(options);
   if (!configuration.ok()) {
-    spdlog::critical("{}", configuration.error().message);
+    logging::critical("{}", configuration.error().message);
     return node::kExitConfiguration;
   }
-  for (const std::string& warning : configuration->warnings) spdlog::warn("{}", warning);
+  for (const std::string& warning : configuration->warnings) logging::warn("{}", warning);
   if (options.node == 0) {
-    spdlog::critical("{} has several nodes on this machine, or none; choose one with --node",
-                     options.config);
+    logging::critical("{} has several nodes on this machine, or none; choose one with --node",
+                      options.config);
     return node::kExitUsage;
   }
   configuration->bind = options.bind;
   std::string& own_host = options.bind.empty() ? configuration->listen : configuration->bind;
   if (const auto resolved = resolve_own(own_host); !resolved) {
-    spdlog::critical("cannot listen: {}", resolved.error().message);
+    logging::critical("cannot listen: {}", resolved.error().message);
     return node::kExitUnavailable;
   }
   const NodeId self(options.node);
   if (configuration->find(self) == nullptr) {
     std::string known;
     for (const NodeId id : configuration->node_ids()) known += " " + std::to_string(id.value());
-    spdlog::critical("{}: found no node {}, expected one of{}", options.config, options.node,
-                     known);
+    logging::critical("{}: found no node {}, expected one of{}", options.config, options.node,
+                      known);
     return node::kExitConfiguration;
   }
   const auto faults = faults_of(options, *configuration);
   if (!faults.ok()) {
-    spdlog::critical("{}", faults.error().message);
+    logging::critical("{}", faults.error().message);
     return node::kExitUsage;
   }
   if (const auto raised = net::raise_descriptor_limit(); !raised.ok()) {
-    spdlog::critical("{}", raised.error().message);
+    logging::critical("{}", raised.error().message);
     return node::kExitConfiguration;
   }
   const int stop = stop_descriptor();
@@ -189,7 +185,7 @@ int run(Options options) {
   auto started = node::Node::start(std::move(*configuration), self, mode_of(options), stop, *faults,
                                    std::move(extensions));
   if (const auto* failure = std::get_if<node::StartFailure>(&started)) {
-    spdlog::critical("{}", failure->message);
+    logging::critical("{}", failure->message);
     return failure->exit_code;
   }
   std::get<std::unique_ptr<node::Node>>(started)->run();

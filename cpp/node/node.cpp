@@ -1,6 +1,5 @@
 #include "node/node.hpp"
 
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 
 #include "base/invariant.hpp"
 #include "config/memory.hpp"
+#include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 
@@ -26,16 +26,16 @@ constexpr Duration kSightingsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
 static_assert(wire::peer_protocol_of(kv::kVersionMax) == wire::kPeerProtocolVersion);
 
-spdlog::level::level_enum level_of(engine::Notice::Level level) {
+logging::Level level_of(engine::Notice::Level level) {
   switch (level) {
     case engine::Notice::Level::info:
-      return spdlog::level::info;
+      return logging::Level::info;
     case engine::Notice::Level::warning:
-      return spdlog::level::warn;
+      return logging::Level::warning;
     case engine::Notice::Level::error:
       break;
   }
-  return spdlog::level::err;
+  return logging::Level::error;
 }
 
 // Precondition: the process has one thread.
@@ -46,10 +46,10 @@ void fit_into_memory(config::Configuration& configuration) {
   configuration.limits =
       config::fit_into(share.bytes, configuration.limits, configuration.service.data_bytes);
   const std::uint64_t data_bytes = configuration.limits.data_bytes_max;
-  spdlog::info("may use {} MiB of memory ({}); the limit for the data is {} MiB", share.bytes >> 20,
-               share.source, data_bytes >> 20);
+  logging::info("may use {} MiB of memory ({}); the limit for the data is {} MiB",
+                share.bytes >> 20, share.source, data_bytes >> 20);
   if (data_bytes > share.bytes / 2) {
-    spdlog::warn("limits.data_bytes is more than half of the memory: the node may run out of it");
+    logging::warn("limits.data_bytes is more than half of the memory: the node may run out of it");
   }
   if (!configuration.is_incomplete()) return;
   // The old data may have been above the limit. A restore overwrites nothing, so it has the memory.
@@ -82,7 +82,7 @@ std::variant<std::unique_ptr<Node>, StartFailure> Node::start(
   // Nothing is sent or taken in before run().
   for (const FaultRequest& fault : faults) {
     node->peers_->faults().set(fault.peer, fault.fault);
-    spdlog::warn("injected a fault into the link to node {}", fault.peer.value());
+    logging::warn("injected a fault into the link to node {}", fault.peer.value());
   }
   return node;
 }
@@ -130,8 +130,8 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
   now_ = applied_at_ = monotonic_now();
   update_nodes();
   const config::NodeEntry own = configuration_.listening(self_);
-  spdlog::info("node {} of cluster \"{}\" listens: peers {}, clients {}, http {}", self_.value(),
-               configuration_.cluster, own.peer.tcp(), own.client.tcp(), own.http.http());
+  logging::info("node {} of cluster \"{}\" listens: peers {}, clients {}, http {}", self_.value(),
+                configuration_.cluster, own.peer.tcp(), own.client.tcp(), own.http.http());
   return std::nullopt;
 }
 
@@ -140,7 +140,7 @@ void Node::start_replica(NodeStorage::Opened opened) {
   damage_ = opened.recovered.damage;
   if (!damage_.empty()) {
     ++counters_.repairs;
-    spdlog::warn("serves no reads until the missing blocks are restored from peers");
+    logging::warn("serves no reads until the missing blocks are restored from peers");
   }
   storage_ = std::move(opened.node_storage);
   pending_sends_ = PendingSends();
@@ -202,8 +202,8 @@ Node::Ready Node::wait() {
 
 void Node::warn_if_late(Duration late) const {
   if (late < configuration_.timing.election_timeout) return;
-  spdlog::warn("could not run for {} ms: the machine is overloaded, or the process was paused",
-               std::chrono::duration_cast<milliseconds>(late).count());
+  logging::warn("could not run for {} ms: the machine is overloaded, or the process was paused",
+                std::chrono::duration_cast<milliseconds>(late).count());
 }
 
 void Node::poll_once() {
@@ -255,21 +255,21 @@ void Node::report_disk_state(engine::Output& out) {
   if (is_deleted_) state.full = true;
   if (state == disk_state_) return;
   if (state.full && !disk_state_.full && !disk_.is_deleted()) {
-    spdlog::error("disk full: {}; serves reads only until there is room",
-                  configuration_.node_directory(self_).string());
+    logging::error("disk full: {}; serves reads only until there is room",
+                   configuration_.node_directory(self_).string());
   } else if (disk_state_.full && !state.full) {
-    spdlog::info("the disk has room again; serves writes");
+    logging::info("the disk has room again; serves writes");
   }
   disk_state_ = state;
   replica_->step(state, now_, out);
 }
 
 void Node::stop_for_version(Version unknown) {
-  spdlog::critical("the cluster has version {}, and Paxledger " PAXLEDGER_VERSION
-                   " knows versions up to {}; install the release that the other nodes run",
-                   unknown.value(), kv::kVersionMax.value());
+  logging::critical("the cluster has version {}, and Paxledger " PAXLEDGER_VERSION
+                    " knows versions up to {}; install the release that the other nodes run",
+                    unknown.value(), kv::kVersionMax.value());
   storage_->stop();
-  spdlog::shutdown();
+  logging::flush();
   ::_exit(kExitDirectory);
 }
 
@@ -319,7 +319,7 @@ void Node::carry_out(engine::Output& out) {
     storage_->read_for_peer(wanted);
   }
   for (const engine::Notice& notice : out.notices) {
-    spdlog::log(level_of(notice.level), "{}", notice.text);
+    logging::write(level_of(notice.level), notice.text);
   }
   carry_out_snapshots(out);
   if (out.outdated) {
@@ -342,7 +342,7 @@ void Node::carry_out(engine::Output& out) {
 // --- stop ------------------------------------------------------------------------------------
 
 void Node::begin_to_stop(engine::Output& out) {
-  spdlog::info("stopping; {} requests are unanswered", service_->pending().size());
+  logging::info("stopping; {} requests are unanswered", service_->pending().size());
   stop_by_ = now_ + kStopTimeout;
   service_->end_polls({ErrorCode::shutting_down, "the node is stopping; try another one"});
   if (is_reopening()) return;
@@ -367,8 +367,8 @@ void Node::stop() {
                      "the node stopped before the result was known");
   flush_replies();
   if (is_reopening()) {
-    spdlog::info("stopped during a repair");
-    spdlog::shutdown();
+    logging::info("stopped during a repair");
+    logging::flush();
     ::_exit(kExitStopped);  // everything is on disk; waiting for the repair may take long
   }
   // Sockets close without lingering, so give the last replies time to leave. Refuse new requests
@@ -387,7 +387,7 @@ void Node::stop() {
   http_->close();
   store_sightings();
   storage_->stop();
-  spdlog::info("stopped at height {}", height().value());
+  logging::info("stopped at height {}", height().value());
 }
 
 }  // namespace paxledger::node

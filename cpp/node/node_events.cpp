@@ -1,5 +1,4 @@
 // Events of the other threads: blocks were read or verified, and the HTTP server wants a report.
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <future>
@@ -8,6 +7,7 @@
 #include <utility>
 
 #include "kv/commands/origin.hpp"
+#include "logging/log.hpp"
 #include "node/clients/admin.hpp"
 #include "node/node.hpp"
 #include "storage/recovery/verify.hpp"
@@ -67,7 +67,7 @@ void Node::take_events(engine::Output& out) {
 
 void Node::log_disk_error(std::string_view what, const Error& error) {
   if (const auto held_back = disk_errors_.allow(now_)) {
-    spdlog::error("{}: {} ({} more since the last line)", what, error.message, *held_back);
+    logging::error("{}: {} ({} more since the last line)", what, error.message, *held_back);
   }
 }
 

@@ -1,2 +1,1 @@
-paxledger_module(readable DEPS base terminal PRIVATE_LIBS paxledger::json paxledger::log)
-paxledger_build_quickly(readable)
+paxledger_module(readable QUICK DEPS base terminal PRIVATE_LIBS paxledger::json paxledger::log)

@@ -1,3 +1,2 @@
-paxledger_module(terminal DEPS base net client config members usage
+paxledger_module(terminal QUICK DEPS base net client config members usage
                  PRIVATE_LIBS paxledger::json paxledger::log OpenSSL::Crypto)
-paxledger_build_quickly(terminal)

@@ -1,12 +1,12 @@
 #include "terminal/format.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
 #include <ctime>
 
+#include "base/time.hpp"
 #include "terminal/escape.hpp"
 
 namespace paxledger::terminal {
@@ -65,8 +65,7 @@ std::string format_size(std::uint64_t bytes) {
 }
 
 std::string format_time(std::uint64_t microseconds) {
-  const auto seconds = static_cast<std::time_t>(microseconds / 1'000'000);
-  return fmt::format("{:%FT%T}.{:06}Z", fmt::gmtime(seconds), microseconds % 1'000'000);
+  return to_utc_text(Timestamp(microseconds));
 }
 
 }  // namespace paxledger::terminal

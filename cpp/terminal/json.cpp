@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 
 #include "base/utf8.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::terminal {
 
@@ -49,11 +50,11 @@ Result<std::string> need_bytes(const Json& json, const std::string& name) {
 }
 
 std::string dump(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json::to_text(json);
 }
 
 Json parse(std::string_view text) {
-  return Json::parse(text, nullptr, false);
+  return json::parse<Json>(text);
 }
 
 }  // namespace paxledger::terminal

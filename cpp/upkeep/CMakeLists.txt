@@ -1,2 +1,1 @@
 paxledger_module(upkeep FOLDERS chores holes peers DEPS base ledger kv engine storage history)
-paxledger_build_quickly(upkeep)

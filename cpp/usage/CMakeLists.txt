@@ -1,2 +1,1 @@
-paxledger_module(usage DEPS base net config PRIVATE_LIBS paxledger::cli11)
-paxledger_build_quickly(usage)
+paxledger_module(usage QUICK DEPS base net config PRIVATE_LIBS paxledger::cli11)

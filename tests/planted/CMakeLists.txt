@@ -1,6 +1,6 @@
 # The simulator over generated copies of the sources, which can have any one of the bugs of bugs.json
 # (scripts/plant.py): as the program planted_sim, and as the Python module paxledger._planted. They link
-# nothing of the project, and nothing links them.
+# nothing of the project but its JSON, and nothing links them.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/planted)
 set(originals)
@@ -27,8 +27,17 @@ endif()
 target_include_directories(planted BEFORE PUBLIC ${generated} ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::Threads
                                      paxledger::crc32c paxledger::zstd paxledger::msgpack paxledger::json paxledger::sodium)
-# A planted bug may deserve its warning. With -O1 and no debug information, the build takes a third less.
-target_compile_options(planted PUBLIC -w -O1 -g0)
+# A planted bug may deserve its warning.
+target_compile_options(planted PUBLIC -w)
+# The exercises of the course play a few seeds, but the hunt of planted_sim plays thousands.
+paxledger_optimise(planted QUICK "${SKBUILD}")
+# The files of each module are one unit, as the originals are.
+set_target_properties(planted PROPERTIES UNITY_BUILD_MODE GROUP)
+foreach(copy IN LISTS copies)
+  file(RELATIVE_PATH path ${PROJECT_BINARY_DIR}/planted ${copy})
+  string(REGEX MATCH "^[a-z]+" module ${path})
+  set_source_files_properties(${copy} PROPERTIES UNITY_GROUP ${module})
+endforeach()
 # Failures name the original files.
 target_compile_options(planted PUBLIC -fmacro-prefix-map=${generated}/=cpp/)
 # No other module of the same process may get a function with a bug.
@@ -46,6 +55,7 @@ if(PAXLEDGER_PYTHON)
   pybind11_add_module(planted_module MODULE NO_EXTRAS module.cpp
                       ${PROJECT_SOURCE_DIR}/bindings/sim_binding.cpp)
   target_link_libraries(planted_module PRIVATE planted)
+  target_compile_options(planted_module PRIVATE -Og)
   target_include_directories(planted_module PRIVATE ${PROJECT_SOURCE_DIR}/bindings)
   set_target_properties(planted_module PROPERTIES OUTPUT_NAME _planted)
   install(TARGETS planted_module LIBRARY DESTINATION paxledger COMPONENT planted)

@@ -1,6 +1,5 @@
 #include "cli/cluster/status_command.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include "cli/terminal.hpp"
 #include "control/health.hpp"
 #include "control/start_plan.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -81,7 +81,8 @@ std::string status_table(const Connection& connection, const std::vector<Json>& 
          get_or(node, "role", std::string("?")), get_or(node, "ballot", std::string("?")),
          std::to_string(height), get_or(node, "head", std::string()).substr(0, kHashDigits),
          std::to_string(top - height), std::to_string(get_or(node, "keys", std::uint64_t{0})),
-         fmt::format("{}d {:%T}", uptime / 86400, std::chrono::seconds(uptime)),
+         fmt::format("{}d {:02}:{:02}:{:02}", uptime / 86400, uptime / 3600 % 24, uptime / 60 % 60,
+                     uptime % 60),
          escape(get_or(node, "version", std::string("?"))), state_text(node)});
   }
   for (const auto& voter : health.unlisted) {
@@ -124,7 +125,8 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   const auto nodes = node_status(connection);
   for (const Json& node : nodes) {
     if (!get_or(node, "reachable", false)) continue;
-    const auto fits = control::check_peer_protocol(NodeId(get_or(node, "node", 0U)), node.dump());
+    const auto fits =
+        control::check_peer_protocol(NodeId(get_or(node, "node", 0U)), json::to_text(node));
     if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
   }
   Json json{{"nodes", nodes}};

@@ -8,6 +8,7 @@
 #include "cli/keys/key_options.hpp"
 #include "cli/keys/transaction_json.hpp"
 #include "cli/terminal.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -52,7 +53,7 @@ Result<std::string> read_transaction(const std::string& path) {
   const auto text = net::read_whole_file(path);
   if (!text) return text.error();
   try {
-    return transaction_from_json(Json::parse(decode_text(*text)));
+    return transaction_from_json(json::parse_or_throw<Json>(decode_text(*text)));
   } catch (const Json::exception& error) {
     const std::string_view what = error.what();  // begins with an id in brackets
     return Error{ErrorCode::bad_request,

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "json/text.hpp"
 #include "sim/checks/broken_invariant.hpp"
 #include "sim/plan/plan_json.hpp"
 
@@ -19,7 +20,7 @@ constexpr std::uint64_t kBlocksKept = 24;
 // New readers get the latest event with each key.
 std::string key_of(const console::Json& event) {
   auto type = event["type"].get<std::string>();
-  if (type == "node") return type + event["node"].dump();
+  if (type == "node") return type + json::to_text(event["node"]);
   if (type == "block") {
     return type + std::to_string(event["height"].get<std::uint64_t>() % kBlocksKept);
   }

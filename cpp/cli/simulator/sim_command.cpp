@@ -23,6 +23,7 @@
 #include "cli/terminal.hpp"
 #include "compat/sim_case.hpp"
 #include "console/web_server.hpp"
+#include "json/text.hpp"
 #include "sim/plan/minimize.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/plan/run.hpp"
@@ -221,7 +222,7 @@ Result<ExitCode> run_one(const CommonOptions& options, const SimArguments& argum
   const auto traced_whole = trace.finish(arguments.trace_file);
   const std::string replay = replay_command(arguments, plan.seed);
   const bool failed = !report.result.passed();
-  Json json = Json::parse(sim::to_json(report.result));
+  Json json = json::parse_or_throw<Json>(sim::to_json(report.result));
   json["seed"] = plan.seed;
   json["replay"] = replay;
   std::string text = failed ? fmt::format("{}\n", fmt::join(trace.last(), "")) : "";
@@ -235,7 +236,7 @@ Result<ExitCode> run_one(const CommonOptions& options, const SimArguments& argum
         });
     if (terminal) std::cerr << "\n";
     kept = small.plan;
-    json["minimized"] = Json::parse(sim::to_json(small.plan));
+    json["minimized"] = json::parse_or_throw<Json>(sim::to_json(small.plan));
     text += text_of(small);
   }
   const auto saved = save(kept, arguments.save_file);
@@ -307,7 +308,7 @@ class Summary {
   [[nodiscard]] Json json(const SimArguments& arguments) const {
     Json failures = Json::array();
     for (const auto& [seed, result] : failures_) {
-      Json one = Json::parse(sim::to_json(result));
+      Json one = json::parse_or_throw<Json>(sim::to_json(result));
       one["seed"] = seed;
       one["replay"] = replay_command(arguments, seed);
       failures.push_back(std::move(one));

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "json/text.hpp"
+
 namespace paxledger::client {
 namespace {
 
@@ -10,8 +12,7 @@ void ignore_outcome(const Outcome& /*outcome*/) {}
 
 std::string error_as_json(std::string error) {
   for (error.resize(std::min(error.size(), kv::kLabelBytesMax));; error.pop_back()) {
-    std::string json =
-        nlohmann::json(error).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    std::string json = json::to_text(nlohmann::json(error));
     if (json.size() <= kv::kLabelBytesMax) return json;
   }
 }

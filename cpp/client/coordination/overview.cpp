@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/keys/reads.hpp"
+#include "json/text.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::client {
@@ -51,7 +52,7 @@ Result<LockStatus> lock_status(Client& client, std::string_view name, std::uint3
 std::string own_name() {
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
-  return nlohmann::json(printable(host.data()) + ":" + std::to_string(::getpid())).dump();
+  return json::to_text(nlohmann::json(printable(host.data()) + ":" + std::to_string(::getpid())));
 }
 
 }  // namespace paxledger::client

@@ -3,14 +3,14 @@
 #include <nlohmann/json.hpp>
 
 #include "client/coordination/compat/old_topics.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::client {
 namespace {
 
 DeadMessage dead_message_of(const kv::Entry& mark) {
   const std::string_view detail = kv::detail_in(mark);
-  const auto error =
-      detail.starts_with('"') ? nlohmann::json::parse(detail, nullptr, false) : nullptr;
+  const auto error = detail.starts_with('"') ? json::parse<nlohmann::json>(detail) : nullptr;
   return {kv::number_in(mark.key),
           {},
           kv::attempts_in(mark),

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/transport/request.hpp"
+#include "json/text.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "ledger/block.hpp"
@@ -34,7 +35,7 @@ struct Claim {
 };
 
 std::optional<Claim> claim_of(const Result<wire::ScanReply>& signers, const Outcome& answer) {
-  const auto status = nlohmann::json::parse(answer.value.view(), nullptr, false);
+  const auto status = json::parse<nlohmann::json>(answer.value.view());
   try {
     const auto own = ledger::parse_cluster_keys(ledger::to_text(ledger::ClusterKeys{}) +
                                                 status.at("signing_key").get<std::string>() + "\n");

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::etcd {
 namespace {
@@ -122,7 +123,7 @@ ParsedJson parse_json(std::string_view text, std::size_t values_max, std::size_t
 }
 
 void append_json_string(std::string& out, std::string_view text) {
-  out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  out += json::to_text(nlohmann::json(text));
 }
 
 void append_base64_string(std::string& out, std::string_view bytes) {

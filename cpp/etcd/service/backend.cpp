@@ -6,6 +6,7 @@
 #include "base/try.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
+#include "json/text.hpp"
 #include "kv/commands/compaction.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/state_keys.hpp"
@@ -33,7 +34,7 @@ Result<Rules> rules_in(std::string_view reads, std::string_view results) {
 
 // Such a node may show a user neither the cluster version nor settings.
 bool is_before_rules(const client::Outcome& status) {
-  const auto json = nlohmann::json::parse(status.value.view(), nullptr, false);
+  const auto json = json::parse<nlohmann::json>(status.value.view());
   return json.is_object() && json.value("versions", nlohmann::json::object()).value("cluster", 0U) <
                                  kv::Via::need().version.value();
 }
@@ -42,7 +43,7 @@ bool is_before_rules(const client::Outcome& status) {
 
 Result<std::string> cluster_name_in(const client::Outcome& status) {
   if (!status.ok()) return status.error();
-  const auto json = nlohmann::json::parse(status.value.view(), nullptr, false);
+  const auto json = json::parse<nlohmann::json>(status.value.view());
   if (!json.contains("cluster")) return Error{ErrorCode::io, "the node names no cluster"};
   return json.value("cluster", "");
 }

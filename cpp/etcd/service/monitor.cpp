@@ -7,6 +7,7 @@
 
 #include "client/transport/background.hpp"
 #include "etcd/auth/registration.hpp"
+#include "json/text.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::etcd {
@@ -45,7 +46,7 @@ Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
 
 Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
   const client::Outcome outcome = co_await backend_->status(endpoint);
-  const auto status = nlohmann::json::parse(outcome.value.view(), nullptr, false);
+  const auto status = json::parse<nlohmann::json>(outcome.value.view());
   if (!outcome.ok() || !status.is_object()) co_return false;
   facts_ = {std::max(facts_.height, status.value("height", std::uint64_t{0})),
             status.value("data_bytes", std::int64_t{0}),
@@ -78,7 +79,7 @@ Detached Monitor::survey() {
   const Duration pause = std::chrono::seconds(1);
   for (std::size_t next = 0;; next = (next + 1) % backend_->endpoints()) {
     const client::Outcome outcome = co_await backend_->status(next);
-    const auto status = nlohmann::json::parse(outcome.value.view(), nullptr, false);
+    const auto status = json::parse<nlohmann::json>(outcome.value.view());
     if (outcome.ok() && status.contains("log_sync")) {
       Histogram& syncs = syncs_[status.value("node", 0U)];
       status.at("log_sync").at("buckets").get_to(syncs.buckets);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "json/text.hpp"
+
 namespace paxledger::node {
 namespace {
 
@@ -63,8 +65,7 @@ struct FaultMember {
     return value.is_number() && value.get<double>() >= 0 && value.get<double>() <= most;
   }
   [[nodiscard]] Error expected(const std::string& what) const {
-    return bad("found " + value.dump(-1, ' ', false, Json::error_handler_t::replace) + " for \"" +
-               key + "\", expected " + what);
+    return bad("found " + json::to_text(value) + " for \"" + key + "\", expected " + what);
   }
 };
 
@@ -82,7 +83,7 @@ Result<FaultRequest> parse_fault_request(std::string_view json, const std::vecto
   // Deep nesting in megabytes would take the event loop seconds.
   constexpr std::size_t kFaultBytesMax = 4096;
   if (json.size() > kFaultBytesMax) return bad("expected a JSON object of at most 4096 bytes");
-  const Json request = Json::parse(json, nullptr, false);
+  const Json request = json::parse<Json>(json);
   if (!request.is_object())
     return bad("expected a JSON object such as {\"peer\": 2, \"block\": true}");
   FaultRequest result;
@@ -100,7 +101,7 @@ Result<std::pair<Epoch, std::vector<NodeId>>> parse_voters(std::string_view json
   const Error expected{ErrorCode::bad_request,
                        "voters: expected an object such as {\"epoch\": 1, \"voters\": [1, 2, 3]}"};
   if (json.size() > 4096) return expected;
-  const Json request = Json::parse(json, nullptr, false);
+  const Json request = json::parse<Json>(json);
   if (!request.is_object()) return expected;
   const Json epoch = request.value("epoch", Json());
   const Json list = request.value("voters", Json());
@@ -128,7 +129,7 @@ std::string faults_json(const std::map<NodeId, net::LinkFault>& faults) {
     json["reorder"] = probability_of(fault.reorder_ppm);
     list.push_back(std::move(json));
   }
-  return Json{{"faults", std::move(list)}}.dump();
+  return json::to_text(Json{{"faults", std::move(list)}});
 }
 
 std::string verify_json(const storage::VerifyReport& report, const RepairProgress& repair) {
@@ -157,7 +158,7 @@ std::string verify_json(const storage::VerifyReport& report, const RepairProgres
                       {"through", repair.through.value()},
                       {"reason", repair.reason}};
   }
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json::to_text(json);
 }
 
 }  // namespace paxledger::node

@@ -1,13 +1,12 @@
 #include "node/clients/client_server.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "logging/log.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -54,8 +53,8 @@ Result<ClientServer> ClientServer::open(net::Context& context,
 
 void ClientServer::log_bad_request(const Error& error, Instant now) {
   if (const auto held_back = pacer_.allow(now)) {
-    spdlog::warn("dropped a client message: {} ({} more since the last line)", error.message,
-                 *held_back);
+    logging::warn("dropped a client message: {} ({} more since the last line)", error.message,
+                  *held_back);
   }
 }
 

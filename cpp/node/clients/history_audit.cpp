@@ -5,13 +5,13 @@
 
 #include "history/audit.hpp"
 #include "history/differ.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::node {
 namespace {
 
 HistoryPage page_of_json(const nlohmann::json& json) {
-  const auto lenient = nlohmann::json::error_handler_t::replace;
-  return kv::CommandResult{ErrorCode::ok, {}, SharedBytes(json.dump(-1, ' ', false, lenient))};
+  return kv::CommandResult{ErrorCode::ok, {}, SharedBytes(json::to_text(json))};
 }
 
 LongRead audit_base(const kv::StateMachine& state) {
@@ -58,7 +58,7 @@ LongRead audit_differences(Revision since, Revision until) {
 
 Result<LongRead> history_audit(std::string_view argument, const kv::StateMachine& state) {
   if (argument.empty()) return audit_base(state);
-  const auto json = nlohmann::json::parse(argument, nullptr, false);
+  const auto json = json::parse<nlohmann::json>(argument);
   const auto number = [&json](const char* name) -> std::optional<std::uint64_t> {
     if (!json.is_object() || !json.contains(name) || !json.at(name).is_number_unsigned()) return {};
     return json.at(name).get<std::uint64_t>();

@@ -1,11 +1,11 @@
 // Passes requests to the ClientService, and serves those for blocks and administration.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <string>
 #include <type_traits>
 #include <utility>
 
+#include "logging/log.hpp"
 #include "node/clients/admin.hpp"
 #include "node/clients/history_audit.hpp"
 #include "node/clock.hpp"
@@ -171,10 +171,10 @@ void Node::set_fault(net::ConnectionId connection, const wire::AdminRequest& req
   net::LinkFilter& links = peers_->faults();
   if (fault->heal) {
     links.clear();
-    spdlog::warn("cleared all link faults");
+    logging::warn("cleared all link faults");
   } else {
     links.set(fault->peer, fault->fault);
-    spdlog::warn("set a link fault: {}", printable(request.argument, 256));
+    logging::warn("set a link fault: {}", printable(request.argument, 256));
   }
   answer_json(connection, request.id, faults_json(links.faults()));
 }

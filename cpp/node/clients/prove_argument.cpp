@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/try.hpp"
+#include "json/text.hpp"
 #include "kv/commands/command.hpp"
 
 namespace paxledger::node {
@@ -37,7 +38,7 @@ Result<ProveArgument> parse_prove_argument(std::string_view json) {
   // Copying a deeply nested value would overflow the stack.
   const auto nests = [](char each) { return each == '[' || each == '{'; };
   if (std::ranges::count_if(json, nests) != 1) return bad_prove_argument();
-  auto request = nlohmann::ordered_json::parse(json, nullptr, false);
+  auto request = json::parse<nlohmann::ordered_json>(json);
   if (!request.is_object()) return bad_prove_argument();
   ASSIGN_OR_RETURN(from, hexadecimal_bound(request["from"]));
   ASSIGN_OR_RETURN(to, hexadecimal_bound(request["to"]));

@@ -55,16 +55,16 @@ class MetricsText {
   }
 
   void family(std::string_view name, std::string_view help, std::string_view type) {
-    fmt::format_to(std::back_inserter(text_), "# HELP paxledger_{} {}\n# TYPE paxledger_{} {}\n",
-                   name, help, name, type);
+    text_ +=
+        fmt::format("# HELP paxledger_{} {}\n# TYPE paxledger_{} {}\n", name, help, name, type);
   }
   // A flag is written as 0 or 1.
   template <class Number>
   void sample(std::string_view name, std::string_view labels, Number value) {
     if (labels.empty()) {
-      fmt::format_to(std::back_inserter(text_), "paxledger_{} {}\n", name, +value);
+      text_ += fmt::format("paxledger_{} {}\n", name, +value);
     } else {
-      fmt::format_to(std::back_inserter(text_), "paxledger_{}{{{}}} {}\n", name, labels, +value);
+      text_ += fmt::format("paxledger_{}{{{}}} {}\n", name, labels, +value);
     }
   }
 

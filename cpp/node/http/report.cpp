@@ -1,12 +1,12 @@
 #include "node/http/report.hpp"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "json/text.hpp"
 #include "node/http/hole_names.hpp"
 #include "wire/peer/peer_messages.hpp"
 
@@ -24,7 +24,7 @@ std::int64_t milliseconds_in(Duration duration) {
 
 std::string dump(const Json& json) {
   // Bytes that are no UTF-8 (of a key in a text for people) become U+FFFD instead of an exception.
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json::to_text(json);
 }
 
 Json sent_json(const Report& report, NodeId peer) {
@@ -73,11 +73,7 @@ Json checkpoint_json(const ledger::SignedCheckpoint& record) {
 
 Json time_json(std::optional<Timestamp> time) {
   if (!time) return nullptr;
-  // Times come from the clocks of other nodes too. The limit keeps the year at four digits.
-  constexpr std::uint64_t kLastSecond = 253'402'300'799;
-  const std::uint64_t whole = std::min(time->microseconds() / 1'000'000, kLastSecond);
-  return fmt::format("{:%FT%T}.{:06}Z", fmt::gmtime(static_cast<std::time_t>(whole)),
-                     time->microseconds() % 1'000'000);
+  return to_utc_text(*time);
 }
 
 Json number_json(std::optional<std::uint32_t> number) {

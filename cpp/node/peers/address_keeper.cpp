@@ -1,7 +1,5 @@
 #include "node/peers/address_keeper.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <condition_variable>
 #include <future>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "kv/user.hpp"
+#include "logging/log.hpp"
 #include "members/node_list.hpp"
 
 namespace paxledger::node {
@@ -39,7 +38,7 @@ Result<void> forget_moves(const config::Configuration& replicated,
 }
 
 void log_failure(const Result<void>& done) {
-  if (!done) spdlog::error("{}", done.error().message);
+  if (!done) logging::error("{}", done.error().message);
 }
 
 }  // namespace
@@ -88,8 +87,8 @@ void AddressKeeper::publish_until_settled(const std::stop_token& stop,
     if (replicated) settle(known, *replicated);
     if (known.book.moves.empty() || stop.stop_requested()) return;
     if (!replicated && !std::exchange(has_warned, true)) {
-      spdlog::warn("cannot write the new addresses into the list of nodes yet: {}",
-                   replicated.error().message);
+      logging::warn("cannot write the new addresses into the list of nodes yet: {}",
+                    replicated.error().message);
     }
     never.wait_for(lock, stop, pause, [] { return false; });
   }
@@ -104,9 +103,9 @@ void AddressKeeper::settle(config::Configuration& known, const config::Configura
     const config::NodeEntry* const listed = replicated.find(id);
     if (listed == nullptr) continue;
     if (listed->peer == node.peer && listed->client == node.client && listed->http == node.http) {
-      spdlog::info("node {} has moved to {}", id.value(), node.peer.text());
+      logging::info("node {} has moved to {}", id.value(), node.peer.text());
     } else {
-      spdlog::warn(
+      logging::warn(
           "the move of node {} does not count, because another machine changed it to {} meanwhile; "
           "to override that, run `{}`",
           id.value(), listed->text(), node.move_command());

@@ -1,8 +1,8 @@
 // Where this node listens, where its peers are, and who may connect.
-#include <spdlog/spdlog.h>
 
 #include <utility>
 
+#include "logging/log.hpp"
 #include "node/clients/access.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
@@ -129,7 +129,7 @@ void Node::admit_connections() {
             configuration_.find_key(key) != nullptr ||
             (domain == net::kClientDomain && find_user(key, configuration_, state, cluster_time()));
         if (const auto held_back = is_known ? std::nullopt : refused_keys_.allow(now_)) {
-          spdlog::warn(
+          logging::warn(
               "refused {} at the port for {}: its key {} is not known here ({} more since the last "
               "line)",
               from, domain, key, *held_back);
@@ -145,7 +145,7 @@ void Node::update_nodes() {
   if (!entry || entry->revision == nodes_revision_) return;
   nodes_revision_ = entry->revision;
   auto newest = config::parse_configuration(entry->value, configuration_.nodes_file());
-  if (!newest) return spdlog::error("ignored the new nodes: {}", newest.error().message);
+  if (!newest) return logging::error("ignored the new nodes: {}", newest.error().message);
   if (newest->nodes_version == configuration_.nodes_version &&
       note_edited_list(configuration_, newest->nodes)) {
     address_keeper_->publish(configuration_);
@@ -153,26 +153,26 @@ void Node::update_nodes() {
   // A node that fetches the history finds older ones first.
   if (newest->nodes_version <= configuration_.nodes_version) return;
   if (newest->find(self_) == nullptr) {
-    return spdlog::warn("this node was removed from the cluster; stop it");
+    return logging::warn("this node was removed from the cluster; stop it");
   }
   const config::NodeEntry listened = configuration_.listening(self_);
   configuration_.book.settle(newest->nodes);
   configuration_.nodes = configuration_.book.moved(newest->nodes);
   configuration_.nodes_version = newest->nodes_version;
   if (auto connected = peers_->set_peers(peers_of(configuration_, self_)); !connected) {
-    spdlog::error("{}", connected.error().message);
+    logging::error("{}", connected.error().message);
   }
   nodes_changed_ = true;
   newest->data_dir = configuration_.data_dir;
   address_keeper_->store(std::move(*newest));
   const config::NodeEntry own = configuration_.listening(self_);
   if (own.peer != listened.peer || own.client != listened.client || own.http != listened.http) {
-    spdlog::warn("this node was moved to {}; restart it, so that it listens there",
-                 own.peer.text());
+    logging::warn("this node was moved to {}; restart it, so that it listens there",
+                  own.peer.text());
   }
   std::string names;
   for (const NodeId node : configuration_.node_ids()) names += " " + std::to_string(node.value());
-  spdlog::info("the nodes of the cluster are now{}", names);
+  logging::info("the nodes of the cluster are now{}", names);
 }
 
 }  // namespace paxledger::node

@@ -1,8 +1,8 @@
 // Input from peers, and from the connections to them.
-#include <spdlog/spdlog.h>
 
 #include <utility>
 
+#include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 
@@ -16,7 +16,7 @@ void Node::tend_connections(engine::Output& out) {
     }
     if (event.kind != Kind::unresolved && event.kind != Kind::local_failure) continue;
     if (dial_errors_.allow(now_)) {
-      spdlog::warn("cannot connect to node {}: {}", peer.value(), event.detail);
+      logging::warn("cannot connect to node {}: {}", peer.value(), event.detail);
     }
   }
 }
@@ -35,7 +35,7 @@ void Node::drain_peers(engine::Output& out) {
     auto packet = peers_->receive(monotonic_now());
     if (!packet.ok()) {
       if (const auto held_back = peer_errors_.allow(now_)) {
-        spdlog::warn("{} ({} more since the last line)", packet.error().message, *held_back);
+        logging::warn("{} ({} more since the last line)", packet.error().message, *held_back);
       }
       continue;
     }

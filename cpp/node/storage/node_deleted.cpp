@@ -2,12 +2,12 @@
 //
 // Its memory may hold the last copy of the state, so it stays up for a backup. The replica sees a
 // full disk. The upkeep gets no more input, and the storage is never opened again.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <array>
 #include <thread>
 
+#include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 #include "upkeep/peers/messages.hpp"
@@ -25,7 +25,7 @@ void Node::notice_deletion() {
   if (is_deleted_ || !disk_.is_deleted()) return;
   is_deleted_ = true;
   upkeep_link_.next_tick = now_;
-  spdlog::critical("{}: {}", configuration_.node_directory(self_).string(), kDeletedAdvice);
+  logging::critical("{}: {}", configuration_.node_directory(self_).string(), kDeletedAdvice);
 }
 
 // A recursive removal may take another folder well before it reaches the log.

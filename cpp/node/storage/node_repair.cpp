@@ -2,13 +2,13 @@
 // new replica, which fetches the missing blocks from its peers. A wrong state is rebuilt, and a
 // peer's snapshot is installed, in the same way. Damage needs none of this: the upkeep repairs it
 // in place.
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <future>
 #include <utility>
 
+#include "logging/log.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
 
@@ -51,15 +51,15 @@ void Node::repair(RepairRequest request) {
     return log_disk_error("cannot reopen a deleted directory", {ErrorCode::io, request.reason});
   }
   if (request.kind == RepairRequest::Kind::install) {
-    spdlog::info("{}", request.reason);
+    logging::info("{}", request.reason);
   } else if (request.kind == RepairRequest::Kind::outdated) {
-    spdlog::warn("{}", request.reason);
+    logging::warn("{}", request.reason);
   } else if (request.kind == RepairRequest::Kind::state) {
-    spdlog::error("rebuilding the state from the disk: {}", request.reason);
+    logging::error("rebuilding the state from the disk: {}", request.reason);
   } else if (configuration_.nodes.size() == 1) {
-    return spdlog::error("cannot repair without peers: {}", request.reason);
+    return logging::error("cannot repair without peers: {}", request.reason);
   } else {
-    spdlog::error("repairing history from peers: {}", request.reason);
+    logging::error("repairing history from peers: {}", request.reason);
     last_repair_ = now_;
     if (request.first) {
       lost_writes_.through = std::max(lost_writes_.through, height());
@@ -91,7 +91,7 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
   if (of_blocks && request.first && *request.first <= known) old->quarantine_from(*request.first);
   if (request.starts_over) {
     if (of_blocks) {
-      spdlog::warn(
+      logging::warn(
           "the majority has fewer blocks; votes once the leader has made it a voter again");
     }
     old->start_over();
@@ -131,8 +131,8 @@ void Node::poll_while_reopening(const Ready& ready) {
 void Node::finish_reopening() {
   auto opened = reopened_.get();
   if (const auto* failure = std::get_if<StartFailure>(&opened)) {
-    spdlog::critical("cannot open the data directory after a repair: {}", failure->message);
-    spdlog::shutdown();
+    logging::critical("cannot open the data directory after a repair: {}", failure->message);
+    logging::flush();
     ::_exit(failure->exit_code);
   }
   start_replica(std::move(std::get<NodeStorage::Opened>(opened)));
@@ -153,7 +153,7 @@ void Node::take(LostWritesChanged& event) {
   const Height before = std::exchange(lost_writes_.through, event.through);
   if (!event.dismissal) {
     if (!std::exchange(lost_writes_.is_copying, false) && event.through == before) return;
-    return spdlog::error(
+    return logging::error(
         "writes may have been lost: this node had blocks up to height {} that the majority lacks. "
         "Either other nodes were put back to an older state, or the blocks of this node were "
         "forged. `paxledger lost show` lists them",
@@ -161,7 +161,7 @@ void Node::take(LostWritesChanged& event) {
   }
   lost_writes_.is_dismissing = false;
   const bool had_any = before > Height(0);
-  if (event.dismissed && had_any) spdlog::warn("dismissed the blocks that the majority lacks");
+  if (event.dismissed && had_any) logging::warn("dismissed the blocks that the majority lacks");
   const auto request = service_->take_pending(*event.dismissal);
   if (!request) return;
   if (!event.dismissed) {

@@ -1,10 +1,10 @@
 // Snapshots: passes the replica's wishes to the disk, and the results back.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "engine/checkpoints/snapshot.hpp"
+#include "logging/log.hpp"
 #include "node/node.hpp"
 
 namespace paxledger::node {
@@ -41,7 +41,7 @@ bool Node::may_install(NodeId from, const paxos::SnapshotPiece& piece) {
   const bool had_time = now_ - started_ > 10 * configuration_.timing.election_timeout;
   if (had_time && std::none_of(peers.begin(), peers.end(), is_other)) return true;
   if (peer_errors_.allow(now_)) {
-    spdlog::error(
+    logging::error(
         "refused the snapshot of node {}: no other node signed it with a known key. If the keys "
         "were changed and the cluster serves without this node, stop it, move its data directory "
         "away and start it again",

@@ -1,7 +1,6 @@
 #include "node/storage/node_storage.hpp"
 
 #include <malloc.h>
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +10,7 @@
 #include "base/invariant.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "engine/state/replay.hpp"
+#include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "storage/disk/fatal.hpp"
@@ -41,8 +41,8 @@ class ProgressLine {
     const Instant now = monotonic_now();
     if (now < next_) return;
     next_ = now + seconds(1);
-    spdlog::info("reading and verifying blocks: {} of {} MiB ({} %)", done >> 20, total >> 20,
-                 total == 0 ? 100 : done * 100 / total);
+    logging::info("reading and verifying blocks: {} of {} MiB ({} %)", done >> 20, total >> 20,
+                  total == 0 ? 100 : done * 100 / total);
   }
 
  private:
@@ -84,7 +84,7 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
     auto loaded = read ? decoder.finish() : read.error();
     if (!loaded) return loaded.error();
     state = std::move(*loaded);
-    spdlog::info("loaded the snapshot of height {}", state.height().value());
+    logging::info("loaded the snapshot of height {}", state.height().value());
     return storage::ChainHead{state.height(), state.head().hash};
   };
   return {load, [cluster, &state] { state = engine::AppliedState(cluster); }};
@@ -130,8 +130,8 @@ StartFailure start_failure(const Error& error) {
 
 // As storage::end_the_process, but through the logger, which flushes each line before it returns.
 void end_the_node(const Error& error) {
-  spdlog::critical("{}", error.message);
-  spdlog::critical("{}", storage::kDiskFailedAdvice);
+  logging::critical("{}", error.message);
+  logging::critical("{}", storage::kDiskFailedAdvice);
   ::_exit(kExitDiskFailed);
 }
 
@@ -167,7 +167,7 @@ std::variant<NodeStorage::Opened, StartFailure> NodeStorage::open(
   auto index = history.finish(recovered.applied);
   if (!index) return start_failure(index.error());
   recovered.snapshot = found->snapshots->newest();
-  spdlog::info(
+  logging::info(
       "restored height {} in {} ms", recovered.applied.height().value(),
       std::chrono::duration_cast<std::chrono::milliseconds>(monotonic_now() - began).count());
 

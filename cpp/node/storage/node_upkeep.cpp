@@ -1,9 +1,9 @@
 // Connects the upkeep (node/storage/upkeep_host.hpp) with the replica, the peers and the clients.
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <charconv>
 
+#include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/node.hpp"
 
@@ -66,7 +66,7 @@ void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest
         {ErrorCode::compare_failed, "the disk has room: log the command prune"});
   }
   if (std::exchange(urgent_first_, Height(first)) != Height(first)) {
-    spdlog::warn("was told to free its full disk by pruning the blocks below {}", first);
+    logging::warn("was told to free its full disk by pruning the blocks below {}", first);
   }
   answer_json(connection, request.id, "{}");
 }

@@ -1,12 +1,11 @@
 #include "node/storage/upkeep_host.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <filesystem>
 #include <thread>
 
 #include "base/invariant.hpp"
 #include "base/try.hpp"
+#include "logging/log.hpp"
 #include "node/clock.hpp"
 
 namespace paxledger::node {
@@ -30,11 +29,11 @@ Result<HistoryPage> ask(history::Reader& reader, const HistoryRead& asked) {
 void log_notice(const storage::Notice& notice) {
   switch (notice.level) {
     case storage::Notice::Level::info:
-      return spdlog::info("{}", notice.text);
+      return logging::info("{}", notice.text);
     case storage::Notice::Level::warning:
-      return spdlog::warn("{}", notice.text);
+      return logging::warn("{}", notice.text);
     case storage::Notice::Level::error:
-      return spdlog::error("{}", notice.text);
+      return logging::error("{}", notice.text);
   }
 }
 

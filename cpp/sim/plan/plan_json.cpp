@@ -9,6 +9,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "json/text.hpp"
 #include "sim/plan/plan_members.hpp"
 
 namespace paxledger::sim {
@@ -94,7 +95,7 @@ class Reader {
   static void read(const Json& json, const std::string& path, std::uint32_t nodes, Part& into) {
     if (!json.is_object()) {
       throw Refused((path.empty() ? "the plan" : path) + ": expected an object, found " +
-                    json.dump().substr(0, 40));
+                    json::to_text(json).substr(0, 40));
     }
     Reader reader(json, path, nodes);
     visit(reader, into);
@@ -190,7 +191,7 @@ class Reader {
   }
   [[noreturn]] void refuse(std::string_view name, const std::string& expected,
                            const Json& found) const {
-    throw Refused(path_of(name) + ": expected " + expected + ", found " + found.dump());
+    throw Refused(path_of(name) + ": expected " + expected + ", found " + json::to_text(found));
   }
   [[nodiscard]] std::uint64_t whole(const Json& value, std::string_view name, std::uint64_t least,
                                     std::uint64_t most) const {
@@ -263,7 +264,7 @@ void check(const Profile& profile) {
 // Errors: bad_request, with what was refused.
 template <class Value, class Read>
 Result<Value> parse(std::string_view text, const std::string& what, Value value, const Read& read) {
-  const Json json = Json::parse(text, nullptr, false);
+  const Json json = json::parse<Json>(text);
   if (json.is_discarded()) return Error{ErrorCode::bad_request, what + " is not JSON"};
   try {
     read(json, value);
@@ -276,7 +277,7 @@ Result<Value> parse(std::string_view text, const std::string& what, Value value,
 }  // namespace
 
 std::string to_json(const Plan& plan) {
-  return Writer::write(plan, true).dump();
+  return json::to_text(Writer::write(plan, true));
 }
 
 Result<Plan> parse_plan(std::string_view text) {
@@ -292,7 +293,7 @@ Result<Plan> parse_plan(std::string_view text) {
 }
 
 std::string to_json(const Fault& fault) {
-  return Writer::write(fault, false).dump();
+  return json::to_text(Writer::write(fault, false));
 }
 
 Result<Fault> parse_fault(std::string_view text, std::uint32_t nodes) {

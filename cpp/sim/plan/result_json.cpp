@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "json/text.hpp"
 #include "sim/plan/plan_json.hpp"
 
 namespace paxledger::sim {
@@ -30,7 +31,7 @@ std::string to_json(const Event& event) {
   if (!event.ballot.is_none()) json["ballot"] = to_string(event.ballot);
   if (event.slot != Slot(0)) json["slot"] = event.slot.value();
   json["text"] = event.text;
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json::to_text(json);
 }
 
 std::string to_json(const RunResult& result) {
@@ -47,13 +48,13 @@ std::string to_json(const RunResult& result) {
       {"recovery_ms", result.recovery_ms},
       {"recovery_election_timeouts", result.recovery_election_timeouts},
   };
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return json::to_text(json);
 }
 
 RunResult parse_result(std::string_view text) {
   RunResult result;
   try {
-    const Json json = Json::parse(text);
+    const Json json = json::parse_or_throw<Json>(text);
     for (const RunVerdict verdict : {RunVerdict::passed, RunVerdict::assertion,
                                      RunVerdict::liveness, RunVerdict::correctness}) {
       if (json.at("verdict") == to_string(verdict)) result.verdict = verdict;

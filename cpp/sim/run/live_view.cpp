@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "json/text.hpp"
 #include "ledger/block.hpp"
 #include "sim/plan/plan_json.hpp"
 #include "sim/world/describe.hpp"
@@ -177,7 +178,7 @@ std::string LiveView::plan() const {
 void LiveView::apply(Json fault) {
   simulation_.leave_instant();
   fault["draw"] = ++draws_;
-  const auto parsed = parse_fault(fault.dump(), simulation_.plan().profile.options.nodes);
+  const auto parsed = parse_fault(json::to_text(fault), simulation_.plan().profile.options.nodes);
   if (!parsed) throw std::invalid_argument(parsed.error().message);
   simulation_.apply(*parsed);
 }

@@ -1,4 +1,4 @@
-"""A front never opens by accident: the table "When rights can change" of docs/guide/security.md.
+"""A front never opens by accident: see "When rights can change" in docs/reference/security.md.
 
 Other files test its rows on settings (test_etcd_options.py), releases (test_last_release.py), the
 keys of nodes (test_keys.py, test_machines.py) and tokens for `join` (test_backup.py).

@@ -36,5 +36,11 @@ TEST(Timestamp, IsOrderedByItsMicroseconds) {
   EXPECT_EQ(Timestamp().microseconds(), 0u);
 }
 
+TEST(Timestamp, IsWrittenInUtc) {
+  EXPECT_EQ(to_utc_text(Timestamp()), "1970-01-01T00:00:00.000000Z");
+  EXPECT_EQ(to_utc_text(Timestamp(1'709'193'909'000'250)), "2024-02-29T08:05:09.000250Z");
+  EXPECT_EQ(to_utc_text(Timestamp(UINT64_MAX)), "9999-12-31T23:59:59.999999Z");
+}
+
 }  // namespace
 }  // namespace paxledger

@@ -1,0 +1,1 @@
+paxledger_module(json LIBS nlohmann_json::nlohmann_json)

@@ -1,0 +1,1 @@
+paxledger_module(logging LIBS paxledger::log)
