@@ -57,9 +57,12 @@ ROWS = {
     "usage/command.hpp",
     "etcd": f"base json {NET} kv ledger client config terminal usage",
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
+    "backup": "base net/input_file.hpp ledger kv client config members control etcd/store "
+    "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
+    "history/reader.hpp terminal/format.hpp terminal/streams.hpp",
     "cli": f"base json {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
-    "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer",
+    "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer backup",
 }
 MAY_INCLUDE = {folder: frozenset(row.split()) for folder, row in ROWS.items()}
 

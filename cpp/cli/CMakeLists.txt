@@ -1,6 +1,6 @@
 paxledger_module(cli QUICK FOLDERS keys coordination history cluster members recovery compat
-                 DEPS base kv recipes engine ledger client compat control console config storage history terminal readable usage importer
-                 PRIVATE_LIBS paxledger::etcd_store paxledger::json paxledger::log paxledger::zstd OpenSSL::Crypto Threads::Threads)
+                 DEPS base kv recipes engine ledger client compat control console config storage history terminal readable usage importer backup
+                 PRIVATE_LIBS paxledger::etcd_store paxledger::json paxledger::log OpenSSL::Crypto Threads::Threads)
 target_compile_definitions(paxledger_cli PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 
 # Two programs with the same command line. The simulator takes as long to build as the rest of

@@ -107,8 +107,4 @@ void add_bench_command(CommandLine& line);
 void add_sim_command(CommandLine& line);
 void add_explore_command(CommandLine& line);
 
-// `verify FILE` for a backup; `keys_file` may be empty.
-[[nodiscard]] Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
-                                             const std::string& keys_file);
-
 }  // namespace paxledger::cli

@@ -66,7 +66,7 @@ struct Configuration {
   std::string bind;  // where this process listens, of `paxledgerd --bind`; empty: at its addresses
   std::vector<std::string> warnings;  // "file:line:column: text"; allowed, but worth reading
 
-  // Whether `restore` or `recover` is still writing the data (cli/recovery/new_cluster.hpp).
+  // Whether `restore` or `recover` is still writing the data (backup/restore/new_cluster.hpp).
   static constexpr const char* kIncompleteSuffix = ".incomplete";
   [[nodiscard]] bool is_incomplete() const { return file.extension() == kIncompleteSuffix; }
 

@@ -1,6 +1,5 @@
-#include "cli/recovery/backup_file.hpp"
+#include "backup/files/backup_file.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 #include <zstd.h>
 
@@ -9,17 +8,19 @@
 #include <string>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/files/file_kind.hpp"
 #include "base/byte_reader.hpp"
-#include "cli/history/file_kind.hpp"
-#include "cli/terminal.hpp"
+#include "base/try.hpp"
 #include "client/proofs/trust.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "kv/user.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "terminal/streams.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 constexpr std::string_view kBackupMagic = "paxledger/backup/1\n";
@@ -28,7 +29,7 @@ constexpr std::size_t kBackupPageBytesMax = std::size_t{1} << 26;
 // Writes one zstd frame.
 class Compressor {
  public:
-  explicit Compressor(Output& output) : output_(output) {
+  explicit Compressor(terminal::Output& output) : output_(output) {
     ZSTD_CCtx_setParameter(context_.get(), ZSTD_c_checksumFlag, 1);
   }
 
@@ -40,13 +41,13 @@ class Compressor {
           ZSTD_compressStream2(context_.get(), &out, &in, last ? ZSTD_e_end : ZSTD_e_continue);
       if (ZSTD_isError(left) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(left)};
       output_.stream() << std::string_view(buffer_.data(), out.pos);
-      if (auto written = output_.check(); !written) return written;
+      RETURN_IF_ERROR(output_.check());
       if (last ? left == 0 : in.pos == in.size) return {};
     }
   }
 
  private:
-  Output& output_;
+  terminal::Output& output_;
   std::string buffer_ = std::string(ZSTD_CStreamOutSize(), '\0');
   std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context_{ZSTD_createCCtx(), ZSTD_freeCCtx};
 };
@@ -64,11 +65,9 @@ class Decompressor {
 
   // Checks that everything was read.
   Result<void> finish() {
-    const auto more = read_at_most(1);
-    if (!more) return more.error();
-    const auto rest = file_.peek(1);
-    if (!rest) return rest.error();
-    if (more->empty() && in_.pos == in_.size && rest->empty()) return {};
+    ASSIGN_OR_RETURN(more, read_at_most(1));
+    ASSIGN_OR_RETURN(rest, file_.peek(1));
+    if (more.empty() && in_.pos == in_.size && rest.empty()) return {};
     return invalid_backup("bytes follow the last page");
   }
 
@@ -78,11 +77,10 @@ class Decompressor {
     ZSTD_outBuffer out{bytes.data(), size, 0};
     while (out.pos < size && !ended_) {
       if (in_.pos == in_.size) {
-        const auto count = file_.read(std::span(buffer_));
-        if (!count) return count.error();
+        ASSIGN_OR_RETURN(count, file_.read(std::span(buffer_)));
         // zstd keeps the last byte of a frame unread until it has given out all content.
-        if (*count == 0) return invalid_backup("the file is truncated");
-        in_ = {buffer_.data(), *count, 0};
+        if (count == 0) return invalid_backup("the file is truncated");
+        in_ = {buffer_.data(), count, 0};
       }
       const std::size_t left = ZSTD_decompressStream(context_.get(), &out, &in_);
       if (ZSTD_isError(left) != 0) return invalid_backup(ZSTD_getErrorName(left));
@@ -100,9 +98,8 @@ class Decompressor {
 };
 
 Result<std::string> read_page(Decompressor& in) {
-  const auto length = in.read(sizeof(std::uint32_t));
-  if (!length) return length.error();
-  const auto size = read_le<std::uint32_t>(*length, 0);
+  ASSIGN_OR_RETURN(length, in.read(sizeof(std::uint32_t)));
+  const auto size = read_le<std::uint32_t>(length, 0);
   if (size > kBackupPageBytesMax) return invalid_backup("a page is too large");
   return in.read(size);
 }
@@ -120,35 +117,34 @@ Result<void> add_entries(const kv::Proof& page, BackupSummary& summary, const En
       summary.revision = Revision(read_le<std::uint64_t>(entry.value, 0));
     }
     if (entry.key == kv::kOriginKey) summary.origin = kv::Origin::parse(entry.value);
-    if (!visit) continue;
-    if (auto visited = visit(entry); !visited) return visited;
+    if (visit) RETURN_IF_ERROR(visit(entry));
   }
   return {};
 }
 
 // A stream cannot be read back, so with `checks` each page is checked before it is written.
-Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages, bool checks) {
-  auto output = Output::open(file);
-  if (!output) return output.error();
-  Compressor out(*output);
+Result<BackupSummary> write_pages(const std::string& file, client::Spool& pages, bool checks,
+                                  const Observer& observer) {
+  ASSIGN_OR_RETURN(output, terminal::Output::open(file));
+  Compressor out(output);
   PageChecker checker(std::nullopt, {});
   std::uint64_t keys = 0;
   for (std::string bytes(kBackupMagic); !pages.empty(); bytes.clear()) {
-    const auto page = pages.pop();
-    if (!page) return page.error();
-    keys += page->items.size();
-    show_progress(fmt::format("writing the backup: {} keys", keys));
+    RETURN_IF_ERROR(observer.check_not_cancelled());
+    ASSIGN_OR_RETURN(page, pages.pop());
+    keys += page.items.size();
+    observer.progress(concat("writing the backup: ", keys, " keys"));
     if (checks) {
-      if (auto added = checker.add(page->proof.view()); !added) return added.error();
+      RETURN_IF_ERROR(checker.add(page.proof.view()));
       if (checker.is_complete() != pages.empty()) return invalid_backup("it is not a whole state");
     }
-    append_sized(bytes, page->proof.view());
-    if (auto written = out.write(bytes, pages.empty()); !written) return written.error();
+    append_sized(bytes, page.proof.view());
+    RETURN_IF_ERROR(out.write(bytes, pages.empty()));
   }
-  if (auto finished = output->finish(); !finished) return finished.error();
+  RETURN_IF_ERROR(output.finish());
   if (checks) return checker.summary();
-  auto written = net::InputFile::open(file);
-  return written ? read_backup(*written, std::nullopt) : written.error();
+  ASSIGN_OR_RETURN(written, net::InputFile::open(file));
+  return read_backup(written, std::nullopt, observer);
 }
 
 }  // namespace
@@ -157,11 +153,10 @@ Error invalid_backup(const std::string& problem) {
   return {ErrorCode::unverified, "invalid backup: " + problem};
 }
 
-Result<std::optional<ledger::ClusterKeys>> keys_of(const std::string& keys_file) {
+Result<std::optional<ledger::ClusterKeys>> read_optional_keys(const std::string& keys_file) {
   if (keys_file.empty()) return std::optional<ledger::ClusterKeys>();
-  auto keys = client::read_keys(keys_file);
-  if (!keys) return keys.error();
-  return std::optional(std::move(*keys));
+  ASSIGN_OR_RETURN(keys, client::read_keys(keys_file));
+  return std::optional(std::move(keys));
 }
 
 Result<void> PageChecker::add(std::string_view bytes) {
@@ -190,21 +185,27 @@ Result<void> replace_backup(const std::filesystem::path& file,
   if (descriptor < 0) return client::io_error("write " + file.string());
   ::close(descriptor);
   storage::PosixDisk disk;
-  auto done = write(partial);
-  if (done) done = disk.rename(partial, file);
-  if (done) done = disk.sync_directory(std::filesystem::absolute(file).parent_path());
+  const auto write_and_rename = [&]() -> Result<void> {
+    RETURN_IF_ERROR(write(partial));
+    RETURN_IF_ERROR(disk.rename(partial, file));
+    return disk.sync_directory(std::filesystem::absolute(file).parent_path());
+  };
+  auto done = write_and_rename();
   if (!done) (void)disk.remove(partial);
   return done;
 }
 
-Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages) {
-  if (is_stream(file)) return write_pages(file, pages, true);
-  Result<BackupSummary> summary = BackupSummary();
-  const auto done = replace_backup(file, [&](const std::string& partial) {
-    summary = write_pages(partial, pages, false);
-    return summary ? Result<void>() : summary.error();
-  });
-  return done ? summary : done.error();
+Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages,
+                                   const Observer& observer) {
+  if (terminal::is_stream(file)) return write_pages(file, pages, /*checks=*/true, observer);
+  BackupSummary summary;
+  const auto write = [&](const std::string& partial) -> Result<void> {
+    ASSIGN_OR_RETURN(written, write_pages(partial, pages, /*checks=*/false, observer));
+    summary = std::move(written);
+    return {};
+  };
+  RETURN_IF_ERROR(replace_backup(file, write));
+  return summary;
 }
 
 bool is_backup(std::string_view start) {
@@ -213,23 +214,22 @@ bool is_backup(std::string_view start) {
 
 Result<BackupSummary> read_backup(net::InputFile& file,
                                   const std::optional<ledger::ClusterKeys>& keys,
-                                  const EntryVisitor& visit, const PageVisitor& visit_page) {
+                                  const Observer& observer, const EntryVisitor& visit,
+                                  const PageVisitor& visit_page) {
   Decompressor in(file);
-  const auto magic = in.read(kBackupMagic.size());
-  if (!magic) return magic.error();
-  if (auto known = check_version(*magic, kBackupMagic); !known) return known.error();
-  if (*magic != kBackupMagic) return invalid_backup("unknown format or version");
+  ASSIGN_OR_RETURN(magic, in.read(kBackupMagic.size()));
+  RETURN_IF_ERROR(check_version(magic, kBackupMagic));
+  if (magic != kBackupMagic) return invalid_backup("unknown format or version");
   PageChecker checker(keys, visit);
   do {
-    if (!visit) show_progress("checking the backup: " + amount_read(file));
-    const auto bytes = read_page(in);
-    if (!bytes) return bytes.error();
-    auto added = checker.add(*bytes);
-    if (added && visit_page) added = visit_page(*bytes);
-    if (!added) return added.error();
+    if (!visit) observer.progress("checking the backup: " + terminal::amount_read(file));
+    RETURN_IF_ERROR(observer.check_not_cancelled());
+    ASSIGN_OR_RETURN(bytes, read_page(in));
+    RETURN_IF_ERROR(checker.add(bytes));
+    if (visit_page) RETURN_IF_ERROR(visit_page(bytes));
   } while (!checker.is_complete());
-  if (auto finished = in.finish(); !finished) return finished.error();
+  RETURN_IF_ERROR(in.finish());
   return checker.summary();
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

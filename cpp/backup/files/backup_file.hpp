@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "backup/observer.hpp"
 #include "base/result.hpp"
 #include "client/transport/spool.hpp"
 #include "kv/commands/origin.hpp"
@@ -19,7 +20,7 @@
 #include "ledger/signed_note.hpp"
 #include "net/input_file.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 struct BackupSummary {
   ledger::Checkpoint checkpoint;
@@ -34,8 +35,9 @@ using EntryVisitor = std::function<Result<void>(const kv::Entry&)>;
 using PageVisitor = std::function<Result<void>(std::string_view proof)>;
 
 [[nodiscard]] Error invalid_backup(const std::string& problem);
-// Those of a cluster.pub; nothing if its name is empty.
-[[nodiscard]] Result<std::optional<ledger::ClusterKeys>> keys_of(const std::string& keys_file);
+// Reads a cluster.pub. Returns nothing if `keys_file` is empty.
+[[nodiscard]] Result<std::optional<ledger::ClusterKeys>> read_optional_keys(
+    const std::string& keys_file);
 
 // Checks that pages are the proofs of one whole state.
 class PageChecker {
@@ -62,19 +64,20 @@ class PageChecker {
     const std::filesystem::path& file,
     const std::function<Result<void>(const std::string&)>& write);
 
-// By replace_backup(), and reads it back before that. Or writes to a stream. Errors: io, unverified
+// Replaces a file once the new one was read back, or writes to a stream. Errors: io, unverified
 // (the proofs of `pages` are not those of a whole state).
 [[nodiscard]] Result<BackupSummary> write_backup(const std::filesystem::path& file,
-                                                 client::Spool& pages);
+                                                 client::Spool& pages, const Observer& observer);
 
-// Whether a file with these first bytes is a backup.
+// Tells whether a file with these first bytes is a backup.
 [[nodiscard]] bool is_backup(std::string_view start);
 
 // Verifies a backup; its signatures only if `keys` are given. Calls `visit` for each entry of a
 // verified page. Errors: io, unverified, those of `visit`.
 [[nodiscard]] Result<BackupSummary> read_backup(net::InputFile& file,
                                                 const std::optional<ledger::ClusterKeys>& keys,
+                                                const Observer& observer,
                                                 const EntryVisitor& visit = {},
                                                 const PageVisitor& visit_page = {});
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -11,7 +11,7 @@
 #include "kv/changes/diff.hpp"
 #include "kv/user.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 // It takes the changes by rising revisions, each with the value before it.
 class BackupRows {
@@ -70,4 +70,4 @@ class BackupRows {
   std::map<std::string, Changed, std::less<>> changed_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,17 +1,16 @@
-#include "cli/history/file_kind.hpp"
-
-#include <fmt/format.h>
+#include "backup/files/file_kind.hpp"
 
 #include <charconv>
 #include <string>
 
+#include "backup/concat.hpp"
+#include "backup/files/backup_file.hpp"
 #include "base/text.hpp"
-#include "cli/recovery/backup_file.hpp"
 #include "client/proofs/answer.hpp"
 #include "client/proofs/receipt.hpp"
 #include "etcd/store/bolt_reader.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 FileKind kind_of_file(std::string_view start) {
   if (start.empty()) return FileKind::empty;
@@ -38,10 +37,10 @@ Result<void> check_version(std::string_view start, std::string_view magic) {
     return version;
   };
   if (!start.starts_with(kind) || version_of(start) <= version_of(magic)) return {};
-  return Error{ErrorCode::configuration,
-               fmt::format("the file has the format {0}{1}, and this program reads {0}{2}; use the "
-                           "newer release that wrote it",
-                           kind, version_of(start), version_of(magic))};
+  return Error{
+      ErrorCode::configuration,
+      concat("the file has the format ", kind, version_of(start), ", and this program reads ", kind,
+             version_of(magic), "; use the newer release that wrote it")};
 }
 
 std::string_view describe(FileKind kind) {
@@ -72,4 +71,4 @@ std::string_view describe(FileKind kind) {
   return "of an unknown kind";
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -7,7 +7,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 enum class FileKind : std::uint8_t {
   backup,
@@ -34,4 +34,4 @@ inline constexpr std::size_t kFileStartBytes = 1024;
 // Continues "FILE is".
 [[nodiscard]] std::string_view describe(FileKind kind);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

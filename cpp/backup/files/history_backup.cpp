@@ -1,23 +1,23 @@
-#include "cli/recovery/history_backup.hpp"
+#include "backup/files/history_backup.hpp"
 
-#include <fmt/format.h>
 #include <zstd.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/files/file_kind.hpp"
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
-#include "cli/history/file_kind.hpp"
-#include "cli/terminal.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "ledger/chain.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/disk/large_files.hpp"
+#include "terminal/streams.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 constexpr std::string_view kHistoryBackupMagic = "paxledger/history/2\n";  // the newest
@@ -31,7 +31,7 @@ constexpr std::size_t kBlocksRecordBytes = std::size_t{4} << 20;
 constexpr std::size_t kRecordBytesMax = std::size_t{1} << 29;  // more than the largest block
 
 std::string history_header(unsigned version, std::uint64_t length) {
-  std::string header = fmt::format("paxledger/history/{}\n", version);
+  std::string header = concat("paxledger/history/", version, "\n");
   append_le(header, length);
   append_le(header, storage::crc32c(header));
   return header;
@@ -40,9 +40,10 @@ std::string history_header(unsigned version, std::uint64_t length) {
 class HistoryReader {
  public:
   HistoryReader(net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
-                const HistoryVisitor& visit)
+                const Observer& observer, const HistoryVisitor& visit)
       : file_(file),
         keys_(keys),
+        observer_(observer),
         visit_(visit),
         pages_(std::nullopt, [this](const kv::Entry& entry) {
           if (entry.key == kv::kEngineKey) start_head_ = ByteReader(entry.value).digest();
@@ -56,28 +57,27 @@ class HistoryReader {
         }) {}
 
   Result<HistoryBackup> run() {
-    const auto header = file_.read(kHistoryHeaderBytes);
-    if (!header) return header.error();
-    if (auto known = check_version(*header, kHistoryBackupMagic); !known) return known.error();
-    if (header->size() == kHistoryHeaderBytes) {
-      backup_.length = read_le<std::uint64_t>(*header, kHistoryBackupMagic.size());
+    ASSIGN_OR_RETURN(header, file_.read(kHistoryHeaderBytes));
+    RETURN_IF_ERROR(check_version(header, kHistoryBackupMagic));
+    if (header.size() == kHistoryHeaderBytes) {
+      backup_.length = read_le<std::uint64_t>(header, kHistoryBackupMagic.size());
     }
-    if (header->starts_with(kHistoryBackupMagic)) backup_.version = 2;
-    if (*header != history_header(backup_.version, backup_.length)) {
+    if (header.starts_with(kHistoryBackupMagic)) backup_.version = 2;
+    if (header != history_header(backup_.version, backup_.length)) {
       return invalid_backup("its header is damaged");
     }
     char kind = 0;
     while (offset_ < backup_.length) {
-      show_progress("reading the backup: " + amount_read(file_));
-      const auto content = read_record(kind);
-      const auto taken = content ? take(kind, *content) : content.error();
-      if (!taken) return taken.error();
+      observer_.progress("reading the backup: " + terminal::amount_read(file_));
+      RETURN_IF_ERROR(observer_.check_not_cancelled());
+      ASSIGN_OR_RETURN(content, read_record(kind));
+      RETURN_IF_ERROR(take(kind, content));
     }
     if (kind != kSealRecord) return invalid_backup("it does not end with a checkpoint");
-    for (;;) {  // what an interrupted run has left, so that the file can be rewound
-      const auto rest = file_.read(kBlocksRecordBytes);
-      if (!rest) return rest.error();
-      if (rest->empty()) return std::move(backup_);
+    // Read what an interrupted run has left, so that the file can be rewound.
+    for (;;) {
+      ASSIGN_OR_RETURN(rest, file_.read(kBlocksRecordBytes));
+      if (rest.empty()) return std::move(backup_);
     }
   }
 
@@ -85,21 +85,20 @@ class HistoryReader {
   Result<std::string> read(std::size_t size) {
     offset_ += size;
     if (offset_ > backup_.length) return invalid_backup("a record goes beyond its end");
-    auto bytes = file_.read(size);
-    return bytes && bytes->size() < size ? invalid_backup("the file is truncated") : bytes;
+    ASSIGN_OR_RETURN(bytes, file_.read(size));
+    if (bytes.size() < size) return invalid_backup("the file is truncated");
+    return bytes;
   }
 
   Result<SharedBytes> read_record(char& kind) {
-    const auto head = read(kRecordHeaderBytes);
-    if (!head) return head.error();
-    kind = head->front();
-    const auto packed =
-        read(std::min<std::size_t>(read_le<std::uint32_t>(*head, 1), kRecordBytesMax));
-    if (!packed) return packed.error();
-    const auto size = ZSTD_getFrameContentSize(packed->data(), packed->size());
+    ASSIGN_OR_RETURN(head, read(kRecordHeaderBytes));
+    kind = head.front();
+    const std::size_t packed_size = read_le<std::uint32_t>(head, 1);
+    ASSIGN_OR_RETURN(packed, read(std::min(packed_size, kRecordBytesMax)));
+    const auto size = ZSTD_getFrameContentSize(packed.data(), packed.size());
     if (size > kRecordBytesMax) return invalid_backup("a record is damaged");
     std::string content(size, '\0');
-    if (ZSTD_decompress(content.data(), size, packed->data(), packed->size()) != size) {
+    if (ZSTD_decompress(content.data(), size, packed.data(), packed.size()) != size) {
       return invalid_backup("a record is damaged");
     }
     return SharedBytes(std::move(content));
@@ -126,15 +125,17 @@ class HistoryReader {
       const auto block = ledger::decode_block(SharedBytes::copy_of(in.sized()));
       if (!block) return invalid_backup(block.error().message);
       // The seal tells whether this is the genesis of its cluster.
-      if (!chain_) chain_.emplace(Height(0), start_head_ = block->header.previous);
+      if (!chain_) {
+        start_head_ = block->header.previous;
+        chain_.emplace(Height(0), start_head_);
+      }
       if (auto linked = chain_->append(*block); !linked)
         return invalid_backup(linked.error().message);
       // Other keys may have signed the first state. The blocks after it vouch for it.
       if (backup_.start && !backup_.is_start_logged) {
         backup_.is_start_logged = logs_checkpoint(*block, *backup_.start);
       }
-      if (auto visited = visit_.block ? visit_.block(*block) : Result<void>(); !visited)
-        return visited;
+      if (visit_.block) RETURN_IF_ERROR(visit_.block(*block));
     }
     return {};
   }
@@ -166,10 +167,9 @@ class HistoryReader {
   }
 
   Result<void> take_seal(std::string_view proof) {
-    auto seal = Seal::of(proof);
-    if (!seal) return seal.error();
-    const ledger::Checkpoint& checkpoint = seal->checkpoint;
-    if (!chain_ || chain_->height() != checkpoint.height || chain_->hash() != seal->head) {
+    ASSIGN_OR_RETURN(seal, Seal::of(proof));
+    const ledger::Checkpoint& checkpoint = seal.checkpoint;
+    if (!chain_ || chain_->height() != checkpoint.height || chain_->hash() != seal.head) {
       return invalid_backup("its blocks do not lead to checkpoint " +
                             std::to_string(checkpoint.height.value()));
     }
@@ -177,17 +177,18 @@ class HistoryReader {
                       : start_head_ != ledger::genesis(checkpoint.cluster)) {
       return invalid_backup("its blocks do not continue its first state");
     }
-    backup_.end = std::move(*seal);
+    backup_.end = std::move(seal);
     return {};
   }
 
   net::InputFile& file_;
   const std::optional<ledger::ClusterKeys>& keys_;
+  const Observer& observer_;
   const HistoryVisitor& visit_;
   PageChecker pages_;
   HistoryBackup backup_;
   std::uint64_t offset_ = kHistoryHeaderBytes;
-  bool has_begun_ = false;  // the pages are over
+  bool has_begun_ = false;  // All pages were read.
   Digest start_head_;
   std::map<NodeId, std::string> first_signers_;  // the keys in the first state
   bool takes_stretches_ = true;
@@ -221,9 +222,10 @@ kv::KeyRange sealed_range() {
 
 Result<Seal> Seal::of(std::string_view proof) {
   const auto page = kv::decode_proof(proof);
-  const auto checkpoint = page ? ledger::parse_note(page->note) : page.error();
-  const auto entries = checkpoint ? kv::verify_range(page->tree, checkpoint->state, sealed_range())
-                                  : checkpoint.error();
+  if (!page) return invalid_backup(page.error().message);
+  const auto checkpoint = ledger::parse_note(page->note);
+  if (!checkpoint) return invalid_backup(checkpoint.error().message);
+  const auto entries = kv::verify_range(page->tree, checkpoint->state, sealed_range());
   if (!entries) return invalid_backup(entries.error().message);
   Seal seal{.checkpoint = *checkpoint, .note = page->note};
   for (const kv::Entry& entry : *entries) {
@@ -235,11 +237,12 @@ Result<Seal> Seal::of(std::string_view proof) {
 
 Result<HistoryBackup> read_history_backup(net::InputFile& file,
                                           const std::optional<ledger::ClusterKeys>& keys,
-                                          const HistoryVisitor& visit) {
-  auto backup = HistoryReader(file, keys, visit).run();
-  if (!backup || !keys) return backup;
-  const auto checkpoint = ledger::verify_note(backup->end.note, *keys);
-  return checkpoint ? backup : invalid_backup(checkpoint.error().message);
+                                          const Observer& observer, const HistoryVisitor& visit) {
+  ASSIGN_OR_RETURN(backup, HistoryReader(file, keys, observer, visit).run());
+  if (!keys) return backup;
+  const auto checkpoint = ledger::verify_note(backup.end.note, *keys);
+  if (!checkpoint) return invalid_backup(checkpoint.error().message);
+  return backup;
 }
 
 HistoryBackupWriter::HistoryBackupWriter(storage::File& file, const HistoryBackup& backup)
@@ -258,7 +261,9 @@ Result<void> HistoryBackupWriter::write_record(char kind, std::string_view conte
   if (ZSTD_isError(size) != 0) return Error{ErrorCode::io, ZSTD_getErrorName(size)};
   std::string record(1, kind);
   append_sized(record, std::string_view(packed).substr(0, size));
-  return storage::write_steadily(file_, std::exchange(length_, length_ + record.size()), record);
+  const std::uint64_t offset = length_;
+  length_ += record.size();
+  return storage::write_steadily(file_, offset, record);
 }
 
 Result<void> HistoryBackupWriter::add_page(std::string_view proof) {
@@ -271,21 +276,24 @@ Result<void> HistoryBackupWriter::add_stretch(const Stretch& stretch) {
 }
 
 Result<void> HistoryBackupWriter::write_blocks() {
-  return blocks_.empty() ? Result<void>() : write_record(kBlocksRecord, std::exchange(blocks_, {}));
+  if (blocks_.empty()) return {};
+  return write_record(kBlocksRecord, std::exchange(blocks_, {}));
 }
 
 Result<void> HistoryBackupWriter::add_block(const ledger::Block& block) {
   append_sized(blocks_, ledger::encode_block(block));
-  return blocks_.size() < kBlocksRecordBytes ? Result<void>() : write_blocks();
+  if (blocks_.size() < kBlocksRecordBytes) return {};
+  return write_blocks();
 }
 
 Result<void> HistoryBackupWriter::seal(std::string_view proof) {
-  auto done = write_blocks();
-  if (done) done = write_record(kSealRecord, proof);
-  if (done) done = file_.truncate(length_);  // an interrupted run may have left more
-  if (done) done = file_.sync();
-  if (done) done = file_.write_at(0, history_header(version_, length_));
-  return done ? file_.sync() : done;
+  RETURN_IF_ERROR(write_blocks());
+  RETURN_IF_ERROR(write_record(kSealRecord, proof));
+  RETURN_IF_ERROR(file_.truncate(length_));  // An interrupted run may have left more.
+  // The records must be durable before the header counts them.
+  RETURN_IF_ERROR(file_.sync());
+  RETURN_IF_ERROR(file_.write_at(0, history_header(version_, length_)));
+  return file_.sync();
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

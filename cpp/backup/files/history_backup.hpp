@@ -19,14 +19,14 @@
 #include <utility>
 #include <vector>
 
-#include "cli/recovery/backup_file.hpp"
-#include "cli/recovery/stretch.hpp"
+#include "backup/files/backup_file.hpp"
+#include "backup/files/stretch.hpp"
 #include "ledger/block.hpp"
 #include "storage/disk/disk.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
-// The keys that a seal proves.
+// Returns the keys that a seal proves.
 [[nodiscard]] kv::KeyRange sealed_range();
 
 // The state at a checkpoint, as far as a seal tells.
@@ -61,18 +61,18 @@ struct HistoryBackup {
 [[nodiscard]] bool logs_checkpoint(const ledger::Block& block,
                                    const ledger::Checkpoint& checkpoint);
 
-// Each may be empty. What they get is verified only once the reading has succeeded.
+// Each function may be empty. What they get is verified only once the reading has succeeded.
 struct HistoryVisitor {
   EntryVisitor entry;  // of the state before the first block
   std::function<Result<void>(const ledger::Block&)> block;
   std::function<void(const Stretch&)> stretch;
 };
 
-// Verifies all of it; the signatures of the last seal only if `keys` are given. With them, it
-// leaves out the stretches that no majority has signed. Errors: io,
-// unverified, configuration (a newer format), those of `visit`.
+// Verifies the whole file. With `keys`, it also checks the signatures of the last seal, and leaves
+// out the stretches that no majority has signed. Errors: io, unverified, configuration (a newer
+// format), those of `visit`.
 [[nodiscard]] Result<HistoryBackup> read_history_backup(
-    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys,
+    net::InputFile& file, const std::optional<ledger::ClusterKeys>& keys, const Observer& observer,
     const HistoryVisitor& visit = {});
 
 // Errors of all functions: io, disk_full.
@@ -87,7 +87,7 @@ class HistoryBackupWriter {
   Result<void> add_page(std::string_view proof);
   Result<void> add_stretch(const Stretch& stretch);
   Result<void> add_block(const ledger::Block& block);
-  // Makes all that was added count, durably.
+  // Commits all that was added, durably.
   Result<void> seal(std::string_view proof);
 
  private:
@@ -97,7 +97,7 @@ class HistoryBackupWriter {
   storage::File& file_;
   std::uint64_t length_;
   unsigned version_;
-  std::string blocks_;  // that are not written yet
+  std::string blocks_;  // These are not written yet.
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,15 +1,15 @@
-#include "cli/recovery/stretch.hpp"
+#include "backup/files/stretch.hpp"
 
 #include <map>
 #include <ranges>
 #include <utility>
 
+#include "backup/files/backup_file.hpp"
+#include "backup/files/backup_rows.hpp"
 #include "base/byte_reader.hpp"
-#include "cli/recovery/backup_file.hpp"
-#include "cli/recovery/backup_rows.hpp"
 #include "ledger/signed_note.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 std::optional<kv::Difference::Before> value_after(const kv::PastChange& change) {
   if (!change.value) return std::nullopt;
@@ -126,4 +126,4 @@ std::optional<Revision> KeptTime::revision(Revision end) const {
   return is_followed_ || reached_ == end ? found_ : std::nullopt;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -15,7 +15,7 @@
 
 #include "kv/changes/diff.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 // Invariants:
 //  1. It has all changes above `since` and up to `until`, the newest first, except of system keys.
@@ -68,4 +68,4 @@ class KeptTime {
   Revision reached_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

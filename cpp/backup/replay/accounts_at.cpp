@@ -1,12 +1,12 @@
-#include "cli/recovery/accounts_at.hpp"
+#include "backup/replay/accounts_at.hpp"
 
 #include <algorithm>
 
 #include "base/try.hpp"
-#include "cli/terminal.hpp"
 #include "kv/commands/front_lock.hpp"
+#include "kv/commands/outcome.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 // Returns the public keys that follow this prefix in the tree.
@@ -83,7 +83,7 @@ void AccountsAt::apply(const kv::Command& command, Revision revision) {
   }
 }
 
-void AccountsAt::write_into(kv::Tree& state, const kv::Tree& last) const {
+void AccountsAt::write_into(kv::Tree& state, const kv::Tree& last, const Observer& observer) const {
   state.cut(kv::KeyRange::of_prefix(kv::kFrontsPrefix));
   for (auto cursor = settings_.seek({}); const auto entry = cursor.next();) state.put(*entry);
 
@@ -104,9 +104,10 @@ void AccountsAt::write_into(kv::Tree& state, const kv::Tree& last) const {
     lock_replaced_users(state, last, kv::find_owner(last, owner).value_or(kv::User()));
   }
   if (takes_later_ones) {
-    say("note: an etcd front got authentication after that revision; it keeps the accounts that it "
+    observer.note(
+        "note: an etcd front got authentication after that revision; it keeps the accounts that it "
         "had at the end of the backup");
   }
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

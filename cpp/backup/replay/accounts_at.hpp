@@ -7,12 +7,13 @@
 
 #include <string_view>
 
+#include "backup/observer.hpp"
 #include "base/result.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/tree/tree.hpp"
 #include "ledger/block.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 class AccountsAt {
  public:
@@ -23,7 +24,7 @@ class AccountsAt {
   [[nodiscard]] Result<void> follow(const ledger::Block& block, std::string_view outcomes);
 
   // Replaces the settings in `state`, which is that of the revision. `last` is that of the end.
-  void write_into(kv::Tree& state, const kv::Tree& last) const;
+  void write_into(kv::Tree& state, const kv::Tree& last, const Observer& observer) const;
 
  private:
   void apply(const kv::Command& command, Revision revision);
@@ -32,4 +33,4 @@ class AccountsAt {
   kv::Tree settings_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,50 +1,52 @@
-#include "cli/recovery/backup_replay.hpp"
-
-#include <fmt/format.h>
+#include "backup/replay/backup_replay.hpp"
 
 #include <algorithm>
 #include <map>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/files/backup_rows.hpp"
+#include "backup/files/file_kind.hpp"
+#include "backup/replay/accounts_at.hpp"
 #include "base/try.hpp"
-#include "cli/history/file_kind.hpp"
-#include "cli/recovery/accounts_at.hpp"
-#include "cli/recovery/backup_rows.hpp"
-#include "cli/terminal.hpp"
 #include "config/configuration.hpp"
 #include "engine/state/applied_state.hpp"
 #include "history/reader.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
-#include "terminal/cluster_options.hpp"
+#include "terminal/format.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 // A moment of a backup.
 struct BackupMoment {
   kv::Moment asked;
-  Height height{UINT64_MAX};         // of a time: the last block that is not younger
-  std::optional<Revision> revision;  // once the replay has reached it
-  KeptTime kept;                     // of a time: where it is before the first block
+  Height height{UINT64_MAX};         // For a time, this is the last block that is not younger.
+  std::optional<Revision> revision;  // It is set once the replay has reached the moment.
+  KeptTime kept;                     // It finds a time that is before the first block.
 };
 
 void apply_change(kv::Tree& tree, const kv::PastChange& change) {
-  change.value ? tree.put(history::entry_of(change)) : void(tree.remove(change.key.view()));
+  if (change.value) {
+    tree.put(history::entry_of(change));
+  } else {
+    tree.remove(change.key.view());
+  }
 }
 
 // Reads the file twice: to verify it and to find the blocks of times, and then to apply it.
 class BackupReplay {
  public:
-  BackupReplay(net::InputFile& file, const kv::Moment& first, const kv::Moment& second)
-      : since{first}, until{second}, file_(file) {}
+  BackupReplay(net::InputFile& file, const kv::Moment& first, const kv::Moment& second,
+               const Observer& observer)
+      : since{first}, until{second}, file_(file), observer_(observer) {}
 
   Result<void> verify(const std::optional<ledger::ClusterKeys>& keys) {
-    const auto start = file_.peek(kFileStartBytes);
-    if (!start) return start.error();
-    if (const FileKind kind = kind_of_file(*start); kind != FileKind::history_backup) {
-      return invalid_backup(fmt::format("{} is {}, not a file of `paxledger backup --history`",
-                                        file_.name(), describe(kind)));
+    ASSIGN_OR_RETURN(start, file_.peek(kFileStartBytes));
+    if (const FileKind kind = kind_of_file(start); kind != FileKind::history_backup) {
+      return invalid_backup(concat(file_.name(), " is ", describe(kind),
+                                   ", not a file of `paxledger backup --history`"));
     }
     for (BackupMoment* const moment : {&since, &until}) {
       if (moment->asked.time) moment->height = Height(0);
@@ -62,11 +64,12 @@ class BackupReplay {
       }
     };
     keys_ = keys;
-    auto read = read_history_backup(file_, keys, {.block = note_time, .stretch = note_stretch});
-    if (!read) return read.error();
-    backup = std::move(*read);
+    const HistoryVisitor visitor{.block = note_time, .stretch = note_stretch};
+    ASSIGN_OR_RETURN(read, read_history_backup(file_, keys, observer_, visitor));
+    backup = std::move(read);
     if (std::max(since.asked.time, until.asked.time) > last_time_ && last_time_ > Timestamp(0)) {
-      say("warning: the backup ends earlier, at " + format_time(last_time_.microseconds()));
+      observer_.note("warning: the backup ends earlier, at " +
+                     terminal::format_time(last_time_.microseconds()));
     }
     return {};
   }
@@ -88,21 +91,23 @@ class BackupReplay {
   using Visitor = std::function<void(kv::PastChange)>;
   Result<void> run(const kv::KeyRange& range, const Visitor& visit,
                    const std::function<void(const Stretch&)>& visit_stretch = {}) {
-    for (const BackupMoment& moment : {since, until}) {
-      if (auto kept = check(moment); !kept) return kept;
-    }
-    if (auto rewound = file_.rewind(); !rewound) return rewound;
-    const auto add_entry = [this](const kv::Entry& entry) {
-      return tree.put(entry), Result<void>();
+    RETURN_IF_ERROR(check(since));
+    RETURN_IF_ERROR(check(until));
+    RETURN_IF_ERROR(file_.rewind());
+    const auto add_entry = [this](const kv::Entry& entry) -> Result<void> {
+      tree.put(entry);
+      return {};
     };
-    const auto add_block = [&](const ledger::Block& block) {
-      const auto begun = begin();
-      return begun && (!until.revision || accounts_) ? apply(block, range, visit) : begun;
+    const auto add_block = [&](const ledger::Block& block) -> Result<void> {
+      RETURN_IF_ERROR(begin());
+      // After `until`, only the accounts need further blocks.
+      if (until.revision && !accounts_) return {};
+      return apply(block, range, visit);
     };
-    const auto again = read_history_backup(file_, keys_, {add_entry, add_block, visit_stretch});
-    if (!again) return again.error();
-    if (again->end.checkpoint != backup.end.checkpoint || again->start != backup.start ||
-        again->kept != backup.kept) {
+    const HistoryVisitor visitor{add_entry, add_block, visit_stretch};
+    ASSIGN_OR_RETURN(again, read_history_backup(file_, keys_, observer_, visitor));
+    if (again.end.checkpoint != backup.end.checkpoint || again.start != backup.start ||
+        again.kept != backup.kept) {
       return Error{ErrorCode::unverified, file_.name() + " was changed while it was read"};
     }
     // Without blocks, the first state is the only one.
@@ -111,7 +116,7 @@ class BackupReplay {
     return Error{ErrorCode::bad_request, "the first moment is after the second"};
   }
 
-  // After the block of `until`.
+  // Returns the state after the block of `until`.
   [[nodiscard]] const kv::Tree& last_tree() const {
     if (until_tree_) return *until_tree_;
     return state_ ? state_->store().tree() : tree;
@@ -121,31 +126,31 @@ class BackupReplay {
   Result<void> run_for_restore() {
     finds_accounts_ = since.asked.revision.has_value();
     RETURN_IF_ERROR(run({}, {}));
-    if (accounts_) accounts_->write_into(tree, state_->store().tree());
+    if (accounts_) accounts_->write_into(tree, state_->store().tree(), observer_);
     return {};
   }
 
   HistoryBackup backup;
   BackupMoment since;
   BackupMoment until;
-  kv::Tree tree;  // its keys are those at `since`
+  kv::Tree tree;  // Its keys are those at `since`.
 
  private:
   [[nodiscard]] Result<void> check(const BackupMoment& moment) const {
     const auto& [revision, time] = moment.asked;
     if (revision > backup.end.revision) {
       return Error{ErrorCode::bad_request,
-                   fmt::format("revision {} is after the end of the backup, which is revision {}",
-                               revision->value(), backup.end.revision.value())};
+                   concat("revision ", revision->value(),
+                          " is after the end of the backup, which is revision ",
+                          backup.end.revision.value())};
     }
     const bool is_early = (revision && *revision < backup.start_revision) ||
                           (time && moment.height == Height(0) && backup.start);
     if (!is_early) return {};
     if (backup.kept.empty()) return before_backup(backup.start_revision);
-    return Error{ErrorCode::pruned,
-                 fmt::format("the first checkpoint of the backup is at revision {}; only `history` "
-                             "and `diff` read its earlier changes",
-                             backup.start_revision.value())};
+    return Error{ErrorCode::pruned, concat("the first checkpoint of the backup is at revision ",
+                                           backup.start_revision.value(),
+                                           "; only `history` and `diff` read its earlier changes")};
   }
 
   Result<void> begin() {
@@ -183,7 +188,8 @@ class BackupReplay {
     note_moments();
     if (!since.revision) return {};
     if (!had_begun && since.revision == state_->store().revision()) {
-      return tree = state_->store().tree(), Result<void>();
+      tree = state_->store().tree();
+      return {};
     }
     const Revision before = kv::revision_before(applied->record.outcomes);
     const Height height = block.header.height;
@@ -203,19 +209,23 @@ class BackupReplay {
       const bool is_earlier = change.revision <= *since.revision;
       if (!is_earlier && std::ranges::none_of(parts, has_it)) continue;
       if (!open) {
-        auto opened = history::OpenBlock::open(table.pages().front().blocks().front(),
-                                               SharedBytes(ledger::encode_block(block)));
-        if (!opened) return opened.error();
-        open = std::move(*opened);
+        const SharedBytes encoded(ledger::encode_block(block));
+        ASSIGN_OR_RETURN(opened,
+                         history::OpenBlock::open(table.pages().front().blocks().front(), encoded));
+        open = std::move(opened);
       }
-      auto described = open->describe(change);
-      if (!described) return described.error();
-      is_earlier ? apply_change(tree, described->change) : visit(std::move(described->change));
+      ASSIGN_OR_RETURN(described, open->describe(change));
+      if (is_earlier) {
+        apply_change(tree, described.change);
+      } else {
+        visit(std::move(described.change));
+      }
     }
     return {};
   }
 
   net::InputFile& file_;
+  const Observer& observer_;
   std::optional<ledger::ClusterKeys> keys_;
   Timestamp last_time_;
   std::optional<engine::AppliedState> state_;
@@ -225,12 +235,12 @@ class BackupReplay {
 };
 
 // The history knows a node by its key. The state lists the nodes only once they have changed.
-std::string name_of_user(const CommonOptions& options, const kv::Tree& tree,
-                         const std::string& user) {
+std::string name_of_user(const kv::Tree& tree, const std::string& user,
+                         const NodeNamer& name_node) {
+  if (user.empty()) return user;
   const auto nodes = tree.find(kv::kNodesKey);
-  if (user.empty() || (!nodes && terminal::is_piped(options))) return user;
-  const auto configuration = nodes ? config::parse_configuration(nodes->value, "nodes.yaml")
-                                   : terminal::read_configuration(options);
+  if (!nodes) return name_node ? name_node(user) : user;
+  const auto configuration = config::parse_configuration(nodes->value, "nodes.yaml");
   return configuration ? configuration->user_name(user) : user;
 }
 
@@ -256,17 +266,15 @@ Result<EarlyPart> split_off_early_part(BackupReplay& replay, const kv::DiffQuery
 }  // namespace
 
 Error before_backup(Revision floor) {
-  return {ErrorCode::pruned,
-          fmt::format("the backup has no changes up to revision {}", floor.value())};
+  return {ErrorCode::pruned, concat("the backup has no changes up to revision ", floor.value())};
 }
 
 Result<BackupState> state_in_backup(net::InputFile& file,
                                     const std::optional<ledger::ClusterKeys>& keys,
-                                    const kv::Moment& moment) {
-  BackupReplay replay(file, moment, moment);
-  auto done = replay.verify(keys);
-  if (done) done = replay.run_for_restore();
-  if (!done) return done.error();
+                                    const kv::Moment& moment, const Observer& observer) {
+  BackupReplay replay(file, moment, moment, observer);
+  RETURN_IF_ERROR(replay.verify(keys));
+  RETURN_IF_ERROR(replay.run_for_restore());
   BackupState state{replay.backup, *replay.since.revision, replay.tree,
                     kv::Origin::of(replay.last_tree())};
   const Revision first = state.origin.revision.plus(state.origin.has_older_keys ? 0 : 1);
@@ -283,13 +291,12 @@ Result<BackupState> state_in_backup(net::InputFile& file,
   return state;
 }
 
-Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string& path,
-                                const std::string& keys_file, const kv::DiffQuery& query) {
-  const auto keys = keys_of(keys_file);
-  auto file = keys ? net::InputFile::open(path) : keys.error();
-  if (auto kept = file ? file->keep() : file.error(); !kept) return kept.error();
-  BackupReplay replay(*file, query.since, query.until);
-  if (auto verified = replay.verify(*keys); !verified) return verified.error();
+Result<BackupAnswer> query_backup(net::InputFile& file,
+                                  const std::optional<ledger::ClusterKeys>& keys,
+                                  const kv::DiffQuery& query, const Observer& observer,
+                                  const NodeNamer& name_node) {
+  BackupReplay replay(file, query.since, query.until, observer);
+  RETURN_IF_ERROR(replay.verify(keys));
   ASSIGN_OR_RETURN(early, split_off_early_part(replay, query));
 
   BackupAnswer answer{replay.backup};
@@ -312,7 +319,7 @@ Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string&
     }
     apply_change(replay.tree, change);
     const auto [name, is_new] = names.try_emplace(change.user);
-    if (is_new) name->second = name_of_user(options, replay.last_tree(), change.user);
+    if (is_new) name->second = name_of_user(replay.last_tree(), change.user, name_node);
     change.user = name->second;
     row.last = std::move(change);
     rows.add(std::move(row));
@@ -320,9 +327,8 @@ Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string&
   RETURN_IF_ERROR(replay.run(query.range, add, add_stretch));
   if (!query.every_change && !answer.lost.empty()) {
     const auto& [revision, key] = *answer.lost.begin();
-    return Error{ErrorCode::pruned,
-                 fmt::format("the backup lacks the value that \"{}\" had before revision {}",
-                             printable(key), revision.value())};
+    return Error{ErrorCode::pruned, concat("the backup lacks the value that \"", printable(key),
+                                           "\" had before revision ", revision.value())};
   }
   const Revision start = replay.backup.start_revision;
   answer.since = early.since < start ? early.since : *replay.since.revision;
@@ -332,4 +338,4 @@ Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string&
   return answer;
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -2,17 +2,17 @@
 // memory as the data and the answer.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "cli/recovery/history_backup.hpp"
-#include "cli/terminal.hpp"
+#include "backup/files/history_backup.hpp"
 #include "kv/changes/diff.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 // Errors of the questions: those of read_history_backup(); pruned, for a moment before the backup
 // begins; bad_request, for a revision after its end. A later time is its end, with a warning.
@@ -26,23 +26,32 @@ struct BackupState {
   kv::Origin origin;
   std::map<LeaseId, kv::Lease> leases;
 };
-// Precondition: `file` is kept, and nothing was read from it.
+// Returns the state at a moment. Precondition: `file` is kept, and nothing was read from it.
 [[nodiscard]] Result<BackupState> state_in_backup(net::InputFile& file,
                                                   const std::optional<ledger::ClusterKeys>& keys,
-                                                  const kv::Moment& moment);
+                                                  const kv::Moment& moment,
+                                                  const Observer& observer);
 
 struct BackupAnswer {
   HistoryBackup backup;
   Revision since;
   Revision until;
-  std::vector<kv::Difference> rows;  // also with `every_change`, each has its `before`
-  bool is_complete = true;           // or older changes were asked for than it has
+  std::vector<kv::Difference> rows;  // Each has its `before`, also with `every_change`.
+  bool is_complete = true;           // The backup reaches back as far as the question.
   // The backup lacks the values before these changes. Each is a revision and a key.
   std::set<std::pair<Revision, std::string>> lost;
 };
-// As a node answers it. With `every_change`, `since` may be before the backup begins.
-[[nodiscard]] Result<BackupAnswer> ask_backup(const CommonOptions& options, const std::string& path,
-                                              const std::string& keys_file,
-                                              const kv::DiffQuery& query);
 
-}  // namespace paxledger::cli
+// Returns the name of the node that the history records as this user, or else `user` itself.
+using NodeNamer = std::function<std::string(const std::string& user)>;
+
+// Answers as a node does. With `every_change`, `since` may be before the backup begins. It uses
+// `name_node`, which may be empty, if the backup has no list of nodes. The precondition is that of
+// state_in_backup().
+[[nodiscard]] Result<BackupAnswer> query_backup(net::InputFile& file,
+                                                const std::optional<ledger::ClusterKeys>& keys,
+                                                const kv::DiffQuery& query,
+                                                const Observer& observer,
+                                                const NodeNamer& name_node = {});
+
+}  // namespace paxledger::backup

@@ -1,29 +1,28 @@
-#include "cli/recovery/folder_change.hpp"
+#include "backup/restore/folder_change.hpp"
 
 #include <set>
 #include <string>
 #include <system_error>
 
+#include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "config/replace_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
-using std::filesystem::path;
-
-// Also a link to nowhere.
-bool is_there(const path& name) {
+// A dangling symbolic link counts too.
+bool entry_exists(const std::filesystem::path& name) {
   std::error_code ignored;
   return std::filesystem::symlink_status(name, ignored).type() !=
          std::filesystem::file_type::not_found;
 }
 
-// `root` and everything below it that can be listed.
-std::set<path> paths_at(const path& root) {
-  if (!is_there(root)) return {};
-  std::set<path> found = {root};
+// Returns `root` and everything below it that can be listed.
+std::set<std::filesystem::path> paths_at(const std::filesystem::path& root) {
+  if (!entry_exists(root)) return {};
+  std::set<std::filesystem::path> found = {root};
   std::error_code error;
   std::filesystem::recursive_directory_iterator each(
       root, std::filesystem::directory_options::skip_permission_denied, error);
@@ -31,66 +30,68 @@ std::set<path> paths_at(const path& root) {
   return found;
 }
 
-Result<void> remove_entry(const path& name) {
+Result<void> remove_entry(const std::filesystem::path& name) {
   std::error_code error;
-  if (is_there(name)) std::filesystem::remove(name, error);
+  if (entry_exists(name)) std::filesystem::remove(name, error);
   if (!error) return {};
   return Error{ErrorCode::io, "cannot remove " + name.string() + ": " + error.message()};
 }
 
-Result<void> sync_both_folders(const path& from, const path& to) {
+Result<void> sync_both_folders(const std::filesystem::path& from, const std::filesystem::path& to) {
   storage::PosixDisk disk;
-  const auto synced = disk.sync_directory(to.parent_path());
-  return synced ? disk.sync_directory(from.parent_path()) : synced;
+  RETURN_IF_ERROR(disk.sync_directory(to.parent_path()));
+  return disk.sync_directory(from.parent_path());
 }
 
 }  // namespace
 
-Result<void> FolderChange::make_folder(const path& folder) {
-  if (is_there(folder)) return {};
-  if (auto made = make_folder(folder.parent_path()); !made) return made;
+Result<void> FolderChange::make_folder(const std::filesystem::path& folder) {
+  if (entry_exists(folder)) return {};
+  RETURN_IF_ERROR(make_folder(folder.parent_path()));
   undo_.emplace_back([folder] { return remove_entry(folder); });
   storage::PosixDisk disk;
-  const auto made = disk.make_directories(folder);
-  return made ? disk.sync_directory(folder.parent_path()) : made;
+  RETURN_IF_ERROR(disk.make_directories(folder));
+  return disk.sync_directory(folder.parent_path());
 }
 
-Result<void> FolderChange::write(const path& file, std::string_view text) {
-  if (!is_there(file)) {
+Result<void> FolderChange::write(const std::filesystem::path& file, std::string_view text) {
+  if (!entry_exists(file)) {
     undo_.emplace_back([file] { return remove_entry(file); });
     return config::replace_file_durably(file, text);
   }
-  const auto before = net::read_whole_file(file);
-  if (!before) return before.error();
-  undo_.emplace_back([file, before = *before] {
+  ASSIGN_OR_RETURN(before, net::read_whole_file(file));
+  undo_.emplace_back([file, before]() -> Result<void> {
     const auto now = net::read_whole_file(file);
-    return now && *now == before ? Result<void>() : config::replace_file_durably(file, before);
+    if (now && *now == before) return {};
+    return config::replace_file_durably(file, before);
   });
   return config::replace_file_durably(file, text);
 }
 
-Result<void> FolderChange::copy(const path& from, const path& to) {
-  if (!is_there(from)) return {};
-  const auto text = net::read_whole_file(from);
-  return text ? write(to, *text) : text.error();
+Result<void> FolderChange::copy(const std::filesystem::path& from,
+                                const std::filesystem::path& to) {
+  if (!entry_exists(from)) return {};
+  ASSIGN_OR_RETURN(text, net::read_whole_file(from));
+  return write(to, text);
 }
 
-Result<void> FolderChange::move(const path& from, const path& to) {
-  if (!is_there(from)) return {};
-  if (auto moved = storage::PosixDisk().rename(from, to); !moved) return moved;
-  undo_.emplace_back([from, to] {
-    const auto moved = storage::PosixDisk().rename(to, from);
-    return moved ? sync_both_folders(to, from) : moved;
+Result<void> FolderChange::move(const std::filesystem::path& from,
+                                const std::filesystem::path& to) {
+  if (!entry_exists(from)) return {};
+  RETURN_IF_ERROR(storage::PosixDisk().rename(from, to));
+  undo_.emplace_back([from, to]() -> Result<void> {
+    RETURN_IF_ERROR(storage::PosixDisk().rename(to, from));
+    return sync_both_folders(to, from);
   });
   return sync_both_folders(from, to);
 }
 
-void FolderChange::watch(const path& root) {
+void FolderChange::watch(const std::filesystem::path& root) {
   undo_.emplace_back([root, before = paths_at(root)]() -> Result<void> {
     const auto now = paths_at(root);
     for (auto each = now.rbegin(); each != now.rend(); ++each) {
       if (before.contains(*each)) continue;
-      if (auto removed = remove_entry(*each); !removed) return removed;
+      RETURN_IF_ERROR(remove_entry(*each));
     }
     return {};
   });
@@ -98,9 +99,9 @@ void FolderChange::watch(const path& root) {
 
 Result<void> FolderChange::undo() {
   for (; !undo_.empty(); undo_.pop_back()) {
-    if (auto undone = undo_.back()(); !undone) return undone;
+    RETURN_IF_ERROR(undo_.back()());
   }
   return {};
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

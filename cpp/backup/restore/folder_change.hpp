@@ -8,7 +8,7 @@
 
 #include "base/result.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 // Each step is durable when it returns. Errors: io.
 class FolderChange {
@@ -31,4 +31,4 @@ class FolderChange {
   std::vector<std::function<Result<void>()>> undo_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,65 +1,68 @@
-#include "cli/recovery/new_cluster.hpp"
-
-#include <fmt/format.h>
+#include "backup/restore/new_cluster.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <random>
 #include <sstream>
 
+#include "backup/concat.hpp"
+#include "backup/restore/folder_change.hpp"
+#include "backup/restore/write_pipeline.hpp"
 #include "base/text.hpp"
 #include "base/try.hpp"
-#include "cli/connection.hpp"
-#include "cli/members/owners.hpp"
-#include "cli/recovery/folder_change.hpp"
-#include "cli/recovery/write_pipeline.hpp"
-#include "cli/terminal.hpp"
+#include "control/local_cluster.hpp"
 #include "etcd/store/settings.hpp"
+#include "members/client_options.hpp"
+#include "members/keeps_owners.hpp"
 #include "net/input_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
-constexpr auto kFoundingTimeout = std::chrono::minutes(5);
+constexpr auto kClusterStartTimeout = std::chrono::minutes(5);
 constexpr std::size_t kNameStemMax = 64 - 9;  // leaves room for "-" and eight digits
 
-// The text of cluster.yaml with another name.
-Result<std::string> renamed(const std::filesystem::path& file, const std::string& name) {
-  const auto bytes = net::read_whole_file(file);
-  if (!bytes) return bytes.error();
-  std::istringstream in(decode_text(*bytes));
+// Returns the text of cluster.yaml with another name.
+Result<std::string> renamed_configuration(const std::filesystem::path& file,
+                                          const std::string& name) {
+  ASSIGN_OR_RETURN(bytes, net::read_whole_file(file));
+  std::istringstream in(decode_text(bytes));
   std::string text;
   bool found = false;
-  for (std::string line; std::getline(in, line); text += line + "\n") {
-    if (!line.starts_with("cluster:")) continue;
-    line = "cluster: " + name;
-    found = true;
+  for (std::string line; std::getline(in, line);) {
+    if (line.starts_with("cluster:")) {
+      line = "cluster: " + name;
+      found = true;
+    }
+    text += line + "\n";
   }
   if (found) return text;
   return Error{ErrorCode::configuration, file.string() + ": no line begins with cluster:"};
 }
 
 std::string new_cluster_name(const std::string& old) {
-  return fmt::format("{}-{:08x}", old.substr(0, std::min(old.rfind('-'), kNameStemMax)),
-                     std::random_device()());
+  const std::uint32_t random = std::random_device()();
+  std::string suffix;
+  append_le(suffix, random);
+  return concat(old.substr(0, std::min(old.rfind('-'), kNameStemMax)), "-", to_hex(suffix));
 }
 
 // Moves the data of this machine's nodes away, with a copy of what describes them.
 Result<void> keep_old_data(const config::Configuration& old, FolderChange& change) {
   const auto folder = old_data_folder(old);
-  auto done = change.make_folder(folder);
+  RETURN_IF_ERROR(change.make_folder(folder));
   for (const auto& file : {old.file, old.nodes_file()}) {
-    if (done) done = change.copy(file, folder / file.filename());
+    RETURN_IF_ERROR(change.copy(file, folder / file.filename()));
   }
   for (const NodeId node : old.nodes_here()) {
     const auto directory = old.node_directory(node);
-    if (done) done = change.move(directory, folder / directory.filename());
+    RETURN_IF_ERROR(change.move(directory, folder / directory.filename()));
   }
-  return done;
+  return {};
 }
 
-// Describes the new cluster: of this machine's nodes alone.
+// Writes the list of nodes of the new cluster, which has only those of this machine.
 Result<void> describe_cluster(const config::Configuration& old, const std::string& name,
                               FolderChange& change) {
   if (!old.has_keys()) return {};
@@ -73,16 +76,14 @@ Result<void> describe_cluster(const config::Configuration& old, const std::strin
   return change.write(old.nodes_file(), next.nodes_text());
 }
 
-// Everything up to the start of the new nodes.
+// Makes all changes of files that precede the start of the new nodes.
 Result<void> prepare_folder(const config::Configuration& old, const std::string& name,
                             const EarlierData& data, FolderChange& change) {
-  const auto text = renamed(old.file, name);
-  if (!text) return text.error();
-  auto done = change.write(incomplete_file(old), *text);
-  if (done) done = change.make_folder(old.data_dir);
-  if (done && data.is_in_place) done = keep_old_data(old, change);
-  if (done) done = describe_cluster(old, name, change);
-  if (!done) return done;
+  ASSIGN_OR_RETURN(text, renamed_configuration(old.file, name));
+  RETURN_IF_ERROR(change.write(incomplete_file(old), text));
+  RETURN_IF_ERROR(change.make_folder(old.data_dir));
+  if (data.is_in_place) RETURN_IF_ERROR(keep_old_data(old, change));
+  RETURN_IF_ERROR(describe_cluster(old, name, change));
   change.watch(old.data_dir / "control.lock");
   for (const NodeId node : old.nodes_here()) {
     for (const char* suffix : {"", ".log", ".pid", ".never-started", ".signing-key"}) {
@@ -103,68 +104,62 @@ Result<void> copy_front_settings(WritePipeline& writes, const kv::Entry& entry) 
   return writes.add(kv::ConfigureFronts{entry.key.substr(kv::kFrontsPrefix.size()), value});
 }
 
-Result<void> write_data(const CommonOptions& options, const EarlierData& data) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  if (data.adopt) return data.adopt(*connection->client);
-  WritePipeline writes(*connection->client);
-  const auto revision = first_revision(data);
-  if (!revision) return revision.error();
-  auto done = writes.add(kv::RaiseRevision{*revision});
-  if (done) done = writes.wait_until_left(0);
-  if (!done) return done;
-  if (connection->client->get(kv::kOriginKey).get().code == ErrorCode::not_found) {
-    say("warning: below cluster version 3, the new cluster cannot tell clients of the old one from "
-        "its own; restart all clients");
-  }
-  ASSIGN_OR_RETURN(has_records, keeps_owners(*connection->client));
-  std::uint64_t keys = 0;
-  done = data.copy([&](const kv::Entry& entry, const std::optional<kv::Lease>& lease) {
-    if (entry.key.starts_with(kv::kFrontsPrefix)) return copy_front_settings(writes, entry);
-    if (entry.key.starts_with(kv::kOwnerPrefix)) {
-      const kv::RecordOwner record{entry.key.substr(kv::kOwnerPrefix.size()), entry.value};
-      return has_records ? writes.add(record) : Result<void>();
-    }
-    if (keys++ % 100 == 0)
-      show_progress(fmt::format("writing key {}{}", keys,
-                                data.keys > 0 ? fmt::format(" of {}", data.keys) : ""));
-    if (!lease) return writes.add(kv::Put{entry.key, entry.value});
-    const kv::Step put{.kind = kv::Step::Kind::put,
-                       .keys = {entry.key},
-                       .value = entry.value,
-                       .ttl_ms = lease->ttl_ms};
-    return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
-  });
-  if (done) done = writes.wait_until_left(0);
-  if (!done) return done;
-  // Clients of etcd must read everything again. Cluster version 1 has no such clients.
-  const auto marked = connection->client->execute(kv::Compact{revision->plus(keys)}).get();
-  if (marked.ok() || marked.code == ErrorCode::bad_request) return {};
-  return marked.error();
+// A key with a time to live gets a new lease of that length.
+Result<void> copy_key(WritePipeline& writes, const kv::Entry& entry,
+                      const std::optional<kv::Lease>& lease) {
+  if (!lease) return writes.add(kv::Put{entry.key, entry.value});
+  const kv::Step put{.kind = kv::Step::Kind::put,
+                     .keys = {entry.key},
+                     .value = entry.value,
+                     .ttl_ms = lease->ttl_ms};
+  return writes.add(kv::Transaction{kv::TransactionWriter().then(put).encode()});
 }
 
-// Starts the new nodes, writes the data, and stops them, unless `still_runs` says otherwise.
-Result<void> fill(const CommonOptions& options, const EarlierData& data, bool& still_runs) {
-  const auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  (*cluster)->die_with_this_process(true);
-  (*cluster)->leave_out_fronts();
-  auto done = control::mark_uninitialized((*cluster)->configuration());
-  show_progress("starting the new cluster");
-  if (done) done = (*cluster)->up(kFoundingTimeout);
-  if (done) done = write_data(options, data);
-  show_progress("restarting the new cluster");
-  const auto stopped = (*cluster)->down();
+Result<void> start_and_write(control::LocalCluster& cluster, const EarlierData& data,
+                             const Observer& observer) {
+  observer.progress("starting the new cluster");
+  RETURN_IF_ERROR(control::mark_uninitialized(cluster.configuration()));
+  RETURN_IF_ERROR(cluster.up(kClusterStartTimeout));
+  ASSIGN_OR_RETURN(options, members::client_options(cluster.configuration()));
+  options.session_ttl = std::chrono::seconds(30);
+  ASSIGN_OR_RETURN(client, client::Client::connect(std::move(options)));
+  return write_earlier_data(*client, data, observer);
+}
+
+// Starts the nodes of `file`, writes the data, and stops them. Sets `still_runs` if they do not
+// stop.
+Result<void> fill_cluster(const std::filesystem::path& file, const EarlierData& data,
+                          const Observer& observer, bool& still_runs) {
+  ASSIGN_OR_RETURN(configuration, config::read_configuration(file));
+  control::LocalCluster cluster(std::move(configuration), {}, observer.note);
+  cluster.die_with_this_process(true);
+  cluster.leave_out_fronts();
+  auto written = start_and_write(cluster, data, observer);
+  observer.progress("restarting the new cluster");
+  const auto stopped = cluster.down();
   still_runs = !stopped;
-  if (done && !stopped) return stopped.error();
-  return done;
+  if (written && !stopped) return stopped.error();
+  return written;
 }
 
-// A name that is free: a cluster.yaml may be restored into more than once.
+// Takes the changes back after `failure`. Returns an error that also says how the files are now.
+Error roll_back(const config::Configuration& old, const Error& failure, FolderChange& change,
+                bool still_runs) {
+  // After a timeout nothing is unknown: the writes went to a cluster that is gone.
+  const ErrorCode code = failure.code == ErrorCode::timeout ? ErrorCode::io : failure.code;
+  const auto undone = still_runs ? Error{ErrorCode::io, "its nodes do not stop"} : change.undo();
+  if (undone) {
+    return {code, "no new cluster was made, and the files are as before: " + failure.message};
+  }
+  return {code, concat("the new cluster is INCOMPLETE: ", failure.message, "; ",
+                       undone.error().message, ". ", how_to_start_over(old))};
+}
+
+// Returns a name that is free, since a cluster.yaml may be restored into more than once.
 std::filesystem::path old_trust_file(const config::Configuration& old) {
-  auto file = old.data_dir / fmt::format("old-{}.trust", old.cluster);
-  for (int number = 2; std::filesystem::exists(file); ++number) {
-    file = old.data_dir / fmt::format("old-{}.{}.trust", old.cluster, number);
+  auto file = old.data_dir / concat("old-", old.cluster, ".trust");
+  for (unsigned number = 2; std::filesystem::exists(file); ++number) {
+    file = old.data_dir / concat("old-", old.cluster, ".", number, ".trust");
   }
   return file;
 }
@@ -178,50 +173,80 @@ Result<Revision> first_revision(const EarlierData& data) {
   if (kv::RaiseRevision{first}.flaw().empty()) return first;
   if (data.lower_revisions) return kv::Origin().of_successor({}, now);
   return Error{ErrorCode::configuration,
-               fmt::format("the old cluster has reached revision {}, and a new one cannot begin "
-                           "above 2^56. If nothing relies on rising revisions, such as fencing "
-                           "tokens, add --lower-revisions",
-                           data.revision.value())};
+               concat("the old cluster has reached revision ", data.revision.value(),
+                      ", and a new one cannot begin above 2^56. If nothing relies on rising "
+                      "revisions, such as fencing tokens, add --lower-revisions")};
 }
 
-Result<std::string> found_cluster(const config::Configuration& old, const EarlierData& data) {
-  if (auto checked = check_can_found(old, data); !checked) return checked.error();
+Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
+                                const Observer& observer) {
+  if (data.adopt) return data.adopt(client);
+  WritePipeline writes(client);
+  ASSIGN_OR_RETURN(revision, first_revision(data));
+  RETURN_IF_ERROR(writes.add(kv::RaiseRevision{revision}));
+  RETURN_IF_ERROR(writes.wait_until_left(0));
+  if (client.get(kv::kOriginKey).get().code == ErrorCode::not_found) {
+    observer.note(
+        "warning: below cluster version 3, the new cluster cannot tell clients of the old one from "
+        "its own; restart all clients");
+  }
+  ASSIGN_OR_RETURN(has_records, members::keeps_owners(client));
+  const std::string total = data.keys > 0 ? concat(" of ", data.keys) : "";
+  std::uint64_t keys = 0;
+  const auto put = [&](const kv::Entry& entry,
+                       const std::optional<kv::Lease>& lease) -> Result<void> {
+    if (entry.key.starts_with(kv::kFrontsPrefix)) return copy_front_settings(writes, entry);
+    if (entry.key.starts_with(kv::kOwnerPrefix)) {
+      if (!has_records) return {};
+      return writes.add(kv::RecordOwner{entry.key.substr(kv::kOwnerPrefix.size()), entry.value});
+    }
+    ++keys;
+    if (keys % 100 == 1) observer.progress(concat("writing key ", keys, total));
+    return copy_key(writes, entry, lease);
+  };
+  RETURN_IF_ERROR(data.copy(put));
+  RETURN_IF_ERROR(writes.wait_until_left(0));
+  // Clients of etcd must read everything again. Cluster version 1 has no such clients.
+  const auto marked = client.execute(kv::Compact{revision.plus(keys)}).get();
+  if (marked.ok() || marked.code == ErrorCode::bad_request) return {};
+  return marked.error();
+}
+
+Result<std::string> create_cluster(const config::Configuration& old, const EarlierData& data,
+                                   const Observer& observer) {
+  RETURN_IF_ERROR(check_can_create(old, data));
   std::string name = new_cluster_name(old.cluster);
   storage::PosixDisk disk;
   FolderChange change;
   bool still_runs = false;
-  auto done = prepare_folder(old, name, data, change);
-  if (done) done = fill({.file = incomplete_file(old)}, data, still_runs);
-  // What the command line remembers would refuse the new cluster, but may be evidence.
-  if (done) done = change.move(old.data_dir / "client.trust", old_trust_file(old));
-  if (done) done = disk.rename(incomplete_file(old), old.file);
-  if (!done) {
-    const auto undone = still_runs ? Error{ErrorCode::io, "its nodes do not stop"} : change.undo();
-    const std::string& problem = done.error().message;
-    // After a timeout nothing is unknown: the writes went to a cluster that is gone.
-    return Error{done.error().code == ErrorCode::timeout ? ErrorCode::io : done.error().code,
-                 undone ? "no new cluster was made, and the files are as before: " + problem
-                        : fmt::format("the new cluster is INCOMPLETE: {}; {}. {}", problem,
-                                      undone.error().message, how_to_start_over(old))};
-  }
-  if (auto synced = disk.sync_directory(old.file.parent_path()); !synced) return synced.error();
-  const auto cluster = local_cluster({.file = old.file});
-  if (!cluster) return cluster.error();
-  if (auto served = (*cluster)->up(kFoundingTimeout); !served) {
+  const auto replace_cluster = [&]() -> Result<void> {
+    RETURN_IF_ERROR(prepare_folder(old, name, data, change));
+    RETURN_IF_ERROR(fill_cluster(incomplete_file(old), data, observer, still_runs));
+    // What the command line remembers would refuse the new cluster, but may be evidence.
+    RETURN_IF_ERROR(change.move(old.data_dir / "client.trust", old_trust_file(old)));
+    return disk.rename(incomplete_file(old), old.file);
+  };
+  const auto replaced = replace_cluster();
+  if (!replaced) return roll_back(old, replaced.error(), change, still_runs);
+  RETURN_IF_ERROR(disk.sync_directory(old.file.parent_path()));
+  ASSIGN_OR_RETURN(configuration, config::read_configuration(old.file));
+  control::LocalCluster cluster(std::move(configuration), {}, observer.note);
+  const auto served = cluster.up(kClusterStartTimeout);
+  if (!served) {
     return Error{served.error().code,
                  "the new cluster has all data, but does not start: " + served.error().message};
   }
   return name;
 }
 
-Result<void> check_can_found(const config::Configuration& configuration, const EarlierData& data) {
-  const auto text = renamed(configuration.file, new_cluster_name(configuration.cluster));
-  if (!text) return text.error();
-  if (!config::parse_configuration(*text, configuration.file)) {
+Result<void> check_can_create(const config::Configuration& configuration, const EarlierData& data) {
+  const std::string name = new_cluster_name(configuration.cluster);
+  ASSIGN_OR_RETURN(text, renamed_configuration(configuration.file, name));
+  if (!config::parse_configuration(text, configuration.file)) {
     return Error{ErrorCode::configuration,
                  configuration.file.string() + ": write the name on the line `cluster: NAME`"};
   }
-  if (const auto first = first_revision(data); !first) return first.error();
+  RETURN_IF_ERROR(first_revision(data));
   const auto folder = old_data_folder(configuration);
   if (data.is_in_place && std::filesystem::exists(folder) && !std::filesystem::is_empty(folder)) {
     return Error{ErrorCode::configuration,
@@ -237,12 +262,4 @@ Result<void> check_can_found(const config::Configuration& configuration, const E
   return {};
 }
 
-void mention_leased_keys(std::uint64_t count, Json& json, std::string& text) {
-  if (count == 0) return;
-  json["leased_keys_left_out"] = count;
-  text += fmt::format(
-      ". All leases have ended, so {} left out",
-      count == 1 ? "the key that had one is" : fmt::format("the {} keys that had one are", count));
-}
-
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,4 +1,4 @@
-// Founds a cluster with the data of an earlier one: what `recover` and `restore` share.
+// Creates a cluster with the data of an earlier one. `recover` and `restore` share this.
 //
 // While the data is written, the nodes run from cluster.yaml.incomplete, and end with this process.
 // They serve only clients that know the new name, and allow more data than their limit.
@@ -12,49 +12,51 @@
 #include <string>
 #include <string_view>
 
+#include "backup/observer.hpp"
 #include "base/result.hpp"
-#include "cli/terminal.hpp"
 #include "client/transport/client.hpp"
 #include "config/configuration.hpp"
 #include "config/restore_files.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/leases/leases.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 struct EarlierData {
   // `lease` is that of the entry, if it has one.
   using Put =
       std::function<Result<void>(const kv::Entry& entry, const std::optional<kv::Lease>& lease)>;
 
-  Revision revision;  // the newest that is known
+  Revision revision;  // The earlier cluster has reached at least this one.
   kv::Origin origin;
-  std::uint64_t keys = 0;        // to show progress; 0: unknown
-  bool lower_revisions = false;  // new ones may be lower, if they cannot be higher
-  bool is_in_place = false;      // in the folders of this machine's nodes: see old_data_folder()
-  std::function<Result<void>(const Put&)> copy;        // calls its argument for each key
-  std::function<Result<void>(client::Client&)> adopt;  // instead: fills the cluster by itself
+  std::uint64_t keys = 0;        // The progress shows this total, unless it is 0.
+  bool lower_revisions = false;  // New revisions may be lower, if they cannot be higher.
+  bool is_in_place = false;      // The nodes' folders have it, and move to old_data_folder().
+  // One of these is set. `copy` calls its argument for each key; `adopt` writes all data itself.
+  std::function<Result<void>(const Put&)> copy;
+  std::function<Result<void>(client::Client&)> adopt;
 };
 
-inline constexpr const char* kLowerRevisionsHelp =
-    "If the old revisions are too high to be exceeded, begin below them";
-
-// At which the new cluster begins. Errors: configuration.
+// Returns the revision at which the new cluster begins. Errors: configuration.
 [[nodiscard]] Result<Revision> first_revision(const EarlierData& data);
+
+// Writes the data to an empty cluster that runs. Errors: those of first_revision() and the writes.
+[[nodiscard]] Result<void> write_earlier_data(client::Client& client, const EarlierData& data,
+                                              const Observer& observer);
 
 // Gives `old` a new random name, which it returns, and leaves the nodes of this machine running.
 // Precondition: they do not run, and have no data but that in place. Errors: those of
-// check_can_found(), io, those of the writes.
-[[nodiscard]] Result<std::string> found_cluster(const config::Configuration& old,
-                                                const EarlierData& data);
+// check_can_create(), io, those of the writes.
+[[nodiscard]] Result<std::string> create_cluster(const config::Configuration& old,
+                                                 const EarlierData& data, const Observer& observer);
 
-// Changes nothing. Errors: configuration, if found_cluster() cannot change the name in this file,
+// Changes nothing. Errors: configuration, if create_cluster() cannot change the name in this file,
 // would mix two histories in a folder, or cannot go on with higher revisions.
-[[nodiscard]] Result<void> check_can_found(const config::Configuration& configuration,
-                                           const EarlierData& data);
+[[nodiscard]] Result<void> check_can_create(const config::Configuration& configuration,
+                                            const EarlierData& data);
 
 // Returns whether it holds the settings of etcd fronts, or the record of their owner.
-[[nodiscard]] inline bool is_of_fronts(const kv::Entry& entry) {
+[[nodiscard]] inline bool is_front_entry(const kv::Entry& entry) {
   return entry.key.starts_with(kv::kFrontsPrefix) || entry.key.starts_with(kv::kOwnerPrefix);
 }
 
@@ -64,7 +66,5 @@ inline constexpr const char* kLowerRevisionsHelp =
                                       const std::optional<kv::Lease>& lease) {
   return entry.lease != kNoLease && !(lease && lease->is_of_one_key);
 }
-// Adds the number of such keys to the result, unless it is 0.
-void mention_leased_keys(std::uint64_t count, Json& json, std::string& text);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,16 +1,15 @@
-#include "cli/recovery/stored_state.hpp"
-
-#include <fmt/format.h>
+#include "backup/restore/stored_state.hpp"
 
 #include <utility>
 
+#include "backup/concat.hpp"
 #include "base/try.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/recovery/recovery.hpp"
 #include "storage/recovery/salvage.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 storage::SnapshotLoader loader_into(engine::AppliedState& state, ClusterId cluster) {
@@ -38,7 +37,7 @@ Result<void> apply_salvaged_blocks(storage::Salvage& salvage, engine::AppliedSta
   const auto wrong_at = state.wrong_at();
   if (!wrong_at) return {};
   return Error{ErrorCode::damaged,
-               fmt::format("the state differs from the checkpoint of block {}", wrong_at->value())};
+               concat("the state differs from the checkpoint of block ", wrong_at->value())};
 }
 
 Result<engine::AppliedState> continue_snapshot(storage::Disk& disk, storage::Salvage& salvage,
@@ -61,7 +60,7 @@ Result<engine::AppliedState> salvage_state(storage::Disk& disk, storage::Salvage
   for (const auto& snapshot : salvage.snapshots()) {
     auto continued = continue_snapshot(disk, salvage, snapshot, cluster);
     if (continued) return continued;
-    warnings.push_back(fmt::format("cannot use {}: {}", snapshot.path, continued.error().message));
+    warnings.push_back(concat("cannot use ", snapshot.path, ": ", continued.error().message));
   }
   engine::AppliedState state(cluster);
   RETURN_IF_ERROR(apply_salvaged_blocks(salvage, state));
@@ -79,8 +78,8 @@ Result<StoredState> read_state_of_node(const config::Configuration& configuratio
                                                  consumer_into(stored.state),
                                                  {loader_into(stored.state, cluster), reset}));
   if (!damage.empty()) {
-    stored.warnings.push_back(fmt::format("node {} is readable up to height {}: {}", node.value(),
-                                          stored.state.height().value(), damage));
+    stored.warnings.push_back(concat("node ", node.value(), " is readable up to height ",
+                                     stored.state.height().value(), ": ", damage));
   }
   return stored;
 }
@@ -98,4 +97,4 @@ Result<StoredState> read_newest_state(const config::Configuration& configuration
   return StoredState{std::move(state), salvage.known_through(), std::move(warnings)};
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

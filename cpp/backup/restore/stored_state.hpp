@@ -9,7 +9,7 @@
 #include "config/configuration.hpp"
 #include "engine/state/applied_state.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 struct StoredState {
   engine::AppliedState state;
@@ -17,15 +17,15 @@ struct StoredState {
   std::vector<std::string> warnings;
 };
 
-// The state that one stopped node has on its own. A warning names the damage at which it ends.
-// Errors: those of storage::read_history.
+// Returns the state that one stopped node has on its own. A warning names the damage at which it
+// ends. Errors: those of storage::read_history.
 [[nodiscard]] Result<StoredState> read_state_of_node(const config::Configuration& configuration,
                                                      NodeId node);
 
-// The newest state that the files of all `nodes` give together; they may run. It comes from an
-// intact snapshot or block 1, and from blocks that link to that. Their checkpoints must not
+// Returns the newest state that the files of all `nodes` give together; they may run. It comes from
+// an intact snapshot or block 1, and from blocks that link to that. Their checkpoints must not
 // contradict it, and must confirm a snapshot from a quarantine. Errors: io; damaged.
 [[nodiscard]] Result<StoredState> read_newest_state(const config::Configuration& configuration,
                                                     const std::vector<NodeId>& nodes);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

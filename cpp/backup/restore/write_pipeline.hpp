@@ -6,7 +6,7 @@
 
 #include "client/transport/client.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 class WritePipeline {
  public:
@@ -45,4 +45,4 @@ class WritePipeline {
   std::size_t bytes_ = 0;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

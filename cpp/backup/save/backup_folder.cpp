@@ -1,21 +1,25 @@
-#include "cli/recovery/backup_folder.hpp"
+#include "backup/save/backup_folder.hpp"
 
-#include <fmt/chrono.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 
 #include <algorithm>
 #include <charconv>
 #include <ctime>
+#include <iomanip>
+#include <locale>
+#include <sstream>
 #include <utility>
 
+#include "backup/concat.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "storage/disk/posix_disk.hpp"
+#include "terminal/streams.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
+constexpr const char* kNameTimeFormat = "%Y%m%dT%H%M%SZ";
 constexpr const char* kCompleteSuffix = ".backup";
 constexpr const char* kIncompleteSuffix = ".incomplete.backup";
 
@@ -49,8 +53,15 @@ class BackupFolder {
 
  private:
   [[nodiscard]] std::string stem(std::uint32_t number, std::time_t began) const {
-    return fmt::format("{:016x}-{:08}-{:%Y%m%dT%H%M%S}Z", source_.cluster().value(), number,
-                       fmt::gmtime(began));
+    std::tm time{};
+    ::gmtime_r(&began, &time);
+    std::ostringstream name;
+    name.imbue(std::locale::classic());
+    name << std::setfill('0');
+    name << std::hex << std::setw(16) << source_.cluster().value() << '-';
+    name << std::dec << std::setw(8) << number << '-';
+    name << std::put_time(&time, kNameTimeFormat);
+    return name.str();
   }
 
   [[nodiscard]] std::optional<RotatedFile> parse_name(const std::string& name) const {
@@ -60,7 +71,7 @@ class BackupFolder {
     RotatedFile file{name};
     std::from_chars(name.data() + kNumberAt, name.data() + kTimeAt, file.number);
     std::tm time{};
-    const char* const suffix = ::strptime(name.c_str() + kTimeAt, "%Y%m%dT%H%M%SZ", &time);
+    const char* const suffix = ::strptime(name.c_str() + kTimeAt, kNameTimeFormat, &time);
     if (suffix == nullptr) return std::nullopt;
     file.began = ::timegm(&time);
     file.suffix = suffix;
@@ -68,7 +79,7 @@ class BackupFolder {
     return file;
   }
 
-  // Also removes what interrupted runs have left.
+  // Lists the files of this cluster, and removes what interrupted runs have left.
   Result<void> find_files() {
     ASSIGN_OR_RETURN(names, disk_.list(folder_));
     std::ranges::sort(names);
@@ -93,17 +104,17 @@ class BackupFolder {
     if (saved) return std::optional(std::move(*saved));
     const Error& error = saved.error();
     if (needs_new_file(error)) {
-      say(fmt::format("warning: {} ends here, since {}", name, error.message));
+      source_.observer().note(concat("warning: ", name, " ends here, since ", error.message));
       return std::optional<ContinuedBackup>();
     }
     if (error.code != ErrorCode::unverified) return error;
     // If the file is intact, the cluster has another history. That needs an operator.
-    const auto read = read_history_file(folder_ / name);
+    const auto read = read_history_file(folder_ / name, source_.observer());
     if (read || read.error().code != ErrorCode::unverified) return error;
     RETURN_IF_ERROR(disk_.rename(folder_ / name, folder_ / (name + ".damaged")));
     files_.pop_back();
     lacks_.push_back(
-        fmt::format("the file before it is now {}.damaged: {}", name, read.error().message));
+        concat("the file before it is now ", name, ".damaged: ", read.error().message));
     return std::optional<ContinuedBackup>();
   }
 
@@ -162,7 +173,7 @@ class BackupFolder {
 Result<void> prepare_backup_folder(const std::filesystem::path& folder) {
   std::error_code error;
   if (std::filesystem::is_directory(folder, error)) return {};
-  if (is_stream(folder) || std::filesystem::exists(folder, error)) {
+  if (terminal::is_stream(folder) || std::filesystem::exists(folder, error)) {
     return Error{ErrorCode::configuration,
                  "--keep needs a folder, but " + folder.string() + " is a file or a pipe"};
   }
@@ -179,4 +190,4 @@ Result<ContinuedBackup> back_up_into_folder(BackupSource& source,
   return Error{ErrorCode::io, "another process writes a backup into " + folder.string()};
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -13,9 +13,9 @@
 #include <chrono>
 #include <filesystem>
 
-#include "cli/recovery/continue_backup.hpp"
+#include "backup/save/continue_backup.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 struct Rotation {
   unsigned keep = 0;  // 0: the backup is one file, not a folder
@@ -30,4 +30,4 @@ struct Rotation {
                                                           const std::filesystem::path& folder,
                                                           const Rotation& rotation);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

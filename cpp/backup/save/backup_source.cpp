@@ -1,21 +1,19 @@
-#include "cli/recovery/backup_source.hpp"
-
-#include <fmt/format.h>
+#include "backup/save/backup_source.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <thread>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/files/history_backup.hpp"
 #include "base/try.hpp"
-#include "cli/cluster/full_disks.hpp"
-#include "cli/cluster/status_command.hpp"
-#include "cli/recovery/history_backup.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/scan.hpp"
 #include "client/proofs/signer_keys.hpp"
 #include "kv/state_keys.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 // Checks that the history continues the remembered checkpoint. Errors: pruned, only if more than
@@ -36,11 +34,12 @@ Result<client::Proven> check_history(client::Verifier& verifier) {
 
 }  // namespace
 
-Result<BackupSource> BackupSource::open(Connection& connection, const std::string& keys_file) {
-  BackupSource source(connection);
-  ASSIGN_OR_RETURN(verifier, connection.verifier(keys_file));
+Result<BackupSource> BackupSource::open(const Nodes& nodes,
+                                        std::shared_ptr<client::Verifier> verifier,
+                                        const Observer& observer) {
+  BackupSource source(nodes, observer);
   source.verifier_ = std::move(verifier);
-  show_progress("waiting for a checkpoint");
+  observer.progress("waiting for a checkpoint");
   if (source.survey_nodes()) {
     const auto opened = source.open_unlogged();
     if (opened) return source;
@@ -59,22 +58,22 @@ Result<BackupSource> BackupSource::open(Connection& connection, const std::strin
 }
 
 bool BackupSource::survey_nodes() {
-  const std::vector<Json> nodes = node_status(*connection_);
+  const std::vector<control::NodeSummary> nodes = nodes_->read_status();
   endpoints_.clear();
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    if (!get_or(nodes[endpoint], "reachable", false)) continue;
+    const control::NodeSummary& node = nodes[endpoint];
+    if (!node.is_reachable) continue;
     endpoints_.push_back(endpoint);
-    const bool has_first = get_or(nodes[endpoint], "first_block", UINT64_MAX) == 1;
-    if (has_first && !get_or(nodes[endpoint], "non_voting", false)) keeps_first_block_ = true;
+    if (node.has_first_block && !node.is_non_voting) keeps_first_block_ = true;
   }
-  std::ranges::stable_partition(endpoints_,
-                                [&](std::size_t each) { return is_ready(nodes[each]); });
+  std::ranges::stable_partition(endpoints_, [&](std::size_t each) { return nodes[each].is_ready; });
   // Nodes behind a slow link miss the short deadline of a status.
   if (2 * endpoints_.size() <= nodes.size()) {
     keeps_first_block_ = keeps_first_block_ || endpoints_.empty();
-    endpoints_ = *connection_->select(std::nullopt);
+    endpoints_.resize(nodes.size());
+    std::iota(endpoints_.begin(), endpoints_.end(), std::size_t{0});
   }
-  return lacks_room(nodes);
+  return control::full_disks_stop_writes(nodes);
 }
 
 Result<void> BackupSource::open_logged() {
@@ -88,7 +87,7 @@ Result<void> BackupSource::open_logged() {
   }
   if (linked.error().code != ErrorCode::pruned || trust_.note.empty()) return linked.error();
   skip_history_check(linked.error());
-  verifier_ = std::make_shared<client::Verifier>(*connection_->client, trust_.keys);
+  verifier_ = std::make_shared<client::Verifier>(nodes_->client, trust_.keys);
   return {};
 }
 
@@ -96,42 +95,42 @@ Result<void> BackupSource::open_unlogged() {
   RETURN_IF_ERROR(verifier_->remembered_height());  // This reads the file.
   trust_ = verifier_->trust();
   if (!trust_.keys) {
-    ASSIGN_OR_RETURN(keys, client::fetch_keys_without_checkpoint(*connection_->client));
+    ASSIGN_OR_RETURN(keys, client::fetch_keys_without_checkpoint(nodes_->client));
     trust_.keys = std::move(keys);
   }
-  auto state = sign_unlogged_state(*connection_, endpoints_, trust_);
+  auto state = sign_unlogged_state(*nodes_, endpoints_, trust_);
   if (!state && state.error().code == ErrorCode::pruned) {
     skip_history_check(state.error());
-    state = sign_unlogged_state(*connection_, endpoints_, {.keys = trust_.keys});
+    state = sign_unlogged_state(*nodes_, endpoints_, {.keys = trust_.keys});
   }
   if (!state) return state.error();
   RETURN_IF_ERROR(check_is_newer(state->checkpoint.height));
-  say("the nodes cannot write, so they have signed their state without logging it");
+  observer_->note("the nodes cannot write, so they have signed their state without logging it");
   unlogged_ = std::move(*state);
   return {};
 }
 
 void BackupSource::skip_history_check(const Error& reason) {
-  say("warning: checking only the signatures of this backup: " + reason.message);
+  observer_->note("warning: checking only the signatures of this backup: " + reason.message);
   is_history_checked_ = false;
 }
 
 Result<void> BackupSource::check_is_newer(Height height) const {
   if (is_history_checked_ || height > trust_.checkpoint.height) return {};
   return Error{ErrorCode::unverified,
-               fmt::format("the node says that checkpoint {} is too old, but offers checkpoint "
-                           "{}: the history was rolled back, or the node lies",
-                           trust_.checkpoint.height.value(), height.value())};
+               concat("the node says that checkpoint ", trust_.checkpoint.height.value(),
+                      " is too old, but offers checkpoint ", height.value(),
+                      ": the history was rolled back, or the node lies")};
 }
 
 Result<std::shared_ptr<client::Spool>> BackupSource::fetch_state() {
-  if (unlogged_) return fetch_unlogged_state(*connection_->client, *unlogged_);
-  const auto progress = [](std::size_t keys) {
-    show_progress(fmt::format("fetching: {} keys", keys));
+  if (unlogged_) return fetch_unlogged_state(nodes_->client, *unlogged_, *observer_);
+  const auto progress = [this](std::size_t keys) {
+    observer_->progress(concat("fetching: ", keys, " keys"));
   };
   const client::Query query{
       .progress = progress, .verifier = verifier_, .range = kv::KeyRange{}, .keep_proofs = true};
-  ASSIGN_OR_RETURN(scanned, client::scan(*connection_->client, query));
+  ASSIGN_OR_RETURN(scanned, client::scan(nodes_->client, query));
   RETURN_IF_ERROR(check_is_newer(scanned.height));
   return scanned.pages;
 }
@@ -147,7 +146,7 @@ Result<std::string> BackupSource::fetch_seal() {
 Result<void> BackupSource::read_blocks(
     Height first, Height last, const std::function<Result<void>(const ledger::Block&)>& take) {
   using std::chrono::steady_clock;
-  client::Client& client = *connection_->client;
+  client::Client& client = nodes_->client;
   auto progressed_at = steady_clock::now();
   Result<void> taken;
   const auto sink = [&](const ledger::Block& block, const client::Outcomes& /*outcomes*/) {
@@ -162,25 +161,24 @@ Result<void> BackupSource::read_blocks(
     for (const std::size_t endpoint : endpoints_) {
       const auto read = client::read_blocks(client, {.endpoint = endpoint}, first, last, sink);
       if (read) return {};
+      RETURN_IF_ERROR(observer_->check_not_cancelled());
       if (!taken && taken.error().code != ErrorCode::unverified) return taken;
       if (read.error().code == ErrorCode::pruned) continue;
-      reasons += fmt::format("; {}: {}", connection_->name(endpoint), read.error().message);
+      reasons += concat("; ", nodes_->names[endpoint], ": ", read.error().message);
     }
     if (first > before) continue;
     if (!taken) return taken;
     if (reasons.empty()) {
-      return Error{ErrorCode::pruned,
-                   fmt::format("the nodes have pruned block {}, which the backup needs next",
-                               first.value())};
+      return Error{ErrorCode::pruned, concat("the nodes have pruned block ", first.value(),
+                                             ", which the backup needs next")};
     }
     if (steady_clock::now() - progressed_at >= client.options().deadline) {
-      return Error{ErrorCode::not_found,
-                   fmt::format("no node can read the first of the blocks {} to {}{}", first.value(),
-                               last.value(), reasons)};
+      return Error{ErrorCode::not_found, concat("no node can read the first of the blocks ",
+                                                first.value(), " to ", last.value(), reasons)};
     }
     std::this_thread::sleep_for(kBackupRetryPause);
   }
   return {};
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -7,29 +7,26 @@
 #include <string>
 #include <vector>
 
-#include "cli/connection.hpp"
-#include "cli/recovery/unlogged_state.hpp"
+#include "backup/save/unlogged_state.hpp"
+#include "client/proofs/verifier.hpp"
 #include "ledger/block.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 // A backup waits so long before it asks nodes again that are repairing their files.
 inline constexpr Duration kBackupRetryPause = std::chrono::milliseconds(200);
-
-// What a backup lacks if its source is not current.
-inline constexpr std::string_view kMayLackLastWrites =
-    "it may lack the last writes: the nodes have no leader, and a voter is silent or has applied "
-    "more";
 
 // Each state that it gives is signed by a majority, and has every write that was acknowledged
 // before open(), if is_current(). Errors of all functions: unverified, io, those of calls.
 class BackupSource {
  public:
-  // `keys_file` is a cluster.pub, or empty. The connection must outlive the result.
-  [[nodiscard]] static Result<BackupSource> open(Connection& connection,
-                                                 const std::string& keys_file);
+  // `verifier` must use the client of `nodes`. The nodes and the observer must outlive the result.
+  [[nodiscard]] static Result<BackupSource> open(const Nodes& nodes,
+                                                 std::shared_ptr<client::Verifier> verifier,
+                                                 const Observer& observer);
 
-  [[nodiscard]] Connection& connection() const { return *connection_; }
+  [[nodiscard]] client::Client& client() const { return nodes_->client; }
+  [[nodiscard]] const Observer& observer() const { return *observer_; }
   // Lists the nodes that answered at the start, the ready ones first.
   [[nodiscard]] const std::vector<std::size_t>& endpoints() const { return endpoints_; }
   [[nodiscard]] const ledger::ClusterKeys& keys() const { return *trust_.keys; }
@@ -50,7 +47,8 @@ class BackupSource {
       Height first, Height last, const std::function<Result<void>(const ledger::Block&)>& take);
 
  private:
-  explicit BackupSource(Connection& connection) : connection_(&connection) {}
+  BackupSource(const Nodes& nodes, const Observer& observer)
+      : nodes_(&nodes), observer_(&observer) {}
 
   // Returns whether full disks stop the writes.
   bool survey_nodes();
@@ -59,7 +57,8 @@ class BackupSource {
   void skip_history_check(const Error& reason);
   [[nodiscard]] Result<void> check_is_newer(Height height) const;
 
-  Connection* connection_;
+  const Nodes* nodes_;
+  const Observer* observer_;
   std::vector<std::size_t> endpoints_;
   bool keeps_first_block_ = false;
   std::shared_ptr<client::Verifier> verifier_;
@@ -68,4 +67,4 @@ class BackupSource {
   std::optional<UnloggedState> unlogged_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,25 +1,31 @@
-#include "cli/recovery/continue_backup.hpp"
+#include "backup/save/continue_backup.hpp"
 
-#include <fmt/format.h>
 #include <sys/file.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/save/kept_history.hpp"
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
-#include "cli/recovery/kept_history.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
 #include "ledger/chain.hpp"
 #include "storage/disk/posix_disk.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 Error history_differs() {
   return {ErrorCode::unverified, "the history of the cluster does not continue that of the backup"};
+}
+
+// A fork of this process may have the descriptor too, so closing alone would keep the lock.
+int unlock_and_close(std::FILE* file) {
+  ::flock(::fileno(file), LOCK_UN);
+  return std::fclose(file);
 }
 
 // One attempt to write to one file.
@@ -30,12 +36,12 @@ class Continuation {
   // Continues a file that has a history.
   Result<ContinuedBackup> extend(const std::string& path) {
     const std::unique_ptr<std::FILE, int (*)(std::FILE*)> lock(std::fopen(path.c_str(), "re"),
-                                                               std::fclose);
+                                                               unlock_and_close);
     if (lock == nullptr) return client::io_error("read " + path);
     if (::flock(::fileno(lock.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       return Error{ErrorCode::io, "another process continues " + path};
     }
-    ASSIGN_OR_RETURN(backup, read_history_file(path));
+    ASSIGN_OR_RETURN(backup, read_history_file(path, source_.observer()));
     ASSIGN_OR_RETURN(file, disk_.open(path, storage::Disk::Access::write));
     RETURN_IF_ERROR(begin_at(backup.end.checkpoint, backup.end.head));
     if (!backup.is_start_logged) unlogged_start_ = backup.start;
@@ -47,7 +53,7 @@ class Continuation {
     }
     HistoryBackupWriter writer(*file, backup);
     if (const auto added = add_blocks(writer); !added) {
-      (void)file->truncate(backup.length);  // only to free the space
+      (void)file->truncate(backup.length);  // This only frees the space.
       return added.error();
     }
     RETURN_IF_ERROR(writer.seal(proof_));
@@ -70,7 +76,7 @@ class Continuation {
     // An older program would add blocks that do not vouch for the first state.
     if (unlogged_start_ && source_.is_unlogged()) writer.require_version_2();
     RETURN_IF_ERROR(writer.seal(proof_));
-    ASSIGN_OR_RETURN(backup, read_history_file(path));
+    ASSIGN_OR_RETURN(backup, read_history_file(path, source_.observer()));
     return ContinuedBackup{.backup = std::move(backup), .new_blocks = new_blocks_, .lacks = lacks_};
   }
 
@@ -93,7 +99,8 @@ class Continuation {
     Digest head;
     ASSIGN_OR_RETURN(file, net::InputFile::open(earlier));
     const auto add_page = std::bind_front(&HistoryBackupWriter::add_page, &writer);
-    ASSIGN_OR_RETURN(summary, read_backup(file, std::nullopt, note_head(head), add_page));
+    ASSIGN_OR_RETURN(
+        summary, read_backup(file, std::nullopt, source_.observer(), note_head(head), add_page));
     unlogged_start_ = summary.checkpoint;
     return begin_at(summary.checkpoint, head);
   }
@@ -103,6 +110,7 @@ class Continuation {
     Digest head;
     PageChecker checker(std::nullopt, note_head(head));
     while (!pages->empty()) {
+      RETURN_IF_ERROR(source_.observer().check_not_cancelled());
       ASSIGN_OR_RETURN(page, pages->pop());
       RETURN_IF_ERROR(checker.add(page.proof.view()));
       RETURN_IF_ERROR(writer.add_page(page.proof.view()));
@@ -131,8 +139,9 @@ class Continuation {
   Result<void> add_blocks(HistoryBackupWriter& writer) {
     const Height last = seal_.checkpoint.height;
     const auto add = [&](const ledger::Block& block) -> Result<void> {
-      show_progress(
-          fmt::format("fetching: block {} of {}", block.header.height.value(), last.value()));
+      source_.observer().progress(
+          concat("fetching: block ", block.header.height.value(), " of ", last.value()));
+      RETURN_IF_ERROR(source_.observer().check_not_cancelled());
       if (!chain_->append(block)) return history_differs();
       ++new_blocks_;
       if (unlogged_start_ && logs_checkpoint(block, *unlogged_start_)) unlogged_start_.reset();
@@ -171,9 +180,9 @@ Result<ContinuedBackup> begin_new_backup(BackupSource& source, const std::string
 
 }  // namespace
 
-Result<HistoryBackup> read_history_file(const std::string& path) {
-  auto file = net::InputFile::open(path);
-  return file ? read_history_backup(*file, std::nullopt) : file.error();
+Result<HistoryBackup> read_history_file(const std::string& path, const Observer& observer) {
+  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  return read_history_backup(file, std::nullopt, observer);
 }
 
 bool needs_new_file(const Error& error) {
@@ -183,11 +192,14 @@ bool needs_new_file(const Error& error) {
 Result<ContinuedBackup> continue_backup(BackupSource& source, const std::string& path,
                                         FileKind earlier) {
   Result<ContinuedBackup> saved = ContinuedBackup();
-  const auto begin = [&](const std::string& partial) {
-    saved = earlier == FileKind::backup
-                ? Continuation(source).begin(partial, Continuation::Start::earlier_backup, path)
-                : begin_new_backup(source, partial);
-    return saved ? Result<void>() : saved.error();
+  const auto begin = [&](const std::string& partial) -> Result<void> {
+    if (earlier == FileKind::backup) {
+      saved = Continuation(source).begin(partial, Continuation::Start::earlier_backup, path);
+    } else {
+      saved = begin_new_backup(source, partial);
+    }
+    if (!saved) return saved.error();
+    return {};
   };
   if (earlier == FileKind::history_backup) {
     saved = Continuation(source).extend(path);
@@ -198,41 +210,4 @@ Result<ContinuedBackup> continue_backup(BackupSource& source, const std::string&
   return saved;
 }
 
-const char* signatures_text(bool are_checked) {
-  return are_checked ? "signed by a majority"
-                     : "whose signatures were NOT checked (--keys does that)";
-}
-
-Json history_backup_json(const HistoryBackup& backup, bool signatures_checked) {
-  return {{"ok", true},
-          {"first_block", backup.first_block().value()},
-          {"first_revision", backup.start_revision.value()},
-          {"history_revision", backup.history_revision().value()},
-          {"revision", backup.end.revision.value()},
-          {"height", backup.end.checkpoint.height.value()},
-          {"state", backup.end.checkpoint.state.hex()},
-          {"signatures_checked", signatures_checked}};
-}
-
-std::string history_backup_text(const HistoryBackup& backup, bool signatures_checked) {
-  std::string text =
-      fmt::format("every moment from revision {} to {}, at checkpoint {}, {}",
-                  backup.start_revision.value(), backup.end.revision.value(),
-                  backup.end.checkpoint.height.value(), signatures_text(signatures_checked));
-  for (const auto& [since, until] : backup.kept) {
-    text += fmt::format(". For `history` and `diff`, it also has the revisions {} to {}",
-                        since.value(), until.value());
-  }
-  return text;
-}
-
-Result<ExitCode> verify_history_backup(const CommonOptions& options, net::InputFile& file,
-                                       const std::string& keys_file) {
-  const auto keys = keys_of(keys_file);
-  const auto backup = keys ? read_history_backup(file, *keys) : keys.error();
-  if (!backup) return backup.error();
-  return print(options, history_backup_json(*backup, keys->has_value()),
-               "a complete backup of " + history_backup_text(*backup, keys->has_value()));
-}
-
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
-#include "cli/history/file_kind.hpp"
-#include "cli/recovery/backup_source.hpp"
-#include "cli/recovery/history_backup.hpp"
+#include "backup/files/file_kind.hpp"
+#include "backup/files/history_backup.hpp"
+#include "backup/save/backup_source.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 struct ContinuedBackup {
   HistoryBackup backup;
@@ -27,15 +27,8 @@ struct ContinuedBackup {
 // Tells whether it is one of the first two errors.
 [[nodiscard]] bool needs_new_file(const Error& error);
 
-// Does not check the signatures. Errors: those of read_history_backup().
-[[nodiscard]] Result<HistoryBackup> read_history_file(const std::string& path);
+// Verifies a file, but not its signatures. Errors: those of read_history_backup().
+[[nodiscard]] Result<HistoryBackup> read_history_file(const std::string& path,
+                                                      const Observer& observer);
 
-[[nodiscard]] const char* signatures_text(bool are_checked);
-[[nodiscard]] Json history_backup_json(const HistoryBackup& backup, bool signatures_checked);
-[[nodiscard]] std::string history_backup_text(const HistoryBackup& backup, bool signatures_checked);
-
-[[nodiscard]] Result<ExitCode> verify_history_backup(const CommonOptions& options,
-                                                     net::InputFile& file,
-                                                     const std::string& keys_file);
-
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -7,7 +7,7 @@
 
 #include "ledger/signed_note.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 class JointNote {
  public:
@@ -40,4 +40,4 @@ class JointNote {
   std::string signatures_;
 };
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -2,9 +2,7 @@
 // revisions in each adapts to their bytes, which bounds the memory here and the time that a node
 // needs to sign. A stretch ends where the history of a node begins, so that as many nodes as
 // possible can sign the next one.
-#include "cli/recovery/kept_history.hpp"
-
-#include <fmt/format.h>
+#include "backup/save/kept_history.hpp"
 
 #include <algorithm>
 #include <future>
@@ -13,13 +11,14 @@
 #include <thread>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/save/joint_note.hpp"
 #include "base/try.hpp"
-#include "cli/recovery/joint_note.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/history.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 constexpr std::size_t kStretchBytesMax = std::size_t{16} << 20;
@@ -52,7 +51,7 @@ class StretchReader {
   [[nodiscard]] bool has_met_hole() const { return has_met_hole_; }
 
  private:
-  // Whether the stretch does without an earlier value that gives this error.
+  // Tells whether the stretch omits an earlier value that gives this error.
   [[nodiscard]] bool is_gone(const Error& error) const {
     return error.code == ErrorCode::pruned ||
            (accepts_holes_ && error.code == ErrorCode::repairing);
@@ -136,14 +135,17 @@ class StretchReader {
 class KeptHistory {
  public:
   KeptHistory(BackupSource& source, Revision end)
-      : source_(source), client_(*source.connection().client), end_(end) {}
+      : source_(source), client_(source.client()), end_(end) {}
 
   Result<std::vector<std::string>> save(HistoryBackupWriter& writer) {
     Revision since = find_floors();
     while (since < end_) {
-      show_progress(fmt::format("fetching: revision {} of {}", since.value(), end_.value()));
+      source_.observer().progress(
+          concat("fetching: revision ", since.value(), " of ", end_.value()));
       const Revision until = end_of_stretch(since);
-      const auto stretch = fetch_patiently(since, until);
+      const auto stretch = fetch_with_retry(since, until);
+      // The errors of a cancelled run must not count as gaps in the history.
+      RETURN_IF_ERROR(source_.observer().check_not_cancelled());
       if (stretch) {
         RETURN_IF_ERROR(writer.add_stretch(*stretch));
         has_saved_ = true;
@@ -163,20 +165,18 @@ class KeptHistory {
       since = until;
     }
     if (unsigned_through_ > Revision(0)) {
-      say(
-          fmt::format("warning: no majority has signed all history up to revision {}, so commands "
-                      "with --keys leave those parts out",
-                      unsigned_through_.value()));
+      source_.observer().note(concat("warning: no majority has signed all history up to revision ",
+                                     unsigned_through_.value(),
+                                     ", so commands with --keys leave those parts out"));
     }
     std::vector<std::string> lacks;
     if (lacks_values_through_ > Revision(0)) {
-      lacks.push_back(
-          fmt::format("it lacks some values that the changes up to revision {} replaced",
-                      lacks_values_through_.value()));
+      lacks.push_back(concat("it lacks some values that the changes up to revision ",
+                             lacks_values_through_.value(), " replaced"));
     }
     for (const Gap& gap : gaps_) {
-      lacks.push_back(fmt::format("it lacks the changes of the revisions {} to {}: {}",
-                                  gap.since.next().value(), gap.until.value(), gap.reason));
+      lacks.push_back(concat("it lacks the changes of the revisions ", gap.since.next().value(),
+                             " to ", gap.until.value(), ": ", gap.reason));
     }
     return lacks;
   }
@@ -314,7 +314,7 @@ class KeptHistory {
   }
 
   // Gives the nodes time to repair themselves, unless that was in vain before.
-  Result<Stretch> fetch_patiently(Revision since, Revision until) {
+  Result<Stretch> fetch_with_retry(Revision since, Revision until) {
     const auto limit = std::chrono::steady_clock::now() + client_.options().deadline;
     for (;;) {
       auto stretch = fetch(since, until);
@@ -345,4 +345,4 @@ Result<std::vector<std::string>> save_kept_history(BackupSource& source, Revisio
   return KeptHistory(source, until).save(writer);
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "cli/recovery/backup_source.hpp"
-#include "cli/recovery/history_backup.hpp"
+#include "backup/files/history_backup.hpp"
+#include "backup/save/backup_source.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 // Adds the changes up to `until` as stretches. Returns a sentence for each part that a node should
 // keep, and that none can read. Errors: those of the writer.
@@ -15,4 +15,4 @@ namespace paxledger::cli {
                                                                  Revision until,
                                                                  HistoryBackupWriter& writer);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -1,33 +1,32 @@
-#include "cli/recovery/unlogged_state.hpp"
-
-#include <fmt/format.h>
+#include "backup/save/unlogged_state.hpp"
 
 #include <algorithm>
 #include <future>
 #include <map>
 #include <utility>
 
+#include "backup/concat.hpp"
+#include "backup/files/history_backup.hpp"
+#include "backup/save/joint_note.hpp"
 #include "base/try.hpp"
-#include "cli/cluster/status_command.hpp"
-#include "cli/recovery/history_backup.hpp"
-#include "cli/recovery/joint_note.hpp"
+#include "kv/tree/proof.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 namespace {
 
 std::future<client::Outcome> ask_unlogged(client::Client& client, std::size_t endpoint,
                                           const kv::KeyRange& range, Height known, Height at,
                                           bool is_local = true) {
-  const Json argument{{"from", to_hex(range.from)},
-                      {"to", to_hex(range.to)},
-                      {"known", known.value()},
-                      {"at", at.value()},
-                      {"local", is_local}};
-  return client.admin("prove", argument.dump(), {.endpoint = endpoint});
+  // No value in this JSON needs escaping.
+  const std::string argument = concat(R"({"from":")", to_hex(range.from), R"(","to":")",
+                                      to_hex(range.to), R"(","known":)", known.value(), R"(,"at":)",
+                                      at.value(), R"(,"local":)", is_local ? "true" : "false", "}");
+  return client.admin("prove", argument, {.endpoint = endpoint});
 }
 
 Result<kv::Proof> proof_in(const client::Outcome& answer) {
-  return answer.ok() ? kv::decode_proof(answer.value.view()) : answer.error();
+  if (!answer.ok()) return answer.error();
+  return kv::decode_proof(answer.value.view());
 }
 
 // `proofs` has the answer of each endpoint. Errors: not_found, if no state has a majority.
@@ -52,17 +51,11 @@ Result<UnloggedState> find_agreed_state(const std::map<std::size_t, kv::Proof>& 
       return state;
     }
     failure = {ErrorCode::unverified,
-               fmt::format("the state of the nodes does not continue the remembered checkpoint. "
-                           "Keep both as evidence.\n\nRemembered:\n{}\nReceived:\n{}",
-                           trust.note, state.note)};
+               concat("the state of the nodes does not continue the remembered checkpoint. Keep "
+                      "both as evidence.\n\nRemembered:\n",
+                      trust.note, "\nReceived:\n", state.note)};
   }
   return failure;
-}
-
-bool has_any_leader(Connection& connection) {
-  return std::ranges::any_of(node_status(connection), [](const Json& node) {
-    return get_or(node, "leader", std::uint32_t{0}) != 0;
-  });
 }
 
 // A node acknowledges only what it has applied. So no write is missing if no voter is ahead.
@@ -78,18 +71,18 @@ bool is_newest_of_all(const UnloggedState& state, const std::map<std::size_t, kv
 
 }  // namespace
 
-Result<UnloggedState> sign_unlogged_state(Connection& connection,
+Result<UnloggedState> sign_unlogged_state(const Nodes& nodes,
                                           const std::vector<std::size_t>& endpoints,
                                           const client::Trust& trust) {
   // An election adds a block even on full disks, so the nodes may sign at different heights.
   constexpr int kRoundsMax = 3;
   const std::size_t voters = trust.keys->keys.size();
   std::string said;
-  bool is_local = !has_any_leader(connection);
+  bool is_local = std::ranges::none_of(nodes.read_status(), &control::NodeSummary::has_leader);
   for (int round = 0; round < kRoundsMax; ++round) {
     std::map<std::size_t, std::future<client::Outcome>> answers;
     for (const std::size_t endpoint : endpoints) {
-      answers[endpoint] = ask_unlogged(*connection.client, endpoint, sealed_range(),
+      answers[endpoint] = ask_unlogged(nodes.client, endpoint, sealed_range(),
                                        trust.checkpoint.height, Height(0), is_local);
     }
     std::map<std::size_t, kv::Proof> proofs;
@@ -97,12 +90,13 @@ Result<UnloggedState> sign_unlogged_state(Connection& connection,
     said.clear();
     for (auto& [endpoint, answer] : answers) {
       auto proof = proof_in(answer.get());
-      said += fmt::format("; {}: {}", connection.name(endpoint),
-                          proof ? "has signed" : proof.error().message);
+      said +=
+          concat("; ", nodes.names[endpoint], ": ", proof ? "has signed" : proof.error().message);
       if (proof) {
         proofs[endpoint] = std::move(*proof);
-      } else if (proof.error().code == ErrorCode::pruned && 2 * ++pruned > voters) {
-        return proof.error();
+      } else if (proof.error().code == ErrorCode::pruned) {
+        ++pruned;
+        if (2 * pruned > voters) return proof.error();
       }
     }
     auto state = find_agreed_state(proofs, trust);
@@ -112,14 +106,14 @@ Result<UnloggedState> sign_unlogged_state(Connection& connection,
     if (is_local) break;
     is_local = true;
   }
-  return Error{ErrorCode::io,
-               fmt::format("nothing was saved: the disks are full, and the backup lacks the "
-                           "signatures of one state by {} of the {} trusted keys{}",
-                           voters / 2 + 1, voters, said)};
+  return Error{ErrorCode::io, concat("nothing was saved: the disks are full, and the backup lacks "
+                                     "the signatures of one state by ",
+                                     voters / 2 + 1, " of the ", voters, " trusted keys", said)};
 }
 
 Result<std::shared_ptr<client::Spool>> fetch_unlogged_state(client::Client& client,
-                                                            const UnloggedState& state) {
+                                                            const UnloggedState& state,
+                                                            const Observer& observer) {
   auto pages = std::make_shared<client::Spool>();
   PageChecker checker(std::nullopt, {});
   kv::KeyRange rest;
@@ -137,13 +131,12 @@ Result<std::shared_ptr<client::Spool>> fetch_unlogged_state(client::Client& clie
       RETURN_IF_ERROR(checker.add(proof.view()));
       RETURN_IF_ERROR(pages->push({.proof = proof}));
       if (checker.is_complete()) return pages;
-      show_progress(fmt::format("fetching: {} keys", checker.summary().keys));
+      observer.progress(concat("fetching: ", checker.summary().keys, " keys"));
       rest.from = page->range.to;
     }
   }
-  return Error{ErrorCode::io,
-               fmt::format("nothing was saved: no node sends the keys from \"{}\" on: {}",
-                           printable(rest.from), failure)};
+  return Error{ErrorCode::io, concat("nothing was saved: no node sends the keys from \"",
+                                     printable(rest.from), "\" on: ", failure)};
 }
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

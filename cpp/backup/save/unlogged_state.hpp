@@ -11,9 +11,12 @@
 #include <string>
 #include <vector>
 
-#include "cli/connection.hpp"
+#include "backup/observer.hpp"
+#include "backup/save/nodes.hpp"
+#include "client/proofs/trust.hpp"
+#include "client/transport/spool.hpp"
 
-namespace paxledger::cli {
+namespace paxledger::backup {
 
 struct UnloggedState {
   ledger::Checkpoint checkpoint;
@@ -25,12 +28,12 @@ struct UnloggedState {
 
 // Precondition: `trust` has keys. Errors: io, which names what each node said; pruned, if most
 // nodes find the remembered checkpoint too old; unverified, if the state does not continue it.
-[[nodiscard]] Result<UnloggedState> sign_unlogged_state(Connection& connection,
+[[nodiscard]] Result<UnloggedState> sign_unlogged_state(const Nodes& nodes,
                                                         const std::vector<std::size_t>& endpoints,
                                                         const client::Trust& trust);
 
 // Returns the checked proofs of all its entries. Errors: io, unverified.
 [[nodiscard]] Result<std::shared_ptr<client::Spool>> fetch_unlogged_state(
-    client::Client& client, const UnloggedState& state);
+    client::Client& client, const UnloggedState& state, const Observer& observer);
 
-}  // namespace paxledger::cli
+}  // namespace paxledger::backup

@@ -3,7 +3,7 @@
 
 #include "cli/history/difference_list.hpp"
 #include "cli/history/past_options.hpp"
-#include "cli/recovery/backup_replay.hpp"
+#include "cli/recovery/backup_commands.hpp"
 #include "client/keys/diff.hpp"
 
 namespace paxledger::cli {

@@ -9,7 +9,7 @@
 #include "cli/connection.hpp"
 #include "cli/history/diff_view.hpp"
 #include "cli/history/past_options.hpp"
-#include "cli/recovery/backup_replay.hpp"
+#include "cli/recovery/backup_commands.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/history.hpp"
 #include "client/keys/reads.hpp"
@@ -193,7 +193,7 @@ Result<ExitCode> show_backup_history(const CommonOptions& options,
     if (!added) return list.fail(added.error());
   }
   return answer->is_complete ? list.finish(Json::object())
-                             : list.end_with(before_backup(answer->since));
+                             : list.end_with(backup::before_backup(answer->since));
 }
 
 Result<kv::DiffQuery> history_question(const HistoryArguments& arguments) {

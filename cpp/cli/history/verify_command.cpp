@@ -8,16 +8,16 @@
 #include <utility>
 #include <vector>
 
+#include "backup/files/file_kind.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/block_view.hpp"
 #include "cli/history/divergence.hpp"
 #include "cli/history/export_file.hpp"
-#include "cli/history/file_kind.hpp"
 #include "cli/history/history_check.hpp"
 #include "cli/history/outcome_check.hpp"
 #include "cli/history/past_options.hpp"
-#include "cli/recovery/continue_backup.hpp"
+#include "cli/recovery/backup_commands.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/proofs/receipt.hpp"
@@ -340,12 +340,13 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
                              shell_word(arguments.file))};
   }
   auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
-  const auto start = file ? file->peek(kFileStartBytes) : file.error();
+  const auto start = file ? file->peek(backup::kFileStartBytes) : file.error();
   if (!start) return start.error();
   for (const std::string_view magic : {client::kTransactionReceiptMagic, client::kAnswerMagic}) {
-    if (auto known = check_version(*start, magic); !known) return known.error();
+    if (auto known = backup::check_version(*start, magic); !known) return known.error();
   }
-  const FileKind kind = kind_of_file(*start);
+  using backup::FileKind;
+  const FileKind kind = backup::kind_of_file(*start);
   if (kind == FileKind::history && !arguments.keys.empty()) {
     return Error{ErrorCode::configuration,
                  "--keys is for receipts and backups; the signatures in an export are not checked"};

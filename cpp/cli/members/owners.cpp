@@ -147,13 +147,6 @@ std::vector<Owner> Owners::all() const {
   return owners;
 }
 
-Result<bool> keeps_owners(client::Client& client) {
-  const client::Outcome version = client.get(kv::kVersionKey).get();
-  if (version.code == ErrorCode::not_found) return false;
-  if (!version.ok()) return version.error();
-  return ByteReader(version.value.view()).id<Version>() >= kv::RecordOwner::need().version;
-}
-
 Result<void> run_command(client::Client& client, const kv::Operation& operation) {
   const client::Outcome outcome = client.execute(operation).get();
   if (!outcome.ok()) return outcome.error();

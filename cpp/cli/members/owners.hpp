@@ -60,13 +60,10 @@ class Owners {
   std::optional<config::Configuration> configuration_;
 };
 
-// Returns whether the cluster version has the commands of kv/commands/owners.hpp.
-[[nodiscard]] Result<bool> keeps_owners(client::Client& client);
-
 // Runs a command whose result has no value.
 [[nodiscard]] Result<void> run_command(client::Client& client, const kv::Operation& operation);
 
-// Returns how many leases have moved. Precondition: keeps_owners().
+// Returns how many leases have moved. Precondition: members::keeps_owners().
 [[nodiscard]] Result<std::uint64_t> move_leases(client::Client& client, std::string_view owner,
                                                 std::string_view new_owner);
 

@@ -19,6 +19,7 @@
 #include "cli/terminal.hpp"
 #include "client/keys/scan.hpp"
 #include "kv/user.hpp"
+#include "members/keeps_owners.hpp"
 #include "net/key_file.hpp"
 #include "net/sockets/curve.hpp"
 
@@ -183,7 +184,7 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
 // left.
 Result<Owner> record_removal(const Connection& connection, const std::string& key,
                              const kv::User& user) {
-  ASSIGN_OR_RETURN(has_records, keeps_owners(*connection.client));
+  ASSIGN_OR_RETURN(has_records, members::keeps_owners(*connection.client));
   if (has_records) {
     RETURN_IF_ERROR(run_command(*connection.client, kv::RecordOwner{key, kv::encode_user(user)}));
   }

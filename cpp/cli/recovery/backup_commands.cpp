@@ -1,23 +1,20 @@
-// backup and restore.
+// backup and restore. The module `backup` does the work, and this file prints its results.
+#include "cli/recovery/backup_commands.hpp"
+
 #include <fmt/format.h>
 
 #include <memory>
 
+#include "backup/files/file_kind.hpp"
+#include "backup/restore/etcd_snapshot.hpp"
+#include "backup/restore/restore_backup.hpp"
+#include "backup/save/save_backup.hpp"
 #include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
-#include "cli/history/file_kind.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/members/owners.hpp"
-#include "cli/recovery/backup_file.hpp"
-#include "cli/recovery/backup_folder.hpp"
-#include "cli/recovery/backup_replay.hpp"
-#include "cli/recovery/continue_backup.hpp"
-#include "cli/recovery/etcd_snapshot.hpp"
-#include "cli/recovery/new_cluster.hpp"
-#include "cli/terminal.hpp"
-#include "kv/state_keys.hpp"
-#include "kv/user.hpp"
+#include "terminal/cluster_options.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -26,17 +23,40 @@ struct BackupArguments {
   std::string file;
   std::string keys;  // a cluster.pub, or empty
   bool history = false;
-  Rotation rotation;
+  backup::Rotation rotation;
   std::optional<std::string> at;
-  RevisionChoice revisions;
+  backup::RevisionChoice revisions;
 };
 
-Result<BackupSummary> check_backup(net::InputFile& file, const std::string& keys_file) {
-  const auto keys = keys_of(keys_file);
-  return keys ? read_backup(file, *keys) : keys.error();
+const char* signatures_text(bool are_checked) {
+  return are_checked ? "signed by a majority"
+                     : "whose signatures were NOT checked (--keys does that)";
 }
 
-Json backup_json(const BackupSummary& summary, bool signatures_checked) {
+Json history_backup_json(const backup::HistoryBackup& history, bool signatures_checked) {
+  return {{"ok", true},
+          {"first_block", history.first_block().value()},
+          {"first_revision", history.start_revision.value()},
+          {"history_revision", history.history_revision().value()},
+          {"revision", history.end.revision.value()},
+          {"height", history.end.checkpoint.height.value()},
+          {"state", history.end.checkpoint.state.hex()},
+          {"signatures_checked", signatures_checked}};
+}
+
+std::string history_backup_text(const backup::HistoryBackup& history, bool signatures_checked) {
+  std::string text =
+      fmt::format("every moment from revision {} to {}, at checkpoint {}, {}",
+                  history.start_revision.value(), history.end.revision.value(),
+                  history.end.checkpoint.height.value(), signatures_text(signatures_checked));
+  for (const auto& [since, until] : history.kept) {
+    text += fmt::format(". For `history` and `diff`, it also has the revisions {} to {}",
+                        since.value(), until.value());
+  }
+  return text;
+}
+
+Json backup_json(const backup::BackupSummary& summary, bool signatures_checked) {
   return {{"ok", true},
           {"keys", summary.keys},
           {"revision", summary.revision.value()},
@@ -45,234 +65,181 @@ Json backup_json(const BackupSummary& summary, bool signatures_checked) {
           {"signatures_checked", signatures_checked}};
 }
 
-std::string backup_text(const BackupSummary& summary, bool signatures_checked) {
+std::string backup_text(const backup::BackupSummary& summary, bool signatures_checked) {
   return fmt::format("{} keys at checkpoint {}, {}", summary.keys,
                      summary.checkpoint.height.value(), signatures_text(signatures_checked));
 }
 
-// What the file is now. A history is never replaced, nor is a file that it cannot continue.
-Result<FileKind> kind_of_earlier(const std::string& path, bool with_history) {
-  if (is_stream(path) && with_history) {
-    return Error{ErrorCode::configuration, "--history continues a file, so it cannot use a pipe"};
+Result<ExitCode> print_saved_state(const CommonOptions& options, const backup::SavedBackup& saved) {
+  if (!saved.is_complete()) {
+    return Error{ErrorCode::io, fmt::format("saved {}, but {}", saved.file, saved.lacks.front())};
   }
-  std::error_code error;
-  if (is_stream(path) || !std::filesystem::is_regular_file(path, error)) return FileKind::empty;
-  auto file = net::InputFile::open(path);
-  const auto start = file ? file->peek(kFileStartBytes) : file.error();
-  if (!start) return with_history ? Result<FileKind>(start.error()) : FileKind::unknown;
-  const FileKind kind = kind_of_file(*start);
-  const bool fits = with_history ? kind == FileKind::history_backup || kind == FileKind::backup ||
-                                       kind == FileKind::empty
-                                 : kind != FileKind::history_backup;
-  if (fits) return kind;
-  return Error{ErrorCode::configuration,
-               fmt::format("{} is {}; {}name another file", path, describe(kind),
-                           with_history ? "" : "continue it with --history, or ")};
+  Json json = backup_json(*saved.state, true);
+  json["history_checked"] = saved.is_history_checked;
+  return print(options, json, "saved " + backup_text(*saved.state, true));
 }
 
-// Nodes of earlier releases refuse this, and others may be down. The backup is good all the same.
-void tell_nodes_of_backup(Connection& connection) {
-  (void)connection.ask("backup", *connection.select(std::nullopt), std::chrono::seconds(1));
-}
-
-Result<ExitCode> back_up_history(const CommonOptions& options, const BackupArguments& arguments,
-                                 BackupSource& source, FileKind earlier) {
-  auto saved = arguments.rotation.keep > 0
-                   ? back_up_into_folder(source, arguments.file, arguments.rotation)
-                   : continue_backup(source, arguments.file, earlier);
-  if (!saved) {
-    Error error = saved.error();
-    if (needs_new_file(error) && earlier != FileKind::empty) error.message += "; name a new file";
-    // The exit code of `not_found` is that of a missing key.
-    if (error.code == ErrorCode::not_found) error.code = ErrorCode::io;
-    return error;
-  }
-  if (!source.is_current()) saved->lacks.emplace_back(kMayLackLastWrites);
-  const bool is_complete = saved->lacks.empty();
-  if (is_complete) tell_nodes_of_backup(source.connection());
-  Json json = history_backup_json(saved->backup, true);
-  json.update({{"ok", is_complete},
-               {"new_blocks", saved->new_blocks},
-               {"history_checked", source.is_history_checked()},
-               {"lacks", saved->lacks},
-               {"removed", saved->removed}});
-  set_bytes(json, "file", saved->file);
-  std::string text = fmt::format("saved {} new blocks in {}. The backup has {}", saved->new_blocks,
-                                 escape(saved->file), history_backup_text(saved->backup, true));
-  for (const std::string& name : saved->removed) text += "\nremoved " + name;
-  for (const std::string& lack : saved->lacks) text += "\nINCOMPLETE: " + escape(lack);
+ExitCode print_saved_history(const CommonOptions& options, const backup::SavedBackup& saved) {
+  Json json = history_backup_json(*saved.history, true);
+  json.update({{"ok", saved.is_complete()},
+               {"new_blocks", saved.new_blocks},
+               {"history_checked", saved.is_history_checked},
+               {"lacks", saved.lacks},
+               {"removed", saved.removed}});
+  set_bytes(json, "file", saved.file);
+  std::string text = fmt::format("saved {} new blocks in {}. The backup has {}", saved.new_blocks,
+                                 escape(saved.file), history_backup_text(*saved.history, true));
+  for (const std::string& name : saved.removed) text += "\nremoved " + name;
+  for (const std::string& lack : saved.lacks) text += "\nINCOMPLETE: " + escape(lack);
   const ExitCode printed = print(options, json, text);
-  return printed == ExitCode::ok && !is_complete ? ExitCode::other : printed;
+  return printed == ExitCode::ok && !saved.is_complete() ? ExitCode::other : printed;
 }
 
-Result<ExitCode> backup(const CommonOptions& options, const BackupArguments& arguments) {
-  RETURN_IF_ERROR(check_not_terminal(arguments.file, "a backup"));
-  const bool is_folder = arguments.rotation.keep > 0;
-  if (is_folder) RETURN_IF_ERROR(prepare_backup_folder(arguments.file));
-  ASSIGN_OR_RETURN(
-      earlier, is_folder ? FileKind::empty : kind_of_earlier(arguments.file, arguments.history));
+Result<ExitCode> run_backup(const CommonOptions& options, const BackupArguments& arguments) {
+  const backup::BackupRequest request{arguments.file, arguments.history, arguments.rotation};
+  ASSIGN_OR_RETURN(destination, backup::prepare_destination(request));
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(source, BackupSource::open(connection, arguments.keys));
-  if (arguments.history) return back_up_history(options, arguments, source, earlier);
-  ASSIGN_OR_RETURN(pages, source.fetch_state());
-  ASSIGN_OR_RETURN(summary, write_backup(arguments.file, *pages));
-  if (!source.is_current()) {
-    return Error{ErrorCode::io,
-                 fmt::format("saved {}, but {}", arguments.file, kMayLackLastWrites)};
+  ASSIGN_OR_RETURN(verifier, connection.verifier(arguments.keys));
+  backup::Nodes nodes{.client = *connection.client, .status_timeout = connection.status_timeout};
+  for (std::size_t endpoint = 0; endpoint < nodes.client.options().endpoints.size(); ++endpoint) {
+    nodes.names.push_back(connection.name(endpoint));
   }
-  tell_nodes_of_backup(connection);
-  Json json = backup_json(summary, true);
-  json["history_checked"] = source.is_history_checked();
-  return print(options, json, "saved " + backup_text(summary, true));
+  ASSIGN_OR_RETURN(saved, backup::save_backup(nodes, verifier, destination, backup_observer()));
+  if (saved.history) return print_saved_history(options, saved);
+  return print_saved_state(options, saved);
 }
 
-// Errors: configuration, bad_request (a node of this machine runs or has data).
-Result<void> check_unused(const control::LocalCluster& cluster) {
-  const config::Configuration& configuration = cluster.configuration();
-  if (configuration.nodes_here().empty()) {
-    return Error{ErrorCode::configuration,
-                 configuration.file.string() +
-                     " has no node on this machine; `paxledger init --no-start` prepares one"};
+Result<ExitCode> restore_from_snapshot(const CommonOptions& options,
+                                       const BackupArguments& arguments,
+                                       const config::Configuration& configuration,
+                                       net::InputFile& file) {
+  if (arguments.at || !arguments.keys.empty()) {
+    return Error{ErrorCode::configuration, "--at and --keys are not for a snapshot of etcd"};
   }
-  for (const control::NodeData& each : control::inspect_data(configuration, {})) {
-    if (!each.has_data && cluster.process(each.node).pid == 0) continue;
-    return Error{ErrorCode::bad_request,
-                 fmt::format("node {} runs or has data, which a restore never overwrites. Stop the "
-                             "nodes and move the folders {}/node-N away, or use another data_dir",
-                             each.node.value(), configuration.data_dir.string())};
+  ASSIGN_OR_RETURN(restored, backup::restore_etcd_snapshot(configuration, file, arguments.revisions,
+                                                           backup_observer()));
+  Json json{{"ok", true},
+            {"cluster", restored.cluster},
+            {"keys", restored.keys},
+            {"revision", restored.revision.value()}};
+  std::string text;
+  if (restored.is_from_front) {
+    text = fmt::format(
+        "restored {} keys of a front's snapshot, under new revisions. The new cluster {} is "
+        "running",
+        restored.keys, restored.cluster);
+  } else {
+    json["leases"] = restored.leases;
+    json["users"] = restored.users;
+    json["roles"] = restored.roles;
+    text = fmt::format(
+        "restored {} keys, {} leases, {} users and {} roles of etcd. The new cluster {} is "
+        "running, at revision {}",
+        restored.keys, restored.leases, restored.users, restored.roles, restored.cluster,
+        restored.revision.value());
   }
-  return check_can_found(configuration, {});
+  mention_leased_keys(restored.leased_keys_left_out, json, text);
+  mention_accounts(configuration, json, text);
+  return print(options, json, text);
 }
 
-// Sessions, leases, nodes and invitations to join belong to the old cluster.
-bool is_restored(const kv::Entry& entry) {
-  if (entry.key.starts_with(kv::kUserPrefix)) {
-    const auto user = kv::parse_user(entry.value);
-    return user && user->expires == ClusterTime(0);
+Result<backup::RestoreSource> open_backup(net::InputFile& file, backup::FileKind kind,
+                                          const BackupArguments& arguments) {
+  const bool has_history = kind == backup::FileKind::history_backup;
+  if (!has_history && kind != backup::FileKind::backup) {
+    return backup::invalid_backup(fmt::format("{} is {}, not a file of `paxledger backup`",
+                                              file.name(), backup::describe(kind)));
   }
-  if (is_of_fronts(entry)) return true;
-  return !entry.key.starts_with(kv::kStatePrefix) && entry.key != kv::kNodesKey;
-}
-
-// What a restore takes from either kind of backup.
-struct RestoreSource {
-  BackupSummary summary;
-  std::function<Result<void>(const EntryVisitor&)> visit;
-  std::optional<Revision> at;  // of the data, if it has a history
-};
-
-Result<RestoreSource> open_plain_backup(net::InputFile& file, const BackupArguments& arguments) {
-  if (arguments.at) {
+  if (!has_history && arguments.at) {
     return Error{ErrorCode::configuration,
                  file.name() + " has one moment only; --at needs a file of `backup --history`"};
   }
-  const auto summary = check_backup(file, arguments.keys);
-  if (!summary) return summary.error();
-  const auto visit = [&file, checkpoint = summary->checkpoint](const EntryVisitor& each) {
-    const auto rewound = file.rewind();
-    const auto again = rewound ? read_backup(file, std::nullopt, each) : rewound.error();
-    if (!again || again->checkpoint == checkpoint) return again ? Result<void>() : again.error();
-    return Result<void>(
-        Error{ErrorCode::unverified, file.name() + " was replaced during the restore"});
-  };
-  return RestoreSource{*summary, visit};
+  ASSIGN_OR_RETURN(moment, moment_of("--at", arguments.at));
+  ASSIGN_OR_RETURN(keys, backup::read_optional_keys(arguments.keys));
+  if (has_history) return backup::open_history_backup(file, keys, moment, backup_observer());
+  return backup::open_plain_backup(file, keys, backup_observer());
 }
 
-Result<RestoreSource> open_history_backup(net::InputFile& file, const BackupArguments& arguments) {
-  const auto moment = moment_of("--at", arguments.at);
-  const auto keys = moment ? keys_of(arguments.keys) : moment.error();
-  auto state = keys ? state_in_backup(file, *keys, *moment) : keys.error();
-  if (!state) return state.error();
-  // New revisions must exceed all old ones, also those after the moment.
-  BackupSummary summary{.checkpoint = state->backup.end.checkpoint,
-                        .revision = state->backup.end.revision,
-                        .origin = state->origin,
-                        .leases = std::move(state->leases)};
-  for (const kv::KeyRange& part : kv::KeyRange().visible_parts())
-    summary.keys += state->tree.totals(part).keys;
-  const auto visit = [tree = state->tree](const EntryVisitor& each) -> Result<void> {
-    for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
-      if (auto visited = each(*entry); !visited) return visited;
-    }
-    return {};
-  };
-  return RestoreSource{std::move(summary), visit, state->revision};
-}
-
-// Nothing changes before all of it is checked, so it is read twice.
-Result<RestoreSource> open_backup(net::InputFile& file, FileKind kind,
-                                  const BackupArguments& arguments) {
-  if (kind == FileKind::backup) return open_plain_backup(file, arguments);
-  if (kind == FileKind::history_backup) return open_history_backup(file, arguments);
-  return invalid_backup(
-      fmt::format("{} is {}, not a file of `paxledger backup`", file.name(), describe(kind)));
-}
-
-Result<ExitCode> restore(const CommonOptions& options, const BackupArguments& arguments) {
-  const auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  if (auto unused = check_unused(**cluster); !unused) return unused.error();
-  auto file = net::InputFile::open(arguments.file);
-  const auto kept = file ? file->keep() : file.error();
-  const auto start = kept ? file->peek(kFileStartBytes) : kept.error();
-  if (!start) return start.error();
-  const FileKind kind = kind_of_file(*start);
-  if (kind == FileKind::etcd_snapshot) {
-    if (!arguments.at && arguments.keys.empty())
-      return restore_etcd_snapshot(options, (*cluster)->configuration(), *file,
-                                   arguments.revisions);
-    return Error{ErrorCode::configuration, "--at and --keys are not for a snapshot of etcd"};
+Result<ExitCode> run_restore(const CommonOptions& options, const BackupArguments& arguments) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  const config::Configuration& configuration = cluster->configuration();
+  RETURN_IF_ERROR(backup::check_unused(*cluster));
+  ASSIGN_OR_RETURN(file, net::InputFile::open(arguments.file));
+  RETURN_IF_ERROR(file.keep());
+  ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));
+  const backup::FileKind kind = backup::kind_of_file(start);
+  if (kind == backup::FileKind::etcd_snapshot) {
+    return restore_from_snapshot(options, arguments, configuration, file);
   }
-  const auto source = open_backup(*file, kind, arguments);
-  if (!source) return source.error();
-  const BackupSummary& summary = source->summary;
-  std::uint64_t left_out = 0;
-  const auto copy = [&](const EarlierData::Put& put) {
-    return source->visit([&](const kv::Entry& entry) {
-      const auto found = summary.leases.find(entry.lease);
-      const auto lease =
-          found == summary.leases.end() ? std::nullopt : std::optional(found->second);
-      if (is_left_out(entry, lease)) return ++left_out, Result<void>();
-      return is_restored(entry) ? put(entry, lease) : Result<void>();
-    });
-  };
-  const auto name = found_cluster((*cluster)->configuration(),
-                                  {.revision = summary.revision,
-                                   .origin = summary.origin,
-                                   .keys = summary.keys,
-                                   .lower_revisions = arguments.revisions.may_be_lower,
-                                   .copy = copy});
-  if (!name) return name.error();
+  ASSIGN_OR_RETURN(source, open_backup(file, kind, arguments));
+  const bool may_be_lower = arguments.revisions.may_be_lower;
+  ASSIGN_OR_RETURN(restored,
+                   backup::restore_backup(configuration, source, may_be_lower, backup_observer()));
+
   const bool is_checked = !arguments.keys.empty();
-  Json json = backup_json(summary, is_checked);
-  json["cluster"] = *name;
-  std::string what = backup_text(summary, is_checked);
-  if (source->at) {
-    json["at"] = source->at->value();
-    what = fmt::format("{} keys as they were at revision {}, from a history {}", summary.keys,
-                       source->at->value(), signatures_text(is_checked));
+  Json json = backup_json(source.summary, is_checked);
+  json["cluster"] = restored.cluster;
+  std::string what = backup_text(source.summary, is_checked);
+  if (source.at) {
+    json["at"] = source.at->value();
+    what = fmt::format("{} keys as they were at revision {}, from a history {}",
+                       source.summary.keys, source.at->value(), signatures_text(is_checked));
   }
-  std::string text = fmt::format("restored {}. The new cluster {} is running", what, *name);
-  mention_leased_keys(left_out, json, text);
-  mention_accounts((*cluster)->configuration(), json, text);
+  std::string text =
+      fmt::format("restored {}. The new cluster {} is running", what, restored.cluster);
+  mention_leased_keys(restored.leased_keys_left_out, json, text);
+  mention_accounts(configuration, json, text);
   return print(options, json, text);
 }
 
 }  // namespace
 
+backup::Observer backup_observer() {
+  return {.note = say, .progress = show_progress};
+}
+
+void mention_leased_keys(std::uint64_t count, Json& json, std::string& text) {
+  if (count == 0) return;
+  json["leased_keys_left_out"] = count;
+  text += fmt::format(
+      ". All leases have ended, so {} left out",
+      count == 1 ? "the key that had one is" : fmt::format("the {} keys that had one are", count));
+}
+
 Result<ExitCode> verify_backup(const CommonOptions& options, net::InputFile& file,
                                const std::string& keys_file) {
-  const auto summary = check_backup(file, keys_file);
-  if (!summary) return summary.error();
-  return print(options, backup_json(*summary, !keys_file.empty()),
-               "a complete backup of " + backup_text(*summary, !keys_file.empty()));
+  ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
+  ASSIGN_OR_RETURN(summary, backup::read_backup(file, keys, backup_observer()));
+  return print(options, backup_json(summary, keys.has_value()),
+               "a complete backup of " + backup_text(summary, keys.has_value()));
+}
+
+Result<ExitCode> verify_history_backup(const CommonOptions& options, net::InputFile& file,
+                                       const std::string& keys_file) {
+  ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
+  ASSIGN_OR_RETURN(history, backup::read_history_backup(file, keys, backup_observer()));
+  return print(options, history_backup_json(history, keys.has_value()),
+               "a complete backup of " + history_backup_text(history, keys.has_value()));
+}
+
+Result<backup::BackupAnswer> ask_backup(const CommonOptions& options, const std::string& path,
+                                        const std::string& keys_file, const kv::DiffQuery& query) {
+  ASSIGN_OR_RETURN(keys, backup::read_optional_keys(keys_file));
+  ASSIGN_OR_RETURN(file, net::InputFile::open(path));
+  RETURN_IF_ERROR(file.keep());
+  const auto name_node = [&options](const std::string& user) -> std::string {
+    if (terminal::is_piped(options)) return user;
+    const auto configuration = terminal::read_configuration(options);
+    return configuration ? configuration->user_name(user) : user;
+  };
+  return backup::query_backup(file, keys, query, backup_observer(), name_node);
 }
 
 void add_backup_commands(CommandLine& line) {
   constexpr const char* kSignersHelp = "cluster.pub: a majority must have signed the data";
   const auto arguments = std::make_shared<BackupArguments>();
   Command& saving = line.add("backup", "Save all keys and users, with their proofs, to a file",
-                             backup, arguments);
+                             run_backup, arguments);
   saving.option("backup", arguments->file, "The file; - is standard output").output().required();
   add_keys_option(saving, arguments->keys, kSignersHelp);
   saving.option("--history", arguments->history,
@@ -292,7 +259,7 @@ void add_backup_commands(CommandLine& line) {
   saving.synonyms = {"snapshot", "dump"};
 
   Command& command = line.add("restore", "Make a new cluster of a backup, or of a snapshot of etcd",
-                              restore, arguments);
+                              run_restore, arguments);
   command.option("backup", arguments->file, "The file; - is standard input").input().required();
   add_keys_option(command, arguments->keys, kSignersHelp);
   add_moment(command, "--at", arguments->at,

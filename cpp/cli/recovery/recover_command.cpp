@@ -13,14 +13,15 @@
 #include <iostream>
 #include <memory>
 
+#include "backup/restore/new_cluster.hpp"
+#include "backup/restore/stored_state.hpp"
 #include "base/try.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/cluster/upgrade_command.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/members/owners.hpp"
-#include "cli/recovery/new_cluster.hpp"
-#include "cli/recovery/stored_state.hpp"
+#include "cli/recovery/backup_commands.hpp"
 #include "cli/terminal.hpp"
 #include "config/credentials.hpp"
 #include "kv/commands/front_lock.hpp"
@@ -61,7 +62,7 @@ Survivor running_survivor(NodeId node, const Json& status) {
 }
 
 Result<Survivor> stopped_survivor(const config::Configuration& configuration, NodeId node) {
-  ASSIGN_OR_RETURN(stored, read_state_of_node(configuration, node));
+  ASSIGN_OR_RETURN(stored, backup::read_state_of_node(configuration, node));
   const auto& membership = stored.state.membership();
   // Damage may hide the block that made it a voter.
   const bool is_damaged = !stored.warnings.empty();
@@ -178,7 +179,7 @@ Result<void> rule_out_newer_state(const std::vector<Survivor>& survivors, Height
                "no node with data is here or answers; `paxledger status` shows them"};
 }
 
-void warn_of_damage(const std::vector<Survivor>& survivors, const StoredState& stored) {
+void warn_of_damage(const std::vector<Survivor>& survivors, const backup::StoredState& stored) {
   std::vector<std::string> warnings = stored.warnings;
   for (const Survivor& each : survivors) {
     warnings.insert(warnings.end(), each.warnings.begin(), each.warnings.end());
@@ -192,7 +193,8 @@ void warn_of_damage(const std::vector<Survivor>& survivors, const StoredState& s
 }
 
 // Says where the state comes from, where it ends, and what is known to be lost.
-std::string describe_recovered(const std::vector<NodeId>& nodes, const StoredState& stored) {
+std::string describe_recovered(const std::vector<NodeId>& nodes,
+                               const backup::StoredState& stored) {
   std::vector<std::string> names;
   names.reserve(nodes.size());
   for (const NodeId node : nodes) names.push_back(fmt::format("node {}", node.value()));
@@ -217,16 +219,17 @@ bool is_kept_user(const kv::Tree& tree, std::string_view key, std::string_view f
 }
 
 Result<void> copy_keys(const kv::Tree& tree, std::string_view front_user,
-                       const EarlierData::Put& put, std::size_t& keys, std::size_t& leased_keys) {
+                       const backup::EarlierData::Put& put, std::size_t& keys,
+                       std::size_t& leased_keys) {
   auto cursor = tree.seek("");
   while (const auto entry = cursor.next()) {
-    if (is_of_fronts(*entry) || is_kept_user(tree, entry->key, front_user)) {
+    if (backup::is_front_entry(*entry) || is_kept_user(tree, entry->key, front_user)) {
       if (auto written = put(*entry, std::nullopt); !written) return written;
     }
     if (kv::is_system_key(entry->key)) continue;
     const auto lease =
         entry->lease == kNoLease ? std::nullopt : kv::Leases::find(tree, entry->lease);
-    if (is_left_out(*entry, lease)) {
+    if (backup::is_left_out(*entry, lease)) {
       ++leased_keys;
       continue;
     }
@@ -245,16 +248,16 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
   for (const Survivor& each : survivors) {
     if (each.is_here) nodes.push_back(each.node);
   }
-  ASSIGN_OR_RETURN(stored, read_newest_state(old, nodes));
+  ASSIGN_OR_RETURN(stored, backup::read_newest_state(old, nodes));
   warn_of_damage(survivors, stored);
   RETURN_IF_ERROR(rule_out_newer_state(survivors, stored.state.height()));
 
   const kv::Tree& tree = stored.state.store().tree();
-  EarlierData data{.revision = stored.state.store().revision(),
-                   .lower_revisions = arguments.lower_revisions,
-                   .is_in_place = true};
+  backup::EarlierData data{.revision = stored.state.store().revision(),
+                           .lower_revisions = arguments.lower_revisions,
+                           .is_in_place = true};
   data.origin = kv::Origin::of(tree);
-  RETURN_IF_ERROR(check_can_found(old, data));
+  RETURN_IF_ERROR(backup::check_can_create(old, data));
   const std::string source = describe_recovered(nodes, stored);
   if (!arguments.confirmed) {
     return Error{ErrorCode::configuration,
@@ -275,7 +278,7 @@ Result<ExitCode> recover(const CommonOptions& options, const RecoverArguments& a
     const auto front = config::read_configuration(old.etcd.credentials);
     return copy_keys(tree, front ? config::user_key_of(*front) : "", put, keys, leased_keys);
   };
-  ASSIGN_OR_RETURN(name, found_cluster(old, data));
+  ASSIGN_OR_RETURN(name, backup::create_cluster(old, data, backup_observer()));
   const std::string folder = old_data_folder(old).string();
   const Height height = stored.state.height();
   Json json{{"cluster", name}, {"keys", keys}, {"old", folder}, {"height", height.value()}};
