@@ -72,6 +72,7 @@ paxledger_test(client LIBS paxledger::json paxledger::zmq paxledger::msgpack LAB
 paxledger_test(control LIBS paxledger::json paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(usage)
 paxledger_test(importer LIBS paxledger::json)
+paxledger_test(backup LIBS paxledger::zmq paxledger::msgpack)
 paxledger_test(readable)
 paxledger_test(console LABELS threads)
 paxledger_test(etcd_server LIBS paxledger::http2 LABELS threads)
