@@ -11,7 +11,7 @@ target_include_directories(paxledger_core PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(paxledger_core PRIVATE PAXLEDGER_VERSION="${PROJECT_VERSION}")
 target_link_libraries(paxledger_core PRIVATE paxledger_options paxledger::client
                                              paxledger::control paxledger::config
-                                             paxledger::sim paxledger::compat)
+                                             paxledger::sim paxledger::compat paxledger::backup)
 install(TARGETS paxledger_core LIBRARY DESTINATION paxledger COMPONENT python)
 # What a notebook shows of a cluster.
 install(FILES ${PROJECT_SOURCE_DIR}/cpp/console/page/console.js

@@ -103,12 +103,14 @@ unsigned ClientBinding::check_usable() {
     begin_close(false);
     client_ = std::move(own);
     verifier_ = std::move(verifier);
+    close_source_ = std::stop_source();
     generation_ = client::fork_generation();
   }
   return generation_;
 }
 
 void ClientBinding::begin_close(bool abandon_session) {
+  if (!is_forked()) close_source_.request_stop();
   // The threads that would end them do not exist in a fork. The memory is given up.
   if (is_forked())
     (void)new std::tuple(std::move(client_), std::move(closing_), std::move(verifier_));

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,8 @@ class ClientBinding {
   // abandon the session ends a close() that another thread waits in.
   void begin_close(bool abandon_session);
   [[nodiscard]] bool is_closed() const { return client_ == nullptr; }
+  // Returns a token that is stopped when the client begins to close.
+  [[nodiscard]] std::stop_token close_token() const { return close_source_.get_token(); }
   [[nodiscard]] bool is_forked() const { return generation_ != client::fork_generation(); }
 
   // Both check that it is usable.
@@ -64,6 +67,7 @@ class ClientBinding {
   // another one can abandon the session meanwhile.
   std::shared_ptr<client::Client> closing_;
   std::chrono::steady_clock::time_point closing_since_;
+  std::stop_source close_source_;
 };
 
 using Key = const pybind11::bytes&;

@@ -5,6 +5,7 @@
 
 #include <new>
 
+#include "backup_binding.hpp"
 #include "base/result.hpp"
 #include "client_binding.hpp"
 #include "cluster_binding.hpp"
@@ -72,4 +73,5 @@ PYBIND11_MODULE(_core, module) {
   paxledger::bindings::define_cluster(module);
   paxledger::bindings::define_sim(module);
   paxledger::bindings::define_lab(module);
+  paxledger::bindings::define_backup(module);
 }

@@ -3,6 +3,7 @@
 from paxledger import _core, op
 from paxledger.aio import AsyncClient
 from paxledger.chain import Block, Chain, Operation, Outcome
+from paxledger.client.backup import Backup
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
 from paxledger.client.past import AsyncPast, Past
@@ -31,6 +32,7 @@ from paxledger.errors import (
     CorruptionError,
     Error,
     ForkedError,
+    IncompleteBackup,
     LockLost,
     NoQuorum,
     NotFound,
@@ -66,6 +68,7 @@ __all__ = [
     "AsyncTopic",
     "AsyncTransaction",
     "AsyncWatch",
+    "Backup",
     "BadRequest",
     "BaseCluster",
     "Block",
@@ -92,6 +95,7 @@ __all__ = [
     "Fault",
     "ForkedError",
     "GroupStatus",
+    "IncompleteBackup",
     "Key",
     "Lease",
     "LeaseStatus",

@@ -12,6 +12,7 @@ import typing
 
 __all__: list[str] = [
     "Attempt",
+    "BackupJob",
     "Cache",
     "Client",
     "CompletionQueue",
@@ -479,6 +480,25 @@ class Simulation:
     def trace_hash(self) -> int: ...
     def turns(self) -> list[typing.Any]: ...
     def view_events(self, everything: bool) -> list[str]: ...
+
+class BackupJob:
+    """
+    One run of a backup.
+    """
+    def __init__(
+        self,
+        client: Client,
+        path: os.PathLike[str] | str | bytes,
+        history: bool,
+        keep: int,
+        new_after_ms: int | None,
+        timeout: float | None,
+    ) -> None: ...
+    def cancel(self, how: _How) -> typing.Any: ...
+    def evidence(self) -> tuple[typing.Any, ...]: ...
+    def fields(self) -> dict[str, typing.Any]: ...
+    def notes(self) -> tuple[typing.Any, ...]: ...
+    def start(self, how: _How) -> typing.Any: ...
 
 def assess(reports: str) -> str:
     """

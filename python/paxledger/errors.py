@@ -154,6 +154,17 @@ class ReceiptError(_ProofError):
         self.revision = revision
 
 
+class IncompleteBackup(Error):
+    """A backup was written, but lacks some history or may lack the last writes.
+
+    Attributes:
+        backup: The `Backup`. Its `file` can be restored, and its `lacks` says what is missing.
+    """
+
+    code = "incomplete_backup"
+    backup: Any = None
+
+
 class ProcessError(Error, OSError):
     """A file, a socket or a process failed."""
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 
 from paxledger.chain import Block
+from paxledger.client.backup import BackupCalls
 from paxledger.client.history import HistoryCalls
 from paxledger.codecs import Codec
 from paxledger.errors import BadRequest
@@ -23,7 +24,7 @@ from paxledger.transport.waits import Items, Stream, Wait
 _log = logging.getLogger("paxledger")
 
 
-class BaseClient(HistoryCalls):
+class BaseClient(HistoryCalls, BackupCalls):
     """A connection of its own, and the reads that come in pages."""
 
     def __init__(

@@ -36,6 +36,7 @@ CALLS: list[tuple[str, tuple[Any, ...], dict[str, Any]]] = [
     ("get_many", (["k"],), {}),
     ("commit", (), {"then": [paxledger.op.put("k", "v")]}),
     ("transact", (lambda txn: txn.get("k"),), {}),
+    ("backup", ("monday.backup",), {}),
     ("admin", ("status",), {"node": 1}),
 ]
 
