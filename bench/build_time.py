@@ -1,0 +1,89 @@
+"""Compares the processor time of building from a clean clone with that of an earlier commit.
+
+Both commits are built at the same time, with half of the cores each, so that a noisy machine slows
+both alike. No compiler cache is used. The three builds share most of their files, so each file is
+compiled once, and its time is added to every build that needs it.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import shutil
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import results
+from clusters import ROOT
+
+JOBS = max(1, (os.cpu_count() or 1) // 2)
+
+
+def processor_seconds(tree: Path, *command: str) -> float:
+    """Run a command, and return the user and system time of all its processes."""
+    log = tree / "build.log"
+    with log.open("ab") as output:
+        environment = {**os.environ, "CCACHE_DISABLE": "1"}
+        process = subprocess.Popen(command, cwd=tree, env=environment, stdout=output, stderr=output)
+    _, status, usage = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode != 0:
+        raise SystemExit(f"{' '.join(command)} failed; see {log}")
+    return usage.ru_utime + usage.ru_stime
+
+
+def build(tree: Path, options: list[str], *targets: str) -> float:
+    """Configure and build as scripts/build does, and return the processor time."""
+    seconds = processor_seconds(tree, "cmake", "--preset", "release", *options)
+    return seconds + processor_seconds(tree, "ninja", "-Cbuild/release", f"-j{JOBS}", *targets)
+
+
+def measure(name: str, commit: str) -> dict[str, float]:
+    """Return the processor time of each of the three builds of a commit."""
+    tree = results.FOLDER / f"build-{name}"
+    shutil.rmtree(tree, ignore_errors=True)
+    tree.mkdir(parents=True)
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit])
+    subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
+    pybind11 = subprocess.check_output([sys.executable, "-m", "pybind11", "--cmakedir"], text=True)
+    with_python = [
+        "-DPAXLEDGER_PYTHON=ON",
+        f"-DPython_EXECUTABLE={sys.executable}",
+        f"-Dpybind11_DIR={pybind11.strip()}",
+    ]
+
+    programs = build(tree, ["-DPAXLEDGER_TESTS=OFF"], "paxledger", "paxledgerd")
+    shared = programs + build(tree, with_python, "all")
+    tests = build(tree, ["-DPAXLEDGER_TESTS=ON"], "all", "tests")
+    package = processor_seconds(
+        tree,
+        *(sys.executable, "-m", "pip", "install", "--no-build-isolation", "--no-deps"),
+        "--target=build/installed",
+        "--config-settings=build-dir=build/release",
+        f"--config-settings=build.tool-args=-j{JOBS}",
+        ".",
+    )
+    return {
+        "make up": programs,
+        "the build of make test": shared + tests,
+        "pip install .": shared + package,
+    }
+
+
+def main() -> None:
+    """Print a table of the times and their ratios."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("before", help="the earlier commit")
+    parser.add_argument("after", nargs="?", default="HEAD", help="default: HEAD")
+    options = parser.parse_args()
+    with ThreadPoolExecutor() as pool:
+        before, after = pool.map(measure, ("before", "after"), (options.before, options.after))
+    print(f"| processor seconds | {options.before} | {options.after} | ratio |\n|---|---|---|---|")
+    for name, seconds in after.items():
+        print(f"| {name} | {before[name]:.0f} | {seconds:.0f} | {seconds / before[name]:.2f} |")
+
+
+if __name__ == "__main__":
+    main()
