@@ -3,6 +3,11 @@
 # label `threads` too, which is what ThreadSanitizer runs.
 find_package(GTest 1.12 REQUIRED)
 
+set(seconds_max 600)
+if(CMAKE_CROSSCOMPILING)
+  set(seconds_max 6000)  # an emulator runs them
+endif()
+
 add_custom_target(tests)          # builds every test program
 add_custom_target(threads_tests)  # builds those with the label `threads`
 
@@ -24,7 +29,7 @@ function(paxledger_test_program name)
   target_compile_definitions(${name} PRIVATE PAXLEDGER_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${seconds_max})
   add_dependencies(tests ${name})
   if("threads" IN_LIST ARG_LABELS)
     add_dependencies(threads_tests ${name})
@@ -61,7 +66,7 @@ if(TARGET sim_test)
   set_tests_properties(sim_test PROPERTIES COST 200 ENVIRONMENT "GTEST_FILTER=-${disks}")
   add_test(NAME simulated_disks COMMAND sim_test --gtest_brief=1 --gtest_filter=${disks}
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(simulated_disks PROPERTIES LABELS sim TIMEOUT 600 COST 190)
+  set_tests_properties(simulated_disks PROPERTIES LABELS sim TIMEOUT ${seconds_max} COST 190)
 endif()
 paxledger_test(net DEPS net_peers LIBS paxledger::zmq paxledger::msgpack LABELS threads)
 paxledger_test(config LIBS paxledger::yaml)
