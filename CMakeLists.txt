@@ -32,10 +32,15 @@ option(PAXLEDGER_PLANTED "Offer simulators that have bugs on purpose" OFF)
 # module later compiles nothing twice.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
-find_program(CCACHE ccache)
-if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # Without this setting, ccache stores nothing that was compiled with a precompiled header.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  # The compiler is faster if its memory has huge pages.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  find_program(CCACHE ccache)
+  if(CCACHE)
+    # Without this setting, ccache stores nothing that was compiled with a precompiled header.
+    list(APPEND CMAKE_CXX_COMPILER_LAUNCHER
+         CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+  endif()
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)

@@ -18,8 +18,11 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   target_compile_options(paxledger_options INTERFACE -Wno-restrict)
 endif()
-# GCC need not collect its own garbage before it has a gigabyte of it.
-target_compile_options(paxledger_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # GCC need not collect its own garbage before it has a gigabyte of it. Reordering instructions and merging equal
+  # functions take time to build, and gain no speed.
+  target_compile_options(paxledger_options INTERFACE --param=ggc-min-heapsize=524288 -fno-schedule-insns2 -fno-ipa-icf)
+endif()
 # Bounds of spans, vectors and optionals are checked in release builds as well: assertions stay on.
 target_compile_definitions(paxledger_options INTERFACE _GLIBCXX_ASSERTIONS)
 

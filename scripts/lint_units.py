@@ -21,7 +21,9 @@ ROOT = Path(__file__).resolve().parents[1]
 Entry = dict[str, str]
 
 # Clang cannot read the precompiled headers of GCC, and does not know its parameters.
-GCC_ONLY = re.compile(r" -Winvalid-pch| -include \S*cmake_pch\S*| --param=\S+")
+GCC_ONLY = re.compile(
+    r" -Winvalid-pch| -include \S*cmake_pch\S*| --param=\S+| -fno-schedule-insns2| -fno-ipa-icf"
+)
 
 
 def sources_of(entry: Entry) -> list[Path]:

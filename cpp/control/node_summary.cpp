@@ -4,11 +4,12 @@
 #include <set>
 
 #include "control/node_report.hpp"
+#include "json/text.hpp"
 
 namespace paxledger::control {
 
 NodeSummary NodeSummary::parse(std::string_view status, bool is_reachable) {
-  const NodeReport report = NodeReport::parse(status, nullptr, /*allow_exceptions=*/false);
+  const auto report = json::parse<NodeReport>(status);
   NodeSummary summary{.node = id_in(report, "node"),
                       .is_reachable = is_reachable,
                       .is_ready = says(report, "ready"),
