@@ -63,7 +63,7 @@ void Cache::apply(const Changes& changes, std::optional<Revision> through) {
 }
 
 void Cache::fail(const Error& error) {
-  const bool may_pass = error.code == ErrorCode::pruned || is_passing(error.code);
+  const bool may_pass = error.code == ErrorCode::pruned || is_retryable(error.code);
   if (!may_pass || error.reason == Reason::closed) return end(error);
   const auto again = [this] {
     if (!read([](const Copy&) { return true; })) return;

@@ -26,7 +26,7 @@ void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback
   call_ = call.tied();
   is_sending_ = true;
   const auto granted = [self = shared_from_this(), ttl_ms,
-                        sent = LeaseClock::now()](const Outcome& outcome) {
+                        sent = background_->lease_now()](const Outcome& outcome) {
     self->is_sending_ = false;
     const auto ids = kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "");
     if (!ids.empty()) self->claim_.lease = ids.front();
@@ -47,7 +47,7 @@ void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> 
   if (stage_ != Stage::unused) return done(Outcome::of(client_was_closed()));
   stage_ = Stage::waiting;
   recipe_ = std::move(recipe);
-  if (patience) until_ = Clock::now() + *patience;
+  if (patience) until_ = background_->now() + *patience;
   call_ = call.tied();
   done_ = std::move(done);
   start_over();
@@ -79,7 +79,7 @@ void Hold::send(const std::string& transaction) {
   background_->client()->commit(
       transaction, call_,
       background_->locked([self = shared_from_this(), round = round_, transaction,
-                           sent = LeaseClock::now()](const Outcome& outcome) {
+                           sent = background_->lease_now()](const Outcome& outcome) {
         if (self->round_ == round) self->take(transaction, sent, outcome);
       }));
 }
@@ -96,7 +96,7 @@ void Hold::take(const std::string& transaction, LeaseClock::time_point sent,
     return end(client_was_closed().message, Outcome::of(client_was_closed()));
   }
   if (!outcome.ok()) return fail(transaction, outcome);
-  answered_at_ = Clock::now();
+  answered_at_ = background_->now();
   if (may_claim && claim_.lease != kNoLease) keep(sent, recipe_->ttl_ms());
   if (move) return proceed(std::move(*move), outcome.revision);
   if (move.error().code == ErrorCode::compare_failed) return start_over();
@@ -107,7 +107,8 @@ void Hold::fail(const std::string& transaction, const Outcome& outcome) {
   using enum recipes::Recipe::OnFailure;
   const auto remedy = recipe_->on_failure();
   if (remedy == succeed) return proceed({}, {});
-  if (remedy == give_up || !is_passing(outcome.code)) return end(outcome.error().message, outcome);
+  if (remedy == give_up || !is_retryable(outcome.code))
+    return end(outcome.error().message, outcome);
   if (runs_out()) return;
   later(kHoldRetryPause,
         [this, remedy, transaction] { remedy == repeat ? send(transaction) : this->start_over(); });
@@ -149,7 +150,7 @@ void Hold::proceed(recipes::Move move, Revision revision) {
 bool Hold::runs_out() {
   if (background_->client() == nullptr) {
     end(client_was_closed().message, Outcome::of(client_was_closed()));
-  } else if (stage_ == Stage::waiting && until_ && Clock::now() >= *until_) {
+  } else if (stage_ == Stage::waiting && until_ && background_->now() >= *until_) {
     // The caller goes on only when its place in the queue is gone.
     leaving_ = std::exchange(done_, nullptr);
     release([self = shared_from_this()](const Outcome&) {
@@ -163,7 +164,7 @@ bool Hold::runs_out() {
 // Requests keep their own deadlines: a late answer names a lease, which is then revoked.
 void Hold::watch_the_time() {
   if ((!done_ && !leaving_) || background_->client() == nullptr) return;
-  const Duration rest = std::max(*until_, answered_at_) + kAnswerGrace - Clock::now();
+  const Duration rest = std::max(*until_, answered_at_) + kAnswerGrace - background_->now();
   if (rest > Duration::zero()) {
     // In short steps, for a timer cannot be cancelled.
     return background_->after(std::min(rest, kAnswerGrace), [weak = weak_from_this()] {
@@ -194,7 +195,7 @@ void Hold::probe(std::vector<LeaseId> leases, const std::map<LeaseId, ClusterTim
   const auto take = [self = shared_from_this(), round = round_, leases, deadlines, then, id,
                      is_noting](const Result<kv::LeasePage>& page) {
     if (self->round_ != round || self->stage_ == Stage::ended || self->runs_out()) return;
-    if (!page && !is_passing(page.error().code))
+    if (!page && !is_retryable(page.error().code))
       return self->end(page.error().message, Outcome::of(page.error()));
     auto left = leases;
     auto noted = deadlines;
@@ -216,7 +217,8 @@ void Hold::await_change(const kv::ChangeQuery& query, const Step& then) {
   if (runs_out()) return;
   const bool is_limited = stage_ == Stage::waiting && until_;
   const Duration wait =
-      is_limited ? std::min<Duration>(poll_wait(this), *until_ - Clock::now()) : poll_wait(this);
+      is_limited ? std::min<Duration>(poll_wait(background_->host()), *until_ - background_->now())
+                 : poll_wait(background_->host());
   const auto take = [self = shared_from_this(), round = round_, query,
                      then](const Result<wire::ChangesReply>& reply) {
     if (self->round_ != round || self->stage_ == Stage::ended) return;

@@ -36,6 +36,7 @@ class Hold : public std::enable_shared_from_this<Hold> {
   // Its key was deleted, and with that its lease.
   void forget();
 
+  [[nodiscard]] Host& host() const { return background_->host(); }
   [[nodiscard]] recipes::Claim claim() const;
   // For how long it is certain to last, unless somebody revokes it; zero once it has ended.
   [[nodiscard]] Duration left() const;

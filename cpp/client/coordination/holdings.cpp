@@ -52,7 +52,7 @@ Result<void> Message::extend(std::uint64_t milliseconds) {
   const auto held = background_->lock();
   if (ending()) return guard_of(claim_).lost;
   if (milliseconds == 0) milliseconds = holdings_->settings.ack_within_ms;
-  if (due_) due_ = Clock::now() + std::chrono::milliseconds(milliseconds);
+  if (due_) due_ = background_->now() + std::chrono::milliseconds(milliseconds);
   return {};
 }
 
@@ -77,7 +77,7 @@ void Message::ended() {
 // --- getting them -------------------------------------------------------------------------------
 
 LeaseId Holdings::lease() {
-  used_at_ = Clock::now();
+  used_at_ = background_->now();
   // After a pause of the process, the timer of the renewals may not have run yet.
   if (current_ != kNoLease && background_->renewals().left(current_) == Duration::zero())
     drop_all(current_);
@@ -93,7 +93,7 @@ void Holdings::add_lease(LeaseId id, LeaseClock::time_point sent) {
   };
   background_->renewals().keep(id, {ttl, interval, sent, lost});
   leases_[current_ = id];
-  used_at_ = Clock::now();
+  used_at_ = background_->now();
   if (!is_ticking_) tick();
 }
 
@@ -107,7 +107,7 @@ Messages Holdings::add(const kv::Take::Taken& taken, Revision token) {
     message->adopt({kv::with_number(held, number), token, current_, kv::with_number(open, number),
                     number, std::string(value), attempt});
     if (settings.ack_within_ms != 0)
-      message->due_ = Clock::now() + std::chrono::milliseconds(settings.ack_within_ms);
+      message->due_ = background_->now() + std::chrono::milliseconds(settings.ack_within_ms);
     if (taken.is_suspect) suspect_ = message;
   }
   held_count_ += added.size();
@@ -246,7 +246,7 @@ void Holdings::take_answer(const Messages& messages, const Outcome& outcome) {
       message->unsent_.clear();
       message->forget();
       remove(message);
-    } else if (!is_passing(outcome.code) && outcome.code != ErrorCode::too_large &&
+    } else if (!is_retryable(outcome.code) && outcome.code != ErrorCode::too_large &&
                outcome.code != ErrorCode::session_expired) {
       give_up(message->claim_.lease, outcome.error().message);
     }
@@ -292,7 +292,7 @@ void Holdings::end_retired() {
   for (const LeaseId id : ids) {
     const auto answered = [self = shared_from_this(), id](const Outcome& outcome) {
       if (self->leases_.contains(id)) self->leases_.at(id).is_ending = false;
-      if (!is_passing(outcome.code)) {
+      if (!is_retryable(outcome.code)) {
         if (!outcome.ok()) self->background_->renewals().revoke(id, {});
         self->give_up(id, {});
       }
@@ -328,7 +328,7 @@ void Holdings::tick() {
     give_up(leases_.begin()->first, client_was_closed().message);
   is_ticking_ = !leases_.empty();
   if (!is_ticking_) return after_request(false);
-  const Clock::time_point now = Clock::now();
+  const Clock::time_point now = background_->now();
   Messages due;
   for (const auto& [id, lease] : leases_) {
     for (const auto& message : lease.messages) {

@@ -8,7 +8,7 @@ namespace paxledger::client {
 
 void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> value,
              std::uint64_t ttl_ms, std::optional<Duration> patience, Client::Callback done) {
-  std::string shown = value ? std::string(*value) : own_name();
+  std::string shown = value ? std::string(*value) : own_name(hold.host());
   hold.run(std::make_unique<recipes::LockWaiter>(std::string(name), std::move(shown), ttl_ms),
            patience, {}, std::move(done));
 }

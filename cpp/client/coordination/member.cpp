@@ -10,11 +10,11 @@ namespace paxledger::client {
 Member::Member(Client& client, kv::GroupKeys group, const MemberSettings& settings)
     : background_(client.background()),
       holdings_(std::make_shared<Holdings>(client, std::move(group), settings)),
-      name_(own_name()) {
+      name_(own_name(client.host())) {
   const auto [ttl_ms, skips_old, attempts, backoff, backoff_max, ack_within, concurrency] =
       settings;
   if (attempts == 0 && backoff == 0 && ack_within == 0 && concurrency == 0)
-    recipes_ = member_by_recipe(holdings_->group, ttl_ms, skips_old);
+    recipes_ = member_by_recipe(holdings_->group, name_, ttl_ms, skips_old);
 }
 
 std::shared_ptr<Member> Member::open(Client& client, std::string_view topic, std::string_view group,
@@ -33,7 +33,7 @@ void Member::fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> 
                    Client::Callback done) {
   const auto held = background_->lock();
   if (fetch->count == 0 && has_begun_ && !is_stopped_) return done({});
-  if (patience) fetch->until = Clock::now() + *patience;
+  if (patience) fetch->until = background_->now() + *patience;
   fetch->done = std::move(done);
   fetches_.push_back(fetch);
   if (patience) is_polling_ = false;  // that poll may last too long
@@ -62,7 +62,7 @@ void Member::end(std::shared_ptr<Fetch> fetch, const Outcome& outcome) {
 
 // One with a message runs a recipe, which keeps the time itself.
 void Member::end_late(Duration grace) {
-  const Clock::time_point now = Clock::now();
+  const Clock::time_point now = background_->now();
   for (const auto& fetch : std::deque(fetches_)) {
     if (fetch->until && fetch->messages.empty() &&
         std::max(*fetch->until, answered_at_) + grace <= now)
@@ -116,7 +116,7 @@ Client::Callback Member::request(std::function<void(const Outcome&)> then) {
       [self = shared_from_this(), then = std::move(then)](const Outcome& outcome) {
         self->is_granting_ = false;
         if (outcome.ok()) {
-          self->answered_at_ = Clock::now();
+          self->answered_at_ = self->background_->now();
           self->seen_ = std::max(self->seen_, outcome.revision);
         }
         if (self->background_->client() != nullptr)
@@ -132,13 +132,12 @@ Client::Callback Member::request(std::function<void(const Outcome&)> then) {
 }
 
 void Member::fail(const Outcome& outcome) {
-  const bool is_passing_now = is_passing(outcome.code) ||
-                              outcome.code == ErrorCode::session_expired ||
-                              outcome.reason == Reason::block_read_too_much;
+  const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired ||
+                         outcome.reason == Reason::block_read_too_much;
   if (outcome.reason == Reason::unknown_lease) return;
   if (outcome.reason == Reason::data_limit && count_max_ > 1)
     return void(count_max_ = (count_max_ + 9) / 10);
-  if (has_begun_ && is_passing_now) return pause();
+  if (has_begun_ && may_retry) return pause();
   if (outcome.code == ErrorCode::pruned) {
     call_ = CallOptions().tied();
     seen_ = {};
@@ -173,7 +172,7 @@ void Member::run_recipe() {
   fetch->messages = {message};
   holdings_->add_alone(message);
   std::optional<Duration> patience;
-  if (fetch->until) patience = *fetch->until - Clock::now();
+  if (fetch->until) patience = *fetch->until - background_->now();
   message->run(recipes_(fetch->count == 0), patience, {},
                [self = shared_from_this(), fetch](const Outcome& outcome) {
                  if (!outcome.ok() || fetch->count == 0) fetch->messages.clear();
@@ -181,7 +180,7 @@ void Member::run_recipe() {
                  self->is_busy_ = false;
                  const bool is_late = outcome.code == ErrorCode::not_found ||
                                       (outcome.code == ErrorCode::timeout && fetch->until &&
-                                       *fetch->until <= Clock::now());
+                                       *fetch->until <= self->background_->now());
                  self->end(fetch, is_late ? Outcome() : outcome);
                  self->proceed();
                });
@@ -204,9 +203,9 @@ void Member::join() {
 
 // It writes nothing, so an idle member adds no blocks.
 void Member::await_turn() {
-  Duration wait = poll_wait(this);
+  Duration wait = poll_wait(background_->host());
   for (const auto& fetch : fetches_) {
-    if (fetch->until) wait = std::min<Duration>(wait, *fetch->until - Clock::now());
+    if (fetch->until) wait = std::min<Duration>(wait, *fetch->until - background_->now());
   }
   is_polling_ = true;
   count_max_ = kv::kMessagesAtOnceMax;
@@ -214,7 +213,7 @@ void Member::await_turn() {
                          poll = ++polls_](const Result<wire::ChangesReply>& reply) {
     if (self->polls_ != poll || !std::exchange(self->is_polling_, false)) return;
     if (!reply) return self->request({})(Outcome::of(reply.error()));
-    self->answered_at_ = Clock::now();
+    self->answered_at_ = self->background_->now();
     self->expects_messages_ = !reply->page.changes.empty();
     if (!self->expects_messages_) self->end_late({});
     self->proceed();
@@ -224,7 +223,7 @@ void Member::await_turn() {
 }
 
 void Member::grant() {
-  const auto granted = [this, sent = LeaseClock::now()](const Outcome& outcome) {
+  const auto granted = [this, sent = background_->lease_now()](const Outcome& outcome) {
     holdings_->add_lease(LeaseId(kv::EditTopic::Edited::of(outcome.value.view()).count), sent);
     if (holdings_->lease() == kNoLease) pause();  // the answer took longer than the lease lasts
   };

@@ -1,9 +1,6 @@
 #include "client/coordination/overview.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 #include <nlohmann/json.hpp>
 
 #include "client/keys/reads.hpp"
@@ -49,10 +46,8 @@ Result<LockStatus> lock_status(Client& client, std::string_view name, std::uint3
       queue->items.front(), queue->count - 1, {queue->items.begin() + 1, queue->items.end()}};
 }
 
-std::string own_name() {
-  std::array<char, 256> host{};
-  ::gethostname(host.data(), host.size() - 1);
-  return json::to_text(nlohmann::json(printable(host.data()) + ":" + std::to_string(::getpid())));
+std::string own_name(const Host& host) {
+  return json::to_text(nlohmann::json(host.process_name()));
 }
 
 }  // namespace paxledger::client

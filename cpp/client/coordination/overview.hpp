@@ -31,6 +31,6 @@ struct LockStatus {
                                              std::uint32_t next_max = 0);
 
 // Who this process is, for people: "host:pid" as a JSON string.
-[[nodiscard]] std::string own_name();
+[[nodiscard]] std::string own_name(const Host& host);
 
 }  // namespace paxledger::client

@@ -1,6 +1,5 @@
 #include "client/coordination/watch.hpp"
 
-#include "base/prng.hpp"
 #include "client/keys/scan.hpp"
 #include "wire/unpack.hpp"
 
@@ -12,9 +11,8 @@ constexpr std::size_t kWatchPageBytes = 256;  // beside its changes
 
 }  // namespace
 
-Duration poll_wait(const void* watch) {
-  return std::chrono::milliseconds(
-      Prng(Seed{reinterpret_cast<std::uintptr_t>(watch)}).between(10'000, 20'000));
+Duration poll_wait(Host& host) {
+  return std::chrono::milliseconds(10'000 + host.random() % 10'000);
 }
 
 void Watch::start(const Client::Callback& done) {
@@ -74,7 +72,7 @@ void Watch::ask() {
   if (background_->client() == nullptr) return end(client_was_closed());
   is_asking_ = true;
   background_->client()->changes(
-      {query_.range, next_, query_.previous}, poll_wait(this),
+      {query_.range, next_, query_.previous}, poll_wait(background_->host()),
       {.endpoint = call_.endpoint, .tie = call_.tie},
       background_->locked([weak = weak_from_this()](Result<wire::ChangesReply> reply) {
         if (const auto self = weak.lock()) self->receive(std::move(reply));
@@ -91,12 +89,12 @@ void Watch::receive(Result<wire::ChangesReply> reply) {
   if (background_->client() == nullptr) return end(client_was_closed());
   // A node that is restarting may have what the others lack.
   if (error.code == ErrorCode::pruned || is_too_old(error)) {
-    doubts_since_ = doubts_since_.value_or(Clock::now());
-    if (Clock::now() - *doubts_since_ > background_->client()->options().deadline)
+    doubts_since_ = doubts_since_.value_or(background_->now());
+    if (background_->now() - *doubts_since_ > background_->client()->options().deadline)
       return end(error);
   } else if (error.code == ErrorCode::repairing) {
     doubts_since_.reset();
-  } else if (!is_passing(error.code)) {
+  } else if (!is_retryable(error.code)) {
     return end(error);
   }
   background_->after(std::chrono::milliseconds(200), [weak = weak_from_this()] {

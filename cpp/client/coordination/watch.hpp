@@ -93,6 +93,6 @@ class Watch : public std::enable_shared_from_this<Watch> {
 };
 
 // How long a poll should wait. It varies, so that watches that began together do not stay so.
-[[nodiscard]] Duration poll_wait(const void* watch);
+[[nodiscard]] Duration poll_wait(Host& host);
 
 }  // namespace paxledger::client

@@ -1,7 +1,6 @@
 #include "client/keys/attempt.hpp"
 
 #include <algorithm>
-#include <random>
 
 #include "client/transport/background.hpp"
 #include "kv/transactions/transaction_results.hpp"
@@ -170,7 +169,7 @@ void Attempt::commit(Client& client, const Client::Callback& done) {
 
 void Attempt::pause(Client& client, const Client::Callback& done) const {
   const Duration longest = std::min<Duration>(std::chrono::milliseconds(1 << std::min(number_, 8)),
-                                              until_ - Clock::now());
+                                              until_ - client.now());
   if (longest <= Duration::zero()) {
     const std::string why = "others changed what the transaction read in each of " +
                             std::to_string(number_) + " attempts; nothing was written";
@@ -179,7 +178,7 @@ void Attempt::pause(Client& client, const Client::Callback& done) const {
   Background& background = *client.background();
   const auto held = background.lock();
   if (background.client() == nullptr) return done(Outcome::of(client_was_closed()));
-  background.after(longest * (std::random_device()() % 1024) / 1024,
+  background.after(longest * static_cast<int>(client.host().random() % 1024) / 1024,
                    [done] { done({.code = ErrorCode::compare_failed}); });
 }
 

@@ -28,7 +28,7 @@ void find_chain_source(Client& client, const CallOptions& call,
   const Duration deadline = call.deadline.value_or(client.options().deadline);
   const Duration wait =
       std::min<Duration>(deadline / 2, std::chrono::seconds(call.endpoint ? 1 : 3));
-  const Budget budget(client.options(), call);
+  const Budget budget(client, call);
   client.catch_up({wait, call.endpoint}, [call, budget,
                                           done = std::move(done)](const Outcome& read) {
     read.ok() ? done({{call.deadline, read.endpoint}, {}}) : done({budget.left(), read.error()});

@@ -38,7 +38,7 @@ void read_entry(Client& client, std::string key, kv::Consistency mode, const Cal
   if (mode == kv::Consistency::ledger) return client.get(key, mode, call, std::move(done));
   SharedBytes get(kv::TransactionWriter().then({.keys = {key}}).encode());
   client.view({.consistency = mode, .transaction = std::move(get)}, call,
-              [&client, key = std::move(key), mode, budget = Budget(client.options(), call),
+              [&client, key = std::move(key), mode, budget = Budget(client, call),
                done = std::move(done)](Outcome outcome) {
                 if (is_too_old(outcome.error())) return client.get(key, mode, budget.left(), done);
                 if (!outcome.ok()) return done(std::move(outcome));
@@ -52,7 +52,7 @@ void read_entry_at(Client& client, std::string_view key, kv::Moment moment, cons
   if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
   kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};
   if (moment.revision) query.from = {*moment.revision, {}};
-  look_up(client, std::move(query), Budget(client.options(), call.tied()), std::move(done));
+  look_up(client, std::move(query), Budget(client, call.tied()), std::move(done));
 }
 
 struct ManyKeys : std::enable_shared_from_this<ManyKeys> {

@@ -66,10 +66,10 @@ class Inquiry : public std::enable_shared_from_this<Inquiry> {
 
   void note_failure(std::size_t endpoint, const Error& error) {
     failures_ += "; " + client_.options().endpoints[endpoint] + ": " + error.message;
-    const bool is_passing =
+    const bool may_retry =
         is_refusal(error.code) || error.code == ErrorCode::timeout || error.code == ErrorCode::io;
-    if (!is_passing && failure_.code != ErrorCode::pruned) failure_ = error;
-    if (is_passing) ++delayed_;
+    if (!may_retry && failure_.code != ErrorCode::pruned) failure_ = error;
+    if (may_retry) ++delayed_;
     if (error.code == ErrorCode::repairing) is_any_repairing_ = true;
   }
 

@@ -155,8 +155,7 @@ void put_with_receipt(const std::shared_ptr<Verifier>& verifier, const kv::Opera
   wanted->file = file;
   wanted->call = call;
   wanted->done = std::move(done);
-  client.on_file_thread(
-      [wanted, budget = Budget(client.options(), call)] { wanted->begin(budget); });
+  client.on_file_thread([wanted, budget = Budget(client, call)] { wanted->begin(budget); });
 }
 
 }  // namespace paxledger::client

@@ -95,7 +95,7 @@ Result<ledger::ClusterKeys> keys_of(std::vector<Claim> claims, std::size_t endpo
 
 struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
   KeyFetch(Client& its_client, const CallOptions& call, Done<ledger::ClusterKeys> its_done)
-      : client(its_client), budget(client.options(), call), done(std::move(its_done)) {}
+      : client(its_client), budget(client, call), done(std::move(its_done)) {}
 
   // Asking for a proof makes a new cluster log its first checkpoint, and with it the keys.
   void begin() {
@@ -107,7 +107,7 @@ struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
   void ask_nodes(const Outcome& answer) {
     if (!answer.ok()) return done(answer.error());
     const Duration timeout = std::min<Duration>(kNodeTimeout, *budget.left().deadline / 2);
-    for (std::size_t i = 0; i < endpoints; ++i) ask_node(Budget(client.options(), {timeout, i}));
+    for (std::size_t i = 0; i < endpoints; ++i) ask_node(Budget(client, {timeout, i}));
   }
 
   // The scan is linearizable and comes first, so that a follower that lags has caught up.

@@ -137,7 +137,7 @@ Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
 
 void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {
   const auto begun = std::make_shared<Call>(Call{.range = std::move(range),
-                                                 .budget = Budget(client_.options(), call),
+                                                 .budget = Budget(client_, call),
                                                  .done = std::move(done),
                                                  .number = ++calls_});
   run([self = shared_from_this(), begun] { self->ask(begun); });

@@ -15,7 +15,12 @@ namespace paxledger::client {
 // One mutex guards all of them. Their callbacks run under it, on any thread, and must return soon.
 class Background : public std::enable_shared_from_this<Background> {
  public:
-  explicit Background(Client& client) : client_(&client) {}
+  explicit Background(Client& client) : host_(&client.host()), client_(&client) {}
+
+  // These three need no lock, and also work after the client has closed.
+  [[nodiscard]] Host& host() const { return *host_; }
+  [[nodiscard]] Clock::time_point now() const { return host_->now(); }
+  [[nodiscard]] LeaseClock::time_point lease_now() const { return host_->lease_now(); }
 
   [[nodiscard]] std::unique_lock<std::recursive_mutex> lock() { return std::unique_lock(mutex_); }
 
@@ -48,6 +53,7 @@ class Background : public std::enable_shared_from_this<Background> {
   void stop();
 
  private:
+  Host* const host_;
   std::recursive_mutex mutex_;
   Client* client_;
   Renewals renewals_{*this};
@@ -59,7 +65,7 @@ class Background : public std::enable_shared_from_this<Background> {
 }
 
 // Whether a request that failed so may succeed later.
-[[nodiscard]] constexpr bool is_passing(ErrorCode code) {
+[[nodiscard]] constexpr bool is_retryable(ErrorCode code) {
   return is_refusal(code) || code == ErrorCode::timeout || code == ErrorCode::io;
 }
 

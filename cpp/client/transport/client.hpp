@@ -31,6 +31,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "client/transport/cluster_tie.hpp"
+#include "client/transport/host.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/consistency.hpp"
 #include "wire/client/client_messages.hpp"
@@ -246,6 +247,8 @@ class Client {
   void on_file_thread(std::function<void()> task, Duration delay = {});
 
   [[nodiscard]] const std::shared_ptr<Background>& background() const { return background_; }
+  [[nodiscard]] Host& host() const { return *host_; }
+  [[nodiscard]] Clock::time_point now() const { return host_->now(); }
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const Counters& counters() const;
 
@@ -255,6 +258,7 @@ class Client {
             Done<wire::ChangesReply> done);
 
   Options options_;
+  Host* host_ = &Host::real();
   std::unique_ptr<IoLoop> loop_;
   std::unique_ptr<FileThread> files_;
   std::shared_ptr<Background> background_;

@@ -47,7 +47,7 @@ void Renewals::revoke(LeaseId id, const CallOptions& call, Client::Callback done
 }
 
 void Renewals::revoked(LeaseId id, const CallOptions& call, ErrorCode code) {
-  if (!is_passing(code)) {
+  if (!is_retryable(code)) {
     revoking_.erase(id);
     overdue_.erase(id);
   } else if (revoking_.contains(id)) {
@@ -72,7 +72,7 @@ void Renewals::revoke_again(Duration pause) {
 Duration Renewals::left(LeaseId id) const {
   const auto lease = leases_.find(id);
   if (lease == leases_.end()) return {};
-  return std::max<Duration>(lease->second.end() - LeaseClock::now(), Duration::zero());
+  return std::max<Duration>(lease->second.end() - background_->lease_now(), Duration::zero());
 }
 
 std::vector<LeaseId> Renewals::close() {
@@ -96,17 +96,17 @@ void Renewals::schedule(LeaseId id, State& state, LeaseClock::time_point at) {
 void Renewals::arm() {
   if (by_time_.empty()) return;
   const LeaseClock::time_point at =
-      std::min(by_time_.begin()->first, LeaseClock::now() + kLeaseSleepMax);
+      std::min(by_time_.begin()->first, background_->lease_now() + kLeaseSleepMax);
   if (!armed_.empty() && *armed_.begin() <= at) return;
   armed_.insert(at);
-  background_->after(at - LeaseClock::now(), [this, at] {
+  background_->after(at - background_->lease_now(), [this, at] {
     armed_.erase(at);
     tick();
   });
 }
 
 void Renewals::tick() {
-  const LeaseClock::time_point now = LeaseClock::now();
+  const LeaseClock::time_point now = background_->lease_now();
   std::vector<LeaseId> due;
   while (!by_time_.empty()) {
     const auto [at, id] = *by_time_.begin();
@@ -145,7 +145,7 @@ void Renewals::renew(std::vector<LeaseId> ids, LeaseClock::time_point now) {
 void Renewals::renewed(const std::vector<LeaseId>& ids, LeaseClock::time_point sent,
                        const Outcome& outcome) {
   constexpr auto kRetryPause = std::chrono::milliseconds(20);
-  const LeaseClock::time_point now = LeaseClock::now();
+  const LeaseClock::time_point now = background_->lease_now();
   for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "")) {
     if (leases_.contains(id)) lose(id, "it has expired, or was revoked");
   }

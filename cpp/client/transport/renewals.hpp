@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/transport/lease_clock.hpp"
+#include "client/transport/host.hpp"
 #include "client/transport/request.hpp"
 
 namespace paxledger::client {

@@ -19,20 +19,20 @@
 
 namespace paxledger::client {
 
-using Clock = std::chrono::steady_clock;
-
 // The time of a call that needs several requests.
 class Budget {
  public:
-  Budget(const Options& options, const CallOptions& call)
-      : until_(Clock::now() + call.deadline.value_or(options.deadline)),
+  Budget(const Client& client, const CallOptions& call)
+      : host_(&client.host()),
+        until_(client.now() + call.deadline.value_or(client.options().deadline)),
         endpoint_(call.endpoint),
         tie_(call.tie),
         stop_(call.stop) {}
   // For the next request.
-  [[nodiscard]] CallOptions left() const { return {until_ - Clock::now(), endpoint_, tie_, stop_}; }
+  [[nodiscard]] CallOptions left() const { return {until_ - host_->now(), endpoint_, tie_, stop_}; }
 
  private:
+  const Host* host_;
   Clock::time_point until_;
   std::optional<std::size_t> endpoint_;
   std::shared_ptr<ClusterTie> tie_;

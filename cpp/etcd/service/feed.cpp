@@ -39,9 +39,9 @@ void Feed::leave(Handle handle) {
 // that come and go do not pile up polls.
 Detached Feed::poll(std::uint64_t generation) {
   while (generation == generation_ && !index_.empty()) {
-    const auto asked = co_await ask(client::poll_wait(this));
+    const auto asked = co_await ask(client::poll_wait(client::Host::real()));
     if (asked || generation != generation_) continue;
-    if (client::is_passing(asked.error().code)) {
+    if (client::is_retryable(asked.error().code)) {
       co_await pause_for(backend_->loop(), std::chrono::milliseconds(100));
       continue;
     }

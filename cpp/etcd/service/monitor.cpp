@@ -94,7 +94,7 @@ Detached Monitor::run() {
   for (;;) {
     const auto begun = co_await backend_->begin();
     serves_ = begun || begun.error().code == ErrorCode::overloaded;
-    has_leader_ = serves_ || !client::is_passing(begun.error().code);
+    has_leader_ = serves_ || !client::is_retryable(begun.error().code);
     if (!begun) on_failure_(begun.error());
     if (begun) co_await find_leader();
     const Duration pause = std::chrono::milliseconds(has_leader_ ? 1000 : 100);

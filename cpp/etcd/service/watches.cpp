@@ -120,7 +120,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
     const Monitor& monitor = context.front.monitor;
     auto present = co_await home_.backend.present(!monitor.has_leader(), &range, &home_.call);
     // An error would end the other watches of the stream, too.
-    while (!present && client::is_passing(present.error().code) && home_.call.is_open()) {
+    while (!present && client::is_retryable(present.error().code) && home_.call.is_open()) {
       co_await pause_for(home_.backend.loop(), kRetryPause);
       present = co_await home_.backend.present(!monitor.has_leader(), &range, &home_.call);
     }
@@ -188,7 +188,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
       co_return co_await cancel_as_pruned(id, weak, query);
     const auto changes = page ? Change::all_of(*page) : page.error();
     // The cluster may have been replaced, which a read finds out.
-    if (!page && !client::is_passing(page.error().code)) (void)co_await backend.present();
+    if (!page && !client::is_retryable(page.error().code)) (void)co_await backend.present();
     if (weak.expired()) co_return false;
     if (!changes) co_return co_await retry_or_give_up(id, weak, changes.error());
     std::vector<const Change*> all;
@@ -218,7 +218,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
   Async<bool> retry_or_give_up(std::int64_t id, const std::weak_ptr<Watch>& weak,
                                const Error& error) {
     if (weak.expired()) co_return false;
-    if (!client::is_passing(error.code)) co_return give_up(id, error);
+    if (!client::is_retryable(error.code)) co_return give_up(id, error);
     co_return co_await pause_for(home_.backend.loop(), kRetryPause);
   }
 

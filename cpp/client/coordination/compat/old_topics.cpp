@@ -61,19 +61,19 @@ void ask_for_topic_commands(Client& client, const kv::TopicKeys& topic, const Ca
   const auto held = background.lock();
   Background::KnownVersion& known = background.known_version;
   const auto has_them = [&known] { return known.version >= kv::Publish::need().version; };
-  if (has_them() || Clock::now() < known.asked_at + kTrustedFor) return then(has_them(), call);
+  if (has_them() || background.now() < known.asked_at + kTrustedFor) return then(has_them(), call);
   const std::uint64_t ticket = ++known.tickets;
   known.waiting[ticket] = [then = std::move(then), has_them,
-                           budget = Budget(client.options(), call)](const Result<void>& asked) {
+                           budget = Budget(client, call)](const Result<void>& asked) {
     then(asked ? Result<bool>(has_them()) : asked.error(), budget.left());
   };
-  const auto answered = [&known, ticket](const Result<kv::TopicPage>& page) {
+  const auto answered = [&background, &known, ticket](const Result<kv::TopicPage>& page) {
     if (!page && !is_too_old(page.error())) {
       if (const auto own = known.waiting.extract(ticket)) own.mapped()(page.error());
       return;
     }
     known.version = page ? page->version : kFirstVersion;
-    known.asked_at = Clock::now();
+    known.asked_at = background.now();
     for (const auto& [each, waiter] : std::exchange(known.waiting, {})) waiter({});
   };
   client.topics({topic.prefix, kv::KeyRange::of_prefix(topic.prefix).to}, call,
@@ -94,12 +94,12 @@ void retain_by_recipe(Client& client, const kv::TopicKeys& topic, const kv::Rete
 }
 
 std::function<std::unique_ptr<recipes::Recipe>(bool)> member_by_recipe(const kv::GroupKeys& group,
+                                                                       const std::string& name,
                                                                        std::uint64_t ttl_ms,
                                                                        bool skips_old) {
-  return [member = std::make_shared<recipes::Member>(
-              recipes::Member{group, own_name(), ttl_ms, skips_old})](bool only_joins) {
-    return std::make_unique<recipes::Consumer>(member, only_joins);
-  };
+  return
+      [member = std::make_shared<recipes::Member>(recipes::Member{group, name, ttl_ms, skips_old})](
+          bool only_joins) { return std::make_unique<recipes::Consumer>(member, only_joins); };
 }
 
 Result<kv::TopicPage> list_topics_by_scans(Client& client, const kv::TopicQuery& query,

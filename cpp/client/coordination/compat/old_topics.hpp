@@ -18,7 +18,7 @@ void retain_by_recipe(Client& client, const kv::TopicKeys& topic, const kv::Rete
 
 // Each call of the result gives the recipe for the next message of one member, or for joining.
 [[nodiscard]] std::function<std::unique_ptr<recipes::Recipe>(bool only_joins)> member_by_recipe(
-    const kv::GroupKeys& group, std::uint64_t ttl_ms, bool skips_old);
+    const kv::GroupKeys& group, const std::string& name, std::uint64_t ttl_ms, bool skips_old);
 
 // For nodes that cannot list topics. It blocks.
 [[nodiscard]] Result<kv::TopicPage> list_topics_by_scans(Client& client,

@@ -1,0 +1,41 @@
+#include "client/transport/host.hpp"
+
+#include <unistd.h>
+
+#include <array>
+#include <ctime>
+
+#include "base/bytes.hpp"
+#include "client/transport/session.hpp"
+
+namespace paxledger::client {
+namespace {
+
+// Its destructor is trivial, so threads may still use it while the process exits.
+class RealHost final : public Host {
+ public:
+  [[nodiscard]] Clock::time_point now() const override { return Clock::now(); }
+
+  [[nodiscard]] LeaseClock::time_point lease_now() const override {
+    timespec time{};
+    ::clock_gettime(CLOCK_BOOTTIME, &time);
+    return LeaseClock::time_point(std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec));
+  }
+
+  [[nodiscard]] std::uint64_t random() override { return draw_random(); }
+
+  [[nodiscard]] std::string process_name() const override {
+    std::array<char, 256> name{};
+    ::gethostname(name.data(), name.size() - 1);
+    return printable(name.data()) + ":" + std::to_string(::getpid());
+  }
+};
+
+}  // namespace
+
+Host& Host::real() {
+  static RealHost host;
+  return host;
+}
+
+}  // namespace paxledger::client

@@ -1,0 +1,41 @@
+// What a client learns from the machine on which it runs: the time, random numbers and its name.
+//
+// The simulator gives each client a host of its own, and a seed must repeat a run exactly. So code
+// that does not block asks its host, and never the operating system.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "base/time.hpp"
+
+namespace paxledger::client {
+
+// Deadlines and timers use this clock. It stands still while the machine is suspended.
+using Clock = std::chrono::steady_clock;
+
+// A holder measures its leases by this clock. Like that of the cluster, it keeps running while the
+// machine is suspended.
+struct LeaseClock {
+  using time_point = std::chrono::time_point<LeaseClock, Duration>;
+};
+
+// A host outlives its client, and all watches, locks and members of that client.
+class Host {
+ public:
+  // Returns the host that asks the operating system. It is thread-safe, and lasts for ever.
+  [[nodiscard]] static Host& real();
+
+  [[nodiscard]] virtual Clock::time_point now() const = 0;
+  [[nodiscard]] virtual LeaseClock::time_point lease_now() const = 0;
+  // Returns 64 random bits, which are never all zero.
+  [[nodiscard]] virtual std::uint64_t random() = 0;
+  // Returns "host:pid", which tells people who holds a lock or a message.
+  [[nodiscard]] virtual std::string process_name() const = 0;
+
+ protected:
+  ~Host() = default;
+};
+
+}  // namespace paxledger::client
