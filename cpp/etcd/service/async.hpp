@@ -1,67 +1,19 @@
-// Coroutines on the loop's thread.
-//
-// Give co_await only calls whose arguments are variables, numbers or empty optionals: GCC 12
-// destroys temporary aggregates and lambdas in such an expression twice (its bugs 98401 and 99576).
+// What the front's coroutines can wait for. They always continue on the loop's thread, so they need
+// no locks. client/transport/async.hpp has the coroutine types, and the rules for co_await.
 #pragma once
 
 #include <coroutine>
-#include <exception>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "client/transport/async.hpp"
 #include "etcd/server/loop.hpp"
 
 namespace paxledger::etcd {
 
-// A coroutine that begins when it is awaited. So it may take references to the caller's variables.
-template <class Value>
-class [[nodiscard]] Async {
- public:
-  struct promise_type {
-    std::optional<Value> value;
-    std::coroutine_handle<> caller;
-
-    struct Return : std::suspend_always {
-      std::coroutine_handle<> await_suspend(std::coroutine_handle<promise_type> ended) noexcept {
-        return ended.promise().caller;
-      }
-    };
-    Async get_return_object() { return Async(Handle::from_promise(*this)); }
-    std::suspend_always initial_suspend() noexcept { return {}; }
-    Return final_suspend() noexcept { return {}; }
-    void return_value(Value returned) { value.emplace(std::move(returned)); }
-    void unhandled_exception() { std::terminate(); }
-  };
-
-  Async(Async&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
-  ~Async() {
-    if (handle_) handle_.destroy();
-  }
-
-  [[nodiscard]] bool await_ready() const { return false; }
-  std::coroutine_handle<> await_suspend(std::coroutine_handle<> caller) {
-    handle_.promise().caller = caller;
-    return handle_;
-  }
-  Value await_resume() { return std::move(*handle_.promise().value); }
-
- private:
-  using Handle = std::coroutine_handle<promise_type>;
-  explicit Async(Handle handle) : handle_(handle) {}
-  Handle handle_;
-};
-
-// A coroutine that begins at once and that nobody awaits. It must own its arguments.
-struct Detached {
-  struct promise_type {
-    Detached get_return_object() { return {}; }
-    std::suspend_never initial_suspend() noexcept { return {}; }
-    std::suspend_never final_suspend() noexcept { return {}; }
-    void return_void() {}
-    void unhandled_exception() { std::terminate(); }
-  };
-};
+using client::Async;
+using client::Detached;
 
 // Awaits the callback of a function that has been called, on whichever thread it comes.
 template <class Value>
