@@ -4,9 +4,11 @@
 #include <span>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/keys/diff.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/writes.hpp"
+#include "client/transport/async_calls.hpp"
 #include "client/transport/request.hpp"
 #include "kv/transactions/transaction_results.hpp"
 #include "kv/user.hpp"
@@ -14,8 +16,13 @@
 namespace paxledger::client {
 namespace {
 
-using Planned = Done<std::shared_ptr<const Undo>>;
 using MaybeItem = std::optional<kv::ScanItem>;
+
+// Makes the query ask for the changes of one revision.
+void narrow_to_revision(kv::DiffQuery& query, Revision revision) {
+  query.since = {Revision(revision.value() - 1), {}};
+  query.until = {revision, {}};
+}
 
 Result<kv::DiffQuery> diff_query_of(const UndoQuery& query) {
   const auto refuse = [](const char* why) { return Error{ErrorCode::bad_request, why}; };
@@ -40,10 +47,7 @@ Result<kv::DiffQuery> diff_query_of(const UndoQuery& query) {
   kv::DiffQuery diff{query.key ? kv::KeyRange::of_key(*query.key)
                                : kv::KeyRange::of_prefix(query.prefix.value_or("")),
                      query.since.value_or(kv::Moment()), query.until, query.user};
-  if (query.revision) {
-    diff.since = {Revision(query.revision->value() - 1), {}};
-    diff.until = {query.revision, {}};
-  }
+  if (query.revision) narrow_to_revision(diff, *query.revision);
   return diff;
 }
 
@@ -61,137 +65,128 @@ Error conflict_of(const kv::Difference& difference, const MaybeItem& present) {
           "key " + in_quotes(difference.last.key.view()) + " has changed after revision " +
               std::to_string(difference.last.revision.value()) +
               (present ? ", at revision " + std::to_string(present->revision.value())
-                       : ": it was deleted")};
+                       : ": it was deleted") +
+              "; nothing was written"};
 }
 
-void read_present(Client& client, std::span<const kv::Difference> differences,
-                  const CallOptions& call, Done<Entries> done) {
-  std::vector<std::string> keys;
-  keys.reserve(differences.size());
-  for (const kv::Difference& each : differences) keys.emplace_back(each.last.key.view());
-  get_many(client, std::move(keys), kv::Consistency::linearizable, {}, call, std::move(done));
-}
-
-// For a plan that ends before the present.
-void compare_with_present(Client& client, const std::shared_ptr<Undo>& undo,
-                          const CallOptions& call, const Planned& done) {
-  read_present(client, undo->plan.changes, call, [undo, done](const Result<Entries>& present) {
-    if (!present) return done(present.error());
-    recipes::UndoPlan& plan = undo->plan;
-    std::vector<kv::Difference> open;
-    for (std::size_t i = 0; i < plan.changes.size(); ++i) {
-      kv::Difference& each = plan.changes[i];
-      if (plan.steps.size() > 1 && is_undone(each, present->items[i])) continue;
-      if (has_changed(each, present->items[i])) {
-        Error error = conflict_of(each, present->items[i]);
-        error.message += "; nothing was written";
-        return done(std::move(error));
-      }
-      open.push_back(std::move(each));
-    }
-    auto left_alone = std::move(plan.left_alone);
-    plan = recipes::UndoPlan::of(std::move(open), {});
-    plan.left_alone = std::move(left_alone);
-    done(std::shared_ptr<const Undo>(undo));
+// Reads the present entries of the keys that differ, in the same order.
+Pending<Result<Entries>> read_present(Client& client, std::span<const kv::Difference> differences,
+                                      const CallOptions& call) {
+  return Pending<Result<Entries>>([&client, differences, &call](Done<Entries> done) {
+    std::vector<std::string> keys;
+    keys.reserve(differences.size());
+    for (const kv::Difference& each : differences) keys.emplace_back(each.last.key.view());
+    get_many(client, std::move(keys), kv::Consistency::linearizable, {}, call, std::move(done));
   });
 }
 
-void plan_diff(Client& client, const kv::DiffQuery& query, const CallOptions& call,
-               const Planned& done) {
-  const auto diff = std::make_shared<Diff>(query, call.tie);
-  diff->rest(client, call, [=, &client](Result<Diff::Page> differences) {
-    if (!differences) return done(differences.error());
-    const auto undo =
-        std::make_shared<Undo>(Undo{recipes::UndoPlan::of(std::move(*differences), query.user),
-                                    diff->since(), diff->until(), call.tie});
-    if (query.until.is_present()) return done(std::shared_ptr<const Undo>(undo));
-    compare_with_present(client, undo, call, done);
-  });
+// Fails if a key has changed after the end of the plan. A plan of several steps may continue an
+// undo that was interrupted, so it drops the keys that already have their old value.
+Result<void> compare_with_present(recipes::UndoPlan& plan, const Entries& present) {
+  std::vector<kv::Difference> remaining;
+  for (std::size_t i = 0; i < plan.changes.size(); ++i) {
+    kv::Difference& each = plan.changes[i];
+    if (plan.steps.size() > 1 && is_undone(each, present.items[i])) continue;
+    if (has_changed(each, present.items[i])) return conflict_of(each, present.items[i]);
+    remaining.push_back(std::move(each));
+  }
+  auto left_alone = std::move(plan.left_alone);
+  plan = recipes::UndoPlan::of(std::move(remaining), {});
+  plan.left_alone = std::move(left_alone);
+  return {};
 }
 
-void plan_last_change(Client& client, const kv::PastQuery& last, kv::DiffQuery query,
-                      const CallOptions& call, const Planned& done) {
-  client.history(last, call, [=, &client](Result<wire::HistoryReply> reply) mutable {
-    if (!reply) return done(reply.error());
-    auto& [changes, next] = reply->page;
-    if (changes.empty() && next) {
-      return plan_last_change(client,
-                              {.range = last.range, .from = std::move(next), .count_max = 1},
-                              std::move(query), call, done);
+// Returns the revision of the last change of a key, up to the moment `until`.
+Async<Result<Revision>> find_last_change(Client& client, const kv::KeyRange& key,
+                                         const kv::Moment& until, const CallOptions& call) {
+  const AsyncCalls calls(client);
+  kv::PastQuery query{.range = key, .time = until.time, .count_max = 1};
+  if (until.revision) query.from = {*until.revision, {}};
+  for (;;) {
+    CO_ASSIGN_OR_RETURN(reply, co_await calls.history(query, call));
+    if (!reply.page.changes.empty()) co_return reply.page.changes.front().revision;
+    if (!reply.page.next) {
+      co_return Error{ErrorCode::not_found, in_quotes(key.from) + " was never written"};
     }
-    if (changes.empty()) {
-      return done(Error{ErrorCode::not_found, in_quotes(last.range.from) + " was never written"});
-    }
-    query.since = {Revision(changes.front().revision.value() - 1), {}};
-    query.until = {changes.front().revision, {}};
-    plan_diff(client, query, call, done);
-  });
+    query.from = std::move(reply.page.next);
+    query.time.reset();
+  }
 }
 
-// Carries the steps out, one after the other.
-struct Undoing : std::enable_shared_from_this<Undoing> {
-  Client* client = nullptr;
-  std::shared_ptr<const Undo> undo;
-  CallOptions call;
-  Client::Callback done;
-  std::size_t step = 0;
+Async<Result<std::shared_ptr<const Undo>>> make_undo_plan(Client& client, UndoQuery query,
+                                                          CallOptions call) {
+  CO_ASSIGN_OR_RETURN(question, diff_query_of(query));
+  if (!query.revision && !query.since) {
+    CO_ASSIGN_OR_RETURN(last, co_await find_last_change(client, question.range, query.until, call));
+    narrow_to_revision(question, last);
+  }
+
+  const auto diff = std::make_shared<Diff>(question, call.tie);
+  const auto read_all = [&](const auto& done) { diff->rest(client, call, done); };
+  CO_ASSIGN_OR_RETURN(differences, co_await result_of<Result<Diff::Page>>(read_all));
+  recipes::UndoPlan plan = recipes::UndoPlan::of(std::move(differences), question.user);
+
+  if (!question.until.is_present()) {
+    const std::span<const kv::Difference> changes = plan.changes;
+    CO_ASSIGN_OR_RETURN(present, co_await read_present(client, changes, call));
+    CO_RETURN_IF_ERROR(compare_with_present(plan, present));
+  }
+  co_return std::make_shared<const Undo>(
+      Undo{std::move(plan), diff->since(), diff->until(), call.tie});
+}
+
+// A step is either a conditional put or a transaction, and each reports a conflict in its own way.
+bool is_undo_conflict(const Outcome& outcome) {
+  if (!outcome.ok()) return outcome.code == ErrorCode::compare_failed;
+  return kv::choices_of(outcome.value.view()).starts_with('\0');
+}
+
+// Names the first key that has changed, if the present entries could be read.
+Error first_conflict(std::span<const kv::Difference> keys, const Result<Entries>& present) {
+  for (std::size_t i = 0; present && i < keys.size(); ++i) {
+    if (has_changed(keys[i], present->items[i])) return conflict_of(keys[i], present->items[i]);
+  }
+  return {ErrorCode::compare_failed,
+          "a key has changed since the plan was made; nothing was written"};
+}
+
+// Adds to the failure of a step what the steps before it have written.
+Outcome with_undo_progress(Outcome failed, const recipes::UndoPlan& plan, std::size_t step) {
+  failed.count = plan.begin_of(step);
+  if (step > 0) {
+    failed.message = "step " + std::to_string(step + 1) + " of " +
+                     std::to_string(plan.steps.size()) + ": " + failed.error().message +
+                     " in this step. The steps before took " + std::to_string(failed.count) +
+                     " keys back; run the undo again for the others";
+  }
+  return failed;
+}
+
+Async<Outcome> run_undo_steps(Client& client, std::shared_ptr<const Undo> undo, CallOptions call) {
+  const AsyncCalls calls(client);
+  const recipes::UndoPlan& plan = undo->plan;
   Revision revision;
-
-  void send() {
-    const recipes::UndoPlan& plan = undo->plan;
-    if (step == plan.steps.size())
-      return done({.revision = revision, .count = plan.changes.size()});
+  for (std::size_t step = 0; step < plan.steps.size(); ++step) {
     std::string bytes;
     const kv::Operation command = plan.command(step, bytes);
-    client->execute(command, call, [self = shared_from_this()](Outcome outcome) {
-      const bool is_refused =
-          outcome.code == ErrorCode::compare_failed ||
-          (outcome.ok() && kv::choices_of(outcome.value.view()).starts_with('\0'));
-      if (is_refused) return self->name_conflict();
-      if (!outcome.ok()) return self->fail(std::move(outcome));
-      self->revision = outcome.revision;
-      ++self->step;
-      self->send();
-    });
-  }
-
-  void name_conflict() {
-    const recipes::UndoPlan& plan = undo->plan;
-    const std::span keys(plan.changes.data() + plan.begin_of(step),
-                         plan.changes.data() + plan.steps[step]);
-    read_present(
-        *client, keys, call, [self = shared_from_this(), keys](const Result<Entries>& now) {
-          Error error{ErrorCode::compare_failed, "a key has changed since the plan was made"};
-          for (std::size_t i = now ? keys.size() : 0; i-- > 0;) {
-            if (has_changed(keys[i], now->items[i])) error = conflict_of(keys[i], now->items[i]);
-          }
-          error.message += "; nothing was written";
-          self->fail(Outcome::of(error));
-        });
-  }
-
-  void fail(Outcome outcome) const {
-    outcome.count = undo->plan.begin_of(step);
-    if (step > 0) {
-      outcome.message = "step " + std::to_string(step + 1) + " of " +
-                        std::to_string(undo->plan.steps.size()) + ": " + outcome.error().message +
-                        " in this step. The steps before took " + std::to_string(outcome.count) +
-                        " keys back; run the undo again for the others";
+    const Outcome outcome = co_await calls.execute(command, call);
+    if (is_undo_conflict(outcome)) {
+      const std::span keys(plan.changes.data() + plan.begin_of(step),
+                           plan.changes.data() + plan.steps[step]);
+      const Result<Entries> present = co_await read_present(client, keys, call);
+      co_return with_undo_progress(Outcome::of(first_conflict(keys, present)), plan, step);
     }
-    done(std::move(outcome));
+    if (!outcome.ok()) co_return with_undo_progress(outcome, plan, step);
+    revision = outcome.revision;
   }
-};
+  co_return Outcome{.revision = revision, .count = plan.changes.size()};
+}
 
 }  // namespace
 
 void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,
-               const Planned& done) {
-  const auto diff = diff_query_of(query);
-  if (!diff) return done(diff.error());
-  if (query.revision || query.since) return plan_diff(client, *diff, call.tied(), done);
-  kv::PastQuery last{.range = diff->range, .time = query.until.time, .count_max = 1};
-  if (query.until.revision) last.from = {*query.until.revision, {}};
-  plan_last_change(client, last, *diff, call.tied(), done);
+               const Done<std::shared_ptr<const Undo>>& done) {
+  spawn(make_undo_plan(client, query, call.tied()), done);
 }
 
 std::vector<std::string> warnings_of(const recipes::UndoPlan& plan) {
@@ -215,12 +210,7 @@ std::vector<std::string> warnings_of(const recipes::UndoPlan& plan) {
 
 void undo(Client& client, const std::shared_ptr<const Undo>& undo, const CallOptions& call,
           const Client::Callback& done) {
-  const auto undoing = std::make_shared<Undoing>();
-  undoing->client = &client;
-  undoing->undo = undo;
-  undoing->call = {call.deadline, call.endpoint, undo->tie};
-  undoing->done = done;
-  undoing->send();
+  spawn(run_undo_steps(client, undo, {call.deadline, call.endpoint, undo->tie}), done);
 }
 
 }  // namespace paxledger::client

@@ -1,4 +1,9 @@
-// Takes changes back: makes a plan, and carries it out (recipes/undo.hpp).
+// Takes changes back, in two calls.
+//
+// plan_undo() reads what differs between two moments, and divides it into steps that each fit into
+// one command (recipes/undo.hpp). undo() sends the steps one after the other. Each step writes the
+// old values on the condition that its keys have not changed again, so an undo never overwrites a
+// later write. One step is atomic, but a plan of several steps can stop half way.
 #pragma once
 
 #include <functional>
@@ -11,7 +16,8 @@
 
 namespace paxledger::client {
 
-// Either `revision` or `since`; with neither, the last change of `key`. The others narrow it.
+// Selects the changes of `revision`, or those after `since`. With neither, it selects the last
+// change of `key`. The other fields narrow the selection.
 struct UndoQuery {
   std::optional<Revision> revision;
   std::optional<std::string> key;
@@ -19,10 +25,10 @@ struct UndoQuery {
   std::optional<kv::Moment> since;
   kv::Moment until;
   std::optional<std::string> user;
-  bool takes_all_keys = false;  // else an empty prefix is refused
+  bool takes_all_keys = false;  // Without this, an empty prefix is refused.
 };
 
-// It does not change once it is made, and holds the values of all its keys.
+// A plan never changes once it is made. It holds the values of all its keys.
 struct Undo {
   recipes::UndoPlan plan;
   Revision since;  // the keys go back to this state
@@ -37,7 +43,8 @@ struct Undo {
 void plan_undo(Client& client, const UndoQuery& query, const CallOptions& call,
                const Done<std::shared_ptr<const Undo>>& done);
 
-// For a caller that does not show the plan: what it leaves alone, and whether it is not atomic.
+// Returns warnings for a caller that does not show the plan: which keys the undo leaves alone, and
+// whether it needs several transactions.
 [[nodiscard]] std::vector<std::string> warnings_of(const recipes::UndoPlan& plan);
 
 // Outcome::revision is that of the last step, or 0 for an empty plan. Outcome::count is the number
