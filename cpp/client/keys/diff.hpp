@@ -4,15 +4,18 @@
 #include <memory>
 #include <vector>
 
+#include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
 
 namespace paxledger::client {
 
-// The revision of a moment. Errors: pruned; bad_request (a future revision).
+// Finds the revision of a moment. Errors: pruned; bad_request (a future revision).
 void find_revision(Client& client, const kv::Moment& moment, const CallOptions& call,
                    const Done<Revision>& done);
 
-// One page at a time. The deadline is for each.
+// Reads the differences page by page. The deadline applies to each page. A node keeps nothing
+// between two pages: each page says where the next one begins, so any node of the cluster can
+// continue.
 class Diff : public std::enable_shared_from_this<Diff> {
  public:
   using Page = std::vector<kv::Difference>;
@@ -20,12 +23,12 @@ class Diff : public std::enable_shared_from_this<Diff> {
   explicit Diff(kv::DiffQuery query, std::shared_ptr<ClusterTie> tie = nullptr)
       : query_(std::move(query)), tie_(tie ? std::move(tie) : std::make_shared<ClusterTie>()) {}
 
-  // For verify_diff(). Precondition: no page was read.
+  // Returns the question to pass to verify_diff(). Precondition: no page was read.
   [[nodiscard]] const kv::DiffQuery& question() const { return query_; }
   [[nodiscard]] bool has_more() const { return has_more_; }
-  // It may be empty.
+  // Reads the next page. It may be empty although more pages follow.
   void next(Client& client, const CallOptions& call, const Done<Page>& done);
-  // All that are left.
+  // Reads all remaining pages, and joins them.
   void rest(Client& client, const CallOptions& call, const Done<Page>& done);
 
   // Both are known after the first page.
@@ -33,6 +36,10 @@ class Diff : public std::enable_shared_from_this<Diff> {
   [[nodiscard]] Revision until() const { return query_.until.revision.value_or(Revision(0)); }
 
  private:
+  // Returns the rows of a page, and moves the query behind them.
+  [[nodiscard]] Result<Page> advance(kv::DiffPage page);
+  Async<Result<Page>> read_rest(Client& client, CallOptions call);
+
   kv::DiffQuery query_;
   std::shared_ptr<ClusterTie> tie_;
   bool has_more_ = true;
