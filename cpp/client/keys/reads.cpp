@@ -3,36 +3,42 @@
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
+#include "client/transport/async_calls.hpp"
 #include "client/transport/request.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
 namespace {
 
-void look_up(Client& client, kv::PastQuery query, const Budget& budget, Client::Callback done) {
-  client.history(
-      query, budget.left(),
-      [&client, query, budget, done = std::move(done)](Result<wire::HistoryReply> reply) mutable {
-        if (!reply) return done(Outcome::of(reply.error()));
-        if (reply->page.next) {
-          query.from = std::move(reply->page.next);
-          query.time.reset();
-          return look_up(client, std::move(query), budget, std::move(done));
-        }
-        const auto& changes = reply->page.changes;
-        if (changes.empty() || !changes.front().value) {
-          return done({.code = ErrorCode::not_found, .height = reply->height});
-        }
-        const kv::PastChange& change = changes.front();
-        done({.revision = change.revision,
-              .height = reply->height,
-              .value = *change.value,
-              .created = change.created,
-              .version = change.version,
-              .lease = change.lease});
-      });
+// Finds the last change of a key up to a moment. A node bounds the work of one request, so it may
+// only answer with the place at which to continue.
+Async<Outcome> look_up(Client& client, kv::PastQuery query, Budget budget) {
+  const AsyncCalls calls(client);
+  for (;;) {
+    const CallOptions call = budget.left();
+    Result<wire::HistoryReply> reply = co_await calls.history(query, call);
+    if (!reply) co_return Outcome::of(reply.error());
+    if (reply->page.next) {
+      query.from = std::move(reply->page.next);
+      query.time.reset();
+      continue;
+    }
+    const auto& changes = reply->page.changes;
+    if (changes.empty() || !changes.front().value) {
+      co_return Outcome{.code = ErrorCode::not_found, .height = reply->height};
+    }
+    const kv::PastChange& change = changes.front();
+    co_return Outcome{.revision = change.revision,
+                      .height = reply->height,
+                      .value = *change.value,
+                      .created = change.created,
+                      .version = change.version,
+                      .lease = change.lease};
+  }
 }
 
+// Reads a key with all fields of its entry. Nodes of release 0.1 give only value and revision.
 void read_entry(Client& client, std::string key, kv::Consistency mode, const CallOptions& call,
                 Client::Callback done) {
   if (mode == kv::Consistency::ledger) return client.get(key, mode, call, std::move(done));
@@ -52,53 +58,47 @@ void read_entry_at(Client& client, std::string_view key, kv::Moment moment, cons
   if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
   kv::PastQuery query{.range = kv::KeyRange::of_key(key), .time = moment.time, .is_lookup = true};
   if (moment.revision) query.from = {*moment.revision, {}};
-  look_up(client, std::move(query), Budget(client, call.tied()), std::move(done));
+  spawn(look_up(client, std::move(query), Budget(client, call.tied())), std::move(done));
 }
 
-struct ManyKeys : std::enable_shared_from_this<ManyKeys> {
-  Client* client = nullptr;
-  std::vector<std::string> keys;
-  kv::Consistency mode = kv::Consistency::linearizable;
-  std::optional<Revision> revision;
-  CallOptions call;
-  Done<Entries> done;
-  Entries found;
-
-  void ask() {
-    constexpr std::size_t kKeysMax = 4096;
-    constexpr std::size_t kBytesMax = std::size_t{256} << 10;
-    kv::TransactionWriter gets;
-    const std::size_t end = std::min(keys.size(), found.items.size() + kKeysMax);
-    for (std::size_t i = found.items.size(); i < end && gets.size() < kBytesMax; ++i) {
-      gets.then({.keys = {keys[i]}});
-    }
-    const SharedBytes transaction(gets.encode());
-    client->view(
-        {.consistency = mode, .transaction = transaction, .revision = revision, .is_page = true},
-        call, [self = shared_from_this(), transaction](const Outcome& outcome) {
-          self->take(transaction, outcome);
-        });
+// Encodes reads of the keys from index `first` on, as many as fit into one request.
+SharedBytes encode_gets(const std::vector<std::string>& keys, std::size_t first) {
+  constexpr std::size_t kKeysMax = 4096;
+  constexpr std::size_t kBytesMax = std::size_t{256} << 10;
+  kv::TransactionWriter gets;
+  const std::size_t end = std::min(keys.size(), first + kKeysMax);
+  for (std::size_t i = first; i < end && gets.size() < kBytesMax; ++i) {
+    gets.then({.keys = {keys[i]}});
   }
+  return SharedBytes(gets.encode());
+}
 
-  void take(const SharedBytes& transaction, const Outcome& outcome) {
-    const auto page = outcome.ok()
-                          ? kv::decode_results(transaction.view(), outcome.value.view(), true)
-                          : outcome.error();
-    if (!page) return done(page.error());
-    if (page->results.empty() && !keys.empty()) {
-      return done(Error{ErrorCode::bad_request, "the node gave an empty page"});
+Async<Result<Entries>> read_many(Client& client, std::vector<std::string> keys,
+                                 kv::Consistency mode, std::optional<Revision> revision,
+                                 CallOptions call) {
+  const AsyncCalls calls(client);
+  wire::ViewRequest request{.consistency = mode, .revision = revision, .is_page = true};
+  Entries found;
+  for (;;) {
+    request.transaction = encode_gets(keys, found.items.size());
+    const Outcome outcome = co_await calls.view(request, call);
+    if (!outcome.ok()) co_return outcome.error();
+    CO_ASSIGN_OR_RETURN(page,
+                        kv::decode_results(request.transaction.view(), outcome.value.view(), true));
+    if (page.results.empty() && !keys.empty()) {
+      co_return Error{ErrorCode::bad_request, "the node gave an empty page"};
     }
     if (found.items.empty()) found = {outcome.revision, outcome.height, {}};
-    for (const kv::StepResult& result : page->results) {
+    for (const kv::StepResult& result : page.results) {
       auto items = items_of(result.entries, outcome.value);
       found.items.push_back(items.empty() ? std::nullopt : std::optional(std::move(items.front())));
     }
-    if (found.items.size() == keys.size()) return done(std::move(found));
-    revision = found.revision;
-    mode = kv::Consistency::linearizable;  // if the node is another one, it waits for the revision
-    ask();
+    if (found.items.size() == keys.size()) co_return std::move(found);
+    // Later pages read the same state. If another node answers, it waits until it has that state.
+    request.revision = found.revision;
+    request.consistency = kv::Consistency::linearizable;
   }
-};
+}
 
 }  // namespace
 
@@ -138,14 +138,7 @@ void read_key(Client& client, const KeyRead& read, const CallOptions& call, Clie
 
 void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mode,
               std::optional<Revision> revision, const CallOptions& call, Done<Entries> done) {
-  const auto reading = std::make_shared<ManyKeys>();
-  reading->client = &client;
-  reading->keys = std::move(keys);
-  reading->mode = mode;
-  reading->revision = revision;
-  reading->call = call.tied();
-  reading->done = std::move(done);
-  reading->ask();
+  spawn(read_many(client, std::move(keys), mode, revision, call.tied()), std::move(done));
 }
 
 void count(Client& client, const kv::KeyRange& range, kv::Consistency mode,

@@ -11,13 +11,14 @@
 
 namespace paxledger::client {
 
-// Any read of one key.
+// Describes a read of one key: of the present or the past, with or without a proof.
 struct KeyRead {
   std::string_view key;
   kv::Consistency mode = kv::Consistency::linearizable;
-  kv::Moment moment;                   // errors: pruned; bad_request (the future)
+  // A read of the past can fail with pruned, or with bad_request if the moment is in the future.
+  kv::Moment moment;
   std::shared_ptr<Verifier> verifier;  // if set, it checks a proof
-  bool is_entry = true;                // else value and revision suffice, which is faster
+  bool is_entry = true;  // If false, only the value and the revision are read, which is faster.
 };
 void read_key(Client& client, const KeyRead& read, const CallOptions& call, Client::Callback done);
 
@@ -26,7 +27,7 @@ struct Entries {
   Height height;
   std::vector<std::optional<kv::ScanItem>> items;  // one for each key
 };
-// Any number of keys, of one state. The deadline is for each page.
+// Reads any number of keys from one state. The deadline applies to each page.
 void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mode,
               std::optional<Revision> revision, const CallOptions& call, Done<Entries> done);
 
@@ -34,8 +35,8 @@ void get_many(Client& client, std::vector<std::string> keys, kv::Consistency mod
 void count(Client& client, const kv::KeyRange& range, kv::Consistency mode,
            std::optional<Revision> revision, const CallOptions& call, Client::Callback done);
 
-// The entries of a result (kv/transactions/transaction_results.hpp), as slices of the reply that it
-// is part of.
+// Decodes the entries of a result (kv/transactions/transaction_results.hpp). They must be a part of
+// `reply`, whose bytes the items share.
 [[nodiscard]] std::vector<kv::ScanItem> items_of(std::string_view entries,
                                                  const SharedBytes& reply);
 
