@@ -4,9 +4,12 @@
 #include <deque>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/compat/old_scan.hpp"
 #include "client/keys/reads.hpp"
 #include "client/proofs/verifier.hpp"
+#include "client/transport/async_calls.hpp"
+#include "client/transport/background.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
 namespace paxledger::client {
@@ -24,146 +27,179 @@ std::deque<kv::KeyRange> ranges_of(const Query& query) {
 }
 
 // One try to get all pages of one state. It has one request under way at a time.
-class ScanAttempt : public std::enable_shared_from_this<ScanAttempt> {
+class ScanAttempt {
  public:
-  ScanAttempt(Client& client, Query query, const CallOptions& call, Done<Scanned> done,
-              int restarts)
-      : client_(client),
-        query_(std::move(query)),
-        call_(call.tied()),
-        done_(std::move(done)),
-        restarts_(restarts) {}
+  ScanAttempt(Client& client, const Query& query, const CallOptions& call,
+              const std::shared_ptr<Spool>& spool)
+      : client_(client), query_(query), call_(call), spool_(spool) {}
 
-  void ask() {
-    if (!query_.verifier && !old_) return ask_for_view();
-    const CallOptions call{call_.deadline, endpoint_ ? endpoint_ : call_.endpoint, call_.tie};
-    const auto self = shared_from_this();
-    if (query_.verifier) {
-      const auto done = [self](Result<Proven> page) { self->take_proven(std::move(page)); };
-      if (endpoint_)
-        return query_.verifier->prove_at(result_.height, result_.note, ranges_.front(), call, done);
-      return query_.verifier->prove(ranges_.front(), call, done);
+  // Reads pages into the spool until none is left, or the spool is dropped. A scan that streams
+  // also returns after its first page; call this again for the others.
+  Async<Result<void>> fill_spool() {
+    while (has_more_) {
+      const bool is_first = !has_begun();
+      CO_ASSIGN_OR_RETURN(page, co_await read_page());
+      // The first page fits into the spool's memory; later ones may go to its file.
+      if (!is_first) co_await switch_to_file_thread(client_);
+      CO_RETURN_IF_ERROR(store(std::move(page)));
+      if (is_first && query_.streams && !query_.verifier && !old_) break;
     }
-    client_.scan(old_->next(query_.prefix, query_.mode, std::min(wanted_, kPageItemsMax)), call,
-                 [self](Result<wire::ScanReply> page, std::size_t endpoint) {
-                   const auto follows = page ? self->old_->advance(*page) : page.error();
-                   if (!follows) return self->fail(follows.error());
-                   self->endpoint_ = endpoint;
-                   self->result_.height = page->height;
-                   self->keep({std::move(page->items), {}}, page->more);
-                 });
+    co_return {};
+  }
+
+  // Returns whether the first page has arrived, which fixes the state that is read.
+  [[nodiscard]] bool has_begun() const { return endpoint_.has_value(); }
+  [[nodiscard]] bool has_more() const { return has_more_; }
+  [[nodiscard]] Scanned result(std::shared_ptr<Spool> spool) const {
+    return {height_, revision_, note_, std::move(spool)};
   }
 
  private:
-  void ask_for_view() {
-    const auto most = std::min(wanted_, endpoint_ ? kLaterPageItemsMax : kPageItemsMax);
-    const SharedBytes transaction(kv::TransactionWriter()
-                                      .then({.keys = kv::Keys::of(rest_),
-                                             .reverse = query_.reverse,
-                                             .keys_only = query_.keys_only,
-                                             .limit = static_cast<std::uint32_t>(most)})
-                                      .encode());
-    // A node that has applied the revision does not ask the others.
-    client_.view({.consistency = endpoint_ ? kv::Consistency::linearizable : query_.mode,
-                  .transaction = transaction,
-                  .revision = endpoint_ ? result_.revision : query_.revision,
-                  .is_page = true},
-                 call_, [self = shared_from_this(), transaction](const Outcome& outcome) {
-                   self->take_view(transaction, outcome);
-                 });
+  Async<Result<Page>> read_page() {
+    if (query_.verifier) return read_proven_page();
+    if (old_) return read_old_page();
+    return read_view_page();
   }
 
-  void take_view(const SharedBytes& transaction, const Outcome& outcome) {
-    if (is_too_old(outcome.error()) && !endpoint_ && !query_.reverse && !query_.revision) {
+  [[nodiscard]] wire::ViewRequest next_view() const {
+    const auto most = std::min(wanted_, has_begun() ? kLaterPageItemsMax : kPageItemsMax);
+    const kv::Step read{.keys = kv::Keys::of(rest_),
+                        .reverse = query_.reverse,
+                        .keys_only = query_.keys_only,
+                        .limit = static_cast<std::uint32_t>(most)};
+    // A node that has applied the revision does not ask the others.
+    return {.consistency = has_begun() ? kv::Consistency::linearizable : query_.mode,
+            .transaction = SharedBytes(kv::TransactionWriter().then(read).encode()),
+            .revision = has_begun() ? revision_ : query_.revision,
+            .is_page = true};
+  }
+
+  Async<Result<Page>> read_view_page() {
+    const AsyncCalls calls(client_);
+    const wire::ViewRequest request = next_view();
+    const Outcome outcome = co_await calls.view(request, call_);
+    if (is_too_old(outcome.error()) && !has_begun() && !query_.reverse && !query_.revision) {
       old_ = OldScan::within(query_.bounds);
-      if (old_) return ask();
+      if (old_) co_return co_await read_old_page();
     }
-    const auto results = outcome.ok() ? kv::decode_results(transaction.view(), outcome.value.view())
-                                      : outcome.error();
-    if (!results) return fail(results.error());
-    const kv::StepResult& page = results->results.front();
+    if (!outcome.ok()) co_return outcome.error();
+    CO_ASSIGN_OR_RETURN(decoded,
+                        kv::decode_results(request.transaction.view(), outcome.value.view()));
+    const kv::StepResult& page = decoded.results.front();
     std::vector<kv::ScanItem> items = items_of(page.entries, outcome.value);
-    if ((endpoint_ && outcome.revision != result_.revision) ||
+    if ((has_begun() && outcome.revision != revision_) ||
         (page.more && (items.empty() || !rest_.contains(items.back().key.view())))) {
-      return fail({ErrorCode::bad_request, "the node gave a page that does not follow the last"});
+      co_return Error{ErrorCode::bad_request, "the node gave a page that does not follow the last"};
     }
-    if (!std::exchange(endpoint_, outcome.endpoint)) {
-      result_.height = outcome.height;
-      result_.revision = outcome.revision;
+    if (!has_begun()) {
+      endpoint_ = outcome.endpoint;
+      height_ = outcome.height;
+      revision_ = outcome.revision;
     }
+    has_more_ = page.more;
     if (page.more && query_.reverse) rest_.to = items.back().key.view();
     if (page.more && !query_.reverse) rest_.from = std::string(items.back().key.view()) + '\0';
-    keep({std::move(items), {}}, page.more);
+    co_return Page{std::move(items), {}};
   }
 
-  void take_proven(Result<Proven> proven) {
-    if (!proven) return fail(proven.error());
-    if (!endpoint_) {
-      endpoint_ = proven->endpoint;
-      result_.height = proven->checkpoint.height;
-      result_.note = std::move(proven->note);
+  // Only the node that gave the first page can continue a verified scan, or one of release 0.1.
+  [[nodiscard]] CallOptions at_same_node() const {
+    return {call_.deadline, has_begun() ? endpoint_ : call_.endpoint, call_.tie};
+  }
+
+  Async<Result<Page>> read_proven_page() {
+    const auto prove = [this](const Done<Proven>& done) {
+      if (!has_begun()) return query_.verifier->prove(unproven_.front(), at_same_node(), done);
+      query_.verifier->prove_at(height_, note_, unproven_.front(), at_same_node(), done);
+    };
+    CO_ASSIGN_OR_RETURN(proven, co_await result_of<Result<Proven>>(prove));
+    if (!has_begun()) {
+      endpoint_ = proven.endpoint;
+      height_ = proven.checkpoint.height;
+      note_ = std::move(proven.note);
     }
-    ranges_.front().from = proven->range.to;
-    if (proven->range.to == ranges_.front().to) ranges_.pop_front();
-    if (!query_.keep_proofs) proven->page.proof = {};
-    keep(std::move(proven->page), !ranges_.empty());
+    unproven_.front().from = proven.range.to;
+    if (proven.range.to == unproven_.front().to) unproven_.pop_front();
+    has_more_ = !unproven_.empty();
+    if (!query_.keep_proofs) proven.page.proof = {};
+    co_return std::move(proven.page);
   }
 
-  // The first page fits into the spool's memory; later ones may go to its file.
-  void keep(Page page, bool more) {
-    if (!std::exchange(has_page_, true)) return spool(std::move(page), more);
-    client_.on_file_thread([self = shared_from_this(), page = std::move(page), more]() mutable {
-      self->spool(std::move(page), more);
-    });
+  Async<Result<Page>> read_old_page() {
+    std::size_t answered_by = 0;
+    const auto ask = [this, &answered_by](const Done<wire::ScanReply>& done) {
+      client_.scan(old_->next(query_.prefix, query_.mode, std::min(wanted_, kPageItemsMax)),
+                   at_same_node(),
+                   [&answered_by, done](Result<wire::ScanReply> reply, std::size_t endpoint) {
+                     answered_by = endpoint;
+                     done(std::move(reply));
+                   });
+    };
+    CO_ASSIGN_OR_RETURN(page, co_await result_of<Result<wire::ScanReply>>(ask));
+    CO_RETURN_IF_ERROR(old_->advance(page));
+    endpoint_ = answered_by;
+    height_ = page.height;
+    has_more_ = page.more;
+    co_return Page{std::move(page.items), {}};
   }
 
-  void spool(Page page, bool more) {
+  Result<void> store(Page page) {
     page.items.resize(std::min(page.items.size(), wanted_));
     wanted_ -= page.items.size();
     if (query_.progress) query_.progress(query_.limit - wanted_);
     if (query_.keys_only) {
       for (kv::ScanItem& item : page.items) item.value = {};
     }
-    const auto pages = pages_.lock();
-    if (!pages) return;
-    if (auto kept = pages->push(std::move(page)); !kept) return fail(kept.error());
-    if (!more || wanted_ == 0) return is_streaming() ? pages->finish() : done_(std::move(result_));
-    if (query_.streams && !is_streaming() && !query_.verifier && !old_) {
-      pages->keep_open();
-      std::exchange(done_, nullptr)(
-          Scanned{result_.height, result_.revision, {}, std::exchange(result_.pages, nullptr)});
-    }
-    ask();
-  }
-
-  [[nodiscard]] bool is_streaming() const { return result_.pages == nullptr; }
-
-  void fail(const Error& error) {
-    if (is_streaming()) {
-      if (const auto pages = pages_.lock()) pages->finish(error);
-      return;
-    }
-    const bool is_gone = is_refusal(error.code) || error.code == ErrorCode::pruned ||
-                         error.code == ErrorCode::timeout || error.code == ErrorCode::io;
-    if (!endpoint_ || !is_gone || restarts_ == kRestartsMax) return done_(error);
-    std::make_shared<ScanAttempt>(client_, query_, call_, done_, restarts_ + 1)->ask();
+    const auto spool = spool_.lock();
+    if (!spool || wanted_ == 0) has_more_ = false;
+    if (!spool) return {};
+    return spool->push(std::move(page));
   }
 
   Client& client_;
-  const Query query_;
-  const CallOptions call_;
-  Done<Scanned> done_;  // dropped once it streams: it may keep the spool alive
-  const int restarts_;
+  const Query& query_;
+  const CallOptions& call_;
+  const std::weak_ptr<Spool> spool_;
+  std::optional<OldScan> old_;  // This is set if the nodes have no views.
 
-  Scanned result_{.pages = std::make_shared<Spool>()};
-  std::weak_ptr<Spool> pages_ = result_.pages;
-  bool has_page_ = false;
-  std::optional<OldScan> old_;  // if the nodes have no views
-  kv::KeyRange rest_ = kv::KeyRange::of_prefix(query_.prefix).intersection(query_.bounds);
+  // The first page sets these.
+  std::optional<std::size_t> endpoint_;
+  Height height_;
+  Revision revision_;
+  std::string note_;
+
+  // These say what is left to read.
+  bool has_more_ = true;
   std::size_t wanted_ = query_.limit;
-  std::optional<std::size_t> endpoint_;                  // that gave the first page
-  std::deque<kv::KeyRange> ranges_ = ranges_of(query_);  // what is left to prove
+  kv::KeyRange rest_ = kv::KeyRange::of_prefix(query_.prefix).intersection(query_.bounds);
+  std::deque<kv::KeyRange> unproven_ = ranges_of(query_);
 };
+
+Detached run_scan(Client& client, Query query, CallOptions call, Done<Scanned> done) {
+  for (int restarts = 0;; ++restarts) {
+    auto spool = std::make_shared<Spool>();
+    ScanAttempt attempt(client, query, call, spool);
+    const Result<void> filled = co_await attempt.fill_spool();
+    if (!filled) {
+      const ErrorCode code = filled.error().code;
+      const bool is_state_gone = is_retryable(code) || code == ErrorCode::pruned;
+      if (attempt.has_begun() && is_state_gone && restarts < kRestartsMax) continue;
+      co_return done(filled.error());
+    }
+    if (!attempt.has_more()) co_return done(attempt.result(std::move(spool)));
+
+    // The scan streams, and must stop when the caller drops the spool. So it keeps neither the
+    // spool nor the callback, which may hold on to the result.
+    const std::weak_ptr<Spool> streamed = spool;
+    spool->keep_open();
+    done(attempt.result(std::move(spool)));
+    done = nullptr;
+    const Result<void> rest = co_await attempt.fill_spool();
+    const auto still_read = streamed.lock();
+    if (still_read) still_read->finish(rest);
+    co_return;
+  }
+}
 
 }  // namespace
 
@@ -184,7 +220,7 @@ void scan(Client& client, Query query, const CallOptions& call, Done<Scanned> do
   if (query.verifier && ranges_of(query).empty()) {
     return done(Error{ErrorCode::bad_request, "a verified scan needs a range that is not empty"});
   }
-  std::make_shared<ScanAttempt>(client, std::move(query), call, std::move(done), 0)->ask();
+  run_scan(client, std::move(query), call.tied(), std::move(done));
 }
 
 Result<Scanned> scan(Client& client, Query query, const CallOptions& call) {

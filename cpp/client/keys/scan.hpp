@@ -26,13 +26,14 @@ struct Query {
   std::size_t limit = SIZE_MAX;  // of entries; at least 1
   kv::KeyRange bounds;           // only the keys with the prefix that are also in here
   bool keys_only = false;
-  // Neither with a verifier.
+  // A verified scan supports neither of these two.
   bool reverse = false;
   std::optional<Revision> revision;
-  // Ends with the first page, and fetches the others while they are read, until the spool is
-  // dropped. Not with a verifier, or with nodes of version 0.1: no other node could continue.
+  // If true, the call ends with the first page, and fetches the others while they are read, until
+  // the spool is dropped. This is ignored with a verifier or with nodes of release 0.1, because no
+  // other node could continue such a scan.
   bool streams = false;
-  // If set, is told the number of entries so far, on a thread of the client.
+  // If set, this is called with the number of entries so far, on a thread of the client.
   std::function<void(std::size_t)> progress;
   // If set, it checks the proof of every page. The fields below need it.
   std::shared_ptr<Verifier> verifier;
