@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
+#include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
@@ -17,18 +19,21 @@ bool Attempt::accepts(Revision revision) {
   return revision_ == revision;
 }
 
-void Attempt::fail(const Error& error, const Done<Entries>& done) {
+Error Attempt::note_failure(const Error& error) {
   if (error.code == ErrorCode::pruned) is_outdated_ = true;
-  done(error);
+  return error;
 }
 
 void Attempt::get_many(Client& client, const std::vector<std::string>& keys,
                        const Done<Entries>& done) {
-  std::unique_lock lock(mutex_);
-  Entries known;
-  std::vector<std::string> unread;
+  spawn(read_keys(client, keys), done);
+}
+
+Attempt::Lookup Attempt::look_up_locally(const std::vector<std::string>& keys) {
+  const std::lock_guard lock(mutex_);
+  Lookup lookup{.revision = revision_};
   for (const std::string& key : keys) {
-    auto& item = known.items.emplace_back();
+    auto& item = lookup.known.items.emplace_back();
     if (const auto own = written_.find(key); own != written_.end() && own->second) {
       item = kv::ScanItem{.value = own->second->value};
     }
@@ -36,49 +41,66 @@ void Attempt::get_many(Client& client, const std::vector<std::string>& keys,
     if (read_.contains(key)) {
       item = read_.at(key);
     } else {
-      unread.push_back(key);
+      lookup.unread.push_back(key);
     }
   }
-  const auto revision = revision_;
-  lock.unlock();
-  if (unread.empty()) return done(std::move(known));
-  const auto take = [=, &client, self = shared_from_this()](const Result<Entries>& found) {
-    if (!found) return self->fail(found.error(), done);
-    if (const std::lock_guard held(self->mutex_); self->accepts(found->revision)) {
-      for (std::size_t i = 0; i < unread.size(); ++i) self->read_[unread[i]] = found->items[i];
+  return lookup;
+}
+
+Async<Result<Entries>> Attempt::read_keys(Client& client, std::vector<std::string> keys) {
+  const auto self = shared_from_this();
+  for (;;) {
+    Lookup lookup = look_up_locally(keys);
+    if (lookup.unread.empty()) co_return std::move(lookup.known);
+    const auto ask = [&](const Done<Entries>& done) {
+      client::get_many(client, lookup.unread, kv::Consistency::linearizable, lookup.revision, call_,
+                       done);
+    };
+    const Result<Entries> found = co_await result_of<Result<Entries>>(ask);
+    if (!found) co_return note_failure(found.error());
+    const std::lock_guard lock(mutex_);
+    if (!accepts(found->revision)) continue;
+    for (std::size_t i = 0; i < lookup.unread.size(); ++i) {
+      read_[lookup.unread[i]] = found->items[i];
     }
-    self->get_many(client, keys, done);
-  };
-  client::get_many(client, unread, kv::Consistency::linearizable, revision, call_, take);
+  }
 }
 
 void Attempt::scan(Client& client, const Query& query, const Done<Entries>& done) {
-  std::unique_lock lock(mutex_);
-  Query stored = query;
-  stored.revision = revision_;
-  // Its own deletes hide some of the stored keys.
+  spawn(read_range(client, query), done);
+}
+
+Query Attempt::query_for_cluster(Query query) {
+  const std::lock_guard lock(mutex_);
+  query.revision = revision_;
+  // The attempt's own deletes hide some of the stored keys, so it needs more than the limit.
   const bool is_limited = removed_.empty() && query.limit < kv::kNoLimit;
-  stored.limit = is_limited ? query.limit + written_.size() : SIZE_MAX;
-  lock.unlock();
-  const auto take = [=, &client, self = shared_from_this()](const Result<Scanned>& scanned) {
-    if (!scanned) return self->fail(scanned.error(), done);
-    std::unique_lock held(self->mutex_);
-    const bool fits = self->accepts(scanned->revision);
-    auto entries = fits ? self->merge(query, *scanned) : Entries();
-    held.unlock();
-    fits ? done(std::move(entries)) : self->scan(client, query, done);
+  query.limit = is_limited ? query.limit + written_.size() : SIZE_MAX;
+  return query;
+}
+
+Async<Result<Entries>> Attempt::read_range(Client& client, Query query) {
+  const auto self = shared_from_this();
+  const auto ask = [&](const Done<Scanned>& done) {
+    client::scan(client, query_for_cluster(query), call_, done);
   };
-  client::scan(client, std::move(stored), call_, take);
+  for (;;) {
+    const Result<Scanned> scanned = co_await result_of<Result<Scanned>>(ask);
+    if (!scanned) co_return note_failure(scanned.error());
+    const std::lock_guard lock(mutex_);
+    if (accepts(scanned->revision)) co_return merge(query, *scanned);
+  }
 }
 
 Result<Entries> Attempt::merge(const Query& query, const Scanned& scanned) {
   Entries merged{scanned.revision, scanned.height};
   auto& items = merged.items;
   std::vector<std::string> stored;
-  const auto read = scanned.pages->drain([&](const kv::ScanItem& item) {
-    if (!is_own(stored.emplace_back(item.key.view()))) items.emplace_back(item);
-  });
-  if (!read) return read.error();
+  const auto add_stored = [&](const kv::ScanItem& item) {
+    stored.emplace_back(item.key.view());
+    if (!is_own(stored.back())) items.emplace_back(item);
+  };
+  RETURN_IF_ERROR(scanned.pages->drain(add_stored));
   kv::KeyRange range = query.bounds;
   for (const auto& [key, put] : written_) {
     if (put && range.contains(key)) items.emplace_back(kv::ScanItem{SharedBytes(key), put->value});
@@ -148,38 +170,52 @@ std::string Attempt::encode() const {
   return writer.encode();
 }
 
-void Attempt::commit(Client& client, const Client::Callback& done) {
-  if (is_outdated_) return pause(client, done);
-  std::unique_lock lock(mutex_);
-  WriteTerms terms{.guards = guards_, .publications = publications_};
-  for (const auto& [name, part] : parts_) terms.guards.push_back(part.guard);
-  const bool only_reads =
-      terms.guards.empty() && written_.empty() && removed_.empty() && publications_.empty();
-  const auto finish = [&client, done, parts = parts_,
-                       self = shared_from_this()](const ReceiptOutcome& end) {
-    if (!end.put.ok()) return done(end.put);
-    if (kv::choices_of(end.put.value.view()).starts_with('\0')) return self->pause(client, done);
-    for (const auto& [name, part] : parts) part.committed();
-    done(end.put);
-  };
-  std::string transaction = encode();
-  lock.unlock();
-  only_reads ? done({}) : client::commit(client, std::move(transaction), terms, call_, finish);
+std::optional<Attempt::Commit> Attempt::prepare_commit() {
+  const std::lock_guard lock(mutex_);
+  Commit prepared{.terms = {.guards = guards_, .publications = publications_}};
+  for (const auto& [name, part] : parts_) {
+    prepared.terms.guards.push_back(part.guard);
+    prepared.on_committed.push_back(part.committed);
+  }
+  const bool has_writes = !written_.empty() || !removed_.empty() || !publications_.empty();
+  if (!has_writes && prepared.terms.guards.empty()) return std::nullopt;
+  prepared.transaction = encode();
+  return prepared;
 }
 
-void Attempt::pause(Client& client, const Client::Callback& done) const {
+void Attempt::commit(Client& client, const Client::Callback& done) {
+  spawn(commit_or_back_off(client), done);
+}
+
+Async<Outcome> Attempt::commit_or_back_off(Client& client) {
+  const auto self = shared_from_this();
+  if (is_outdated_) co_return co_await back_off(client);
+  std::optional<Commit> prepared = prepare_commit();
+  if (!prepared) co_return Outcome();
+  const auto send = [&](const Written& done) {
+    client::commit(client, std::move(prepared->transaction), prepared->terms, call_, done);
+  };
+  const ReceiptOutcome end = co_await result_of<ReceiptOutcome>(send);
+  if (!end.put.ok()) co_return end.put;
+  const bool has_conflict = kv::choices_of(end.put.value.view()).starts_with('\0');
+  if (has_conflict) co_return co_await back_off(client);
+  for (const auto& committed : prepared->on_committed) committed();
+  co_return end.put;
+}
+
+Async<Outcome> Attempt::back_off(Client& client) const {
   const Duration longest = std::min<Duration>(std::chrono::milliseconds(1 << std::min(number_, 8)),
                                               until_ - client.now());
   if (longest <= Duration::zero()) {
     const std::string why = "others changed what the transaction read in each of " +
                             std::to_string(number_) + " attempts; nothing was written";
-    return done(Outcome::of({ErrorCode::compare_failed, why, Reason::conflict}));
+    co_return Outcome::of({ErrorCode::compare_failed, why, Reason::conflict});
   }
-  Background& background = *client.background();
-  const auto held = background.lock();
-  if (background.client() == nullptr) return done(Outcome::of(client_was_closed()));
-  background.after(longest * static_cast<int>(client.host().random() % 1024) / 1024,
-                   [done] { done({.code = ErrorCode::compare_failed}); });
+  const AsyncCalls calls(client);
+  const Duration pause = longest * static_cast<int>(client.host().random() % 1024) / 1024;
+  const bool was_open = co_await calls.sleep(pause);
+  if (!was_open) co_return Outcome::of(client_was_closed());
+  co_return Outcome{.code = ErrorCode::compare_failed};
 }
 
 }  // namespace paxledger::client

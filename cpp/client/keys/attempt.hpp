@@ -1,4 +1,4 @@
-// Transactions that are functions.
+// Runs a user's function as an optimistic transaction (`transact`).
 //
 // The function reads from one revision, and its writes wait here. They are committed on the
 // condition that all it read is unchanged: each key has its revision, and each scanned range has as
@@ -11,6 +11,7 @@
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 #include "client/keys/writes.hpp"
+#include "client/transport/async.hpp"
 #include "client/transport/request.hpp"
 
 namespace paxledger::client {
@@ -18,7 +19,7 @@ namespace paxledger::client {
 // One run of the function. Thread-safe, and no call waits.
 class Attempt : public std::enable_shared_from_this<Attempt> {
  public:
-  // No attempt begins after `until`. `call` is for each request.
+  // No attempt begins after `until`. `call` applies to each request.
   Attempt(std::vector<Guard> guards, Clock::time_point until, const CallOptions& call,
           int number = 1)
       : guards_(std::move(guards)), until_(until), call_(call.tied()), number_(number) {}
@@ -26,13 +27,15 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   // Reads see its own writes, with the revision 0. Errors: pruned, if its revision is too old by
   // now; leave the function then, and commit() asks for another attempt.
   void get_many(Client& client, const std::vector<std::string>& keys, const Done<Entries>& done);
-  // Of the query it takes bounds, limit, keys_only and reverse.
+  // Uses only the fields bounds, limit, keys_only and reverse of the query.
   void scan(Client& client, const Query& query, const Done<Entries>& done);
 
-  // A put, or a delete of a key or a range.
+  // Buffers a put, or a delete of a key or a range.
   void write(const kv::Step& step);
   void publish(const kv::Publication& message);
-  // The steps of a transaction whose conditions the guard implies. Once for each guard.
+  // Further steps that are committed with the attempt, such as the acknowledgement of a message.
+  // The guard replaces the conditions of `transaction`. A second part with the same guard is
+  // ignored.
   struct Part {
     Guard guard;
     std::string transaction;
@@ -57,12 +60,37 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     std::uint64_t ttl_ms = 0;
   };
 
-  void fail(const Error& error, const Done<Entries>& done);
-  void pause(Client& client, const Client::Callback& done) const;
-  // These need the mutex.
+  // What the attempt knows of some keys from its earlier reads and writes.
+  struct Lookup {
+    Entries known;
+    std::vector<std::string> unread;
+    std::optional<Revision> revision;  // The unread keys must be read at this revision.
+  };
+  struct Commit {
+    std::string transaction;
+    WriteTerms terms;
+    std::vector<std::function<void()>> on_committed;
+  };
+
+  Async<Result<Entries>> read_keys(Client& client, std::vector<std::string> keys);
+  Async<Result<Entries>> read_range(Client& client, Query query);
+  Async<Outcome> commit_or_back_off(Client& client);
+  // Waits for a random time, and then asks for another attempt. Fails if no time is left.
+  Async<Outcome> back_off(Client& client) const;
+  [[nodiscard]] Error note_failure(const Error& error);
+
+  // These take the mutex.
+  [[nodiscard]] Lookup look_up_locally(const std::vector<std::string>& keys);
+  [[nodiscard]] Query query_for_cluster(Query query);
+  // Returns nothing if the attempt has only read. Reads of one revision need no commit.
+  [[nodiscard]] std::optional<Commit> prepare_commit();
+
+  // The caller of these holds the mutex.
+  // Returns whether the attempt has written or deleted the key.
   [[nodiscard]] bool is_own(const std::string& key) const;
   // The first answer sets the revision. A read that began before it may have to be repeated.
   [[nodiscard]] bool accepts(Revision revision);
+  // Applies the attempt's writes to the scanned keys, and adds the conditions for their range.
   [[nodiscard]] Result<Entries> merge(const Query& query, const Scanned& scanned);
   [[nodiscard]] std::string encode() const;
 
@@ -76,7 +104,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   std::optional<Revision> revision_;
   kv::TransactionWriter conditions_;
   std::map<std::string, std::optional<kv::ScanItem>> read_;
-  std::map<std::string, std::optional<Put>> written_;  // after removed_
+  // These apply after `removed_`. A key without a Put is deleted.
+  std::map<std::string, std::optional<Put>> written_;
   std::vector<kv::KeyRange> removed_;
   std::map<std::string, Part> parts_;
   std::string publications_;
