@@ -2,142 +2,162 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 #include <set>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/keys/diff.hpp"
+#include "client/transport/async_calls.hpp"
+#include "client/transport/background.hpp"
 #include "client/transport/files.hpp"
 #include "kv/state_keys.hpp"
 
 namespace paxledger::client {
 namespace {
 
-// One step at a time: the keys, the newest revision, the signatures, and the rows.
-class Inquiry : public std::enable_shared_from_this<Inquiry> {
+// The state of one call of verify_diff(). run() has its steps.
+class DiffVerification {
  public:
-  Inquiry(std::shared_ptr<Verifier> verifier, kv::DiffQuery question,
-          std::optional<std::filesystem::path> file, const CallOptions& call,
-          Done<VerifiedDiff> done)
-      : verifier_(std::move(verifier)),
-        client_(verifier_->client()),
-        file_(std::move(file)),
-        call_(call.tied()),
-        done_(std::move(done)) {
+  DiffVerification(Client& client, ledger::ClusterKeys keys, kv::DiffQuery question,
+                   const CallOptions& call)
+      : client_(client), keys_(std::move(keys)), call_(call) {
     result_.answer.question = std::move(question);
+    for (std::size_t i = 0; i < client.options().endpoints.size(); ++i) endpoints_.insert(i);
   }
 
-  // A verified read establishes the keys, and shows that they still sign the known history.
-  void start() {
-    verifier_->prove(kv::KeyRange::of_prefix(kv::kSignerPrefix), call_,
-                     [self = shared_from_this()](const Result<Proven>& proven) {
-                       if (!proven) return self->done_(proven.error());
-                       self->keys_ = *self->verifier_->trust().keys;
-                       for (std::size_t i = 0; i < self->client_.options().endpoints.size(); ++i)
-                         self->endpoints_.push_back(i);
-                       self->ask_all({.limit = 0}, &Inquiry::take_newest);
-                     });
-  }
+  // After a success, the caller continues on the file thread.
+  Async<Result<VerifiedDiff>> run() {
+    const kv::DiffQuery only_revision{.limit = 0};
+    const Pages newest = co_await ask_all(only_revision);
+    CO_RETURN_IF_ERROR(choose_revisions(newest));
 
- private:
-  // What some nodes have signed.
-  struct Version {
-    std::string signatures;
-    std::set<NodeId> nodes;
-    std::vector<std::pair<std::size_t, NodeId>> endpoints;
-  };
+    kv::DiffQuery to_sign = result_.answer.question;
+    to_sign.signs = true;
+    const Pages notes = co_await ask_all(to_sign);
+    CO_ASSIGN_OR_RETURN(sources, find_majority(notes));
 
-  void ask_all(const kv::DiffQuery& query, void (Inquiry::*then)()) {
-    const auto asked = std::exchange(endpoints_, {});
-    pages_.clear();
-    awaited_ = asked.size();
-    for (const std::size_t endpoint : asked) {
-      const auto take = [self = shared_from_this(), endpoint, then](Result<kv::DiffPage> page) {
-        std::unique_lock lock(self->mutex_);
-        if (page) self->pages_.emplace(endpoint, std::move(*page));
-        if (!page) self->note_failure(endpoint, page.error());
-        if (--self->awaited_ > 0) return;
-        lock.unlock();
-        ((*self).*then)();
-      };
-      client_.diff(query, {call_.deadline, endpoint, call_.tie}, take);
+    for (;;) {
+      const Source source = sources.back();
+      sources.pop_back();
+      const Result<void> fetched = co_await fetch_rows(source);
+      if (fetched) co_return std::move(result_);
+      if (sources.empty()) co_return fetched.error();
     }
   }
 
+ private:
+  using Pages = std::map<std::size_t, kv::DiffPage>;  // by endpoint
+  struct Reply {
+    std::size_t endpoint;
+    Result<kv::DiffPage> page;
+  };
+  struct Source {
+    std::size_t endpoint;
+    NodeId node;
+  };
+  // The nodes that have signed the same text.
+  struct Signers {
+    std::string signatures;
+    std::set<NodeId> nodes;
+    std::vector<Source> sources;
+  };
+
+  Async<Reply> ask(std::size_t endpoint, const kv::DiffQuery& query) const {
+    const AsyncCalls calls(client_);
+    const CallOptions call{call_.deadline, endpoint, call_.tie};
+    Result<kv::DiffPage> page = co_await calls.diff(query, call);
+    co_return Reply{endpoint, std::move(page)};
+  }
+
+  // Asks all nodes that have not failed so far.
+  Async<Pages> ask_all(const kv::DiffQuery& query) {
+    std::vector<Async<Reply>> requests;
+    requests.reserve(endpoints_.size());
+    for (const std::size_t endpoint : endpoints_) requests.push_back(ask(endpoint, query));
+    std::vector<Reply> replies = co_await when_all(requests);
+    Pages pages;
+    for (Reply& reply : replies) {
+      if (reply.page) {
+        pages.emplace(reply.endpoint, std::move(*reply.page));
+      } else {
+        note_failure(reply.endpoint, reply.page.error());
+      }
+    }
+    co_return std::move(pages);
+  }
+
   void note_failure(std::size_t endpoint, const Error& error) {
+    endpoints_.erase(endpoint);
     failures_ += "; " + client_.options().endpoints[endpoint] + ": " + error.message;
-    const bool may_retry =
-        is_refusal(error.code) || error.code == ErrorCode::timeout || error.code == ErrorCode::io;
-    if (!may_retry && failure_.code != ErrorCode::pruned) failure_ = error;
-    if (may_retry) ++delayed_;
+    if (is_retryable(error.code)) {
+      ++retryable_failures_;
+    } else if (failure_.code != ErrorCode::pruned) {
+      failure_ = error;
+    }
     if (error.code == ErrorCode::repairing) is_any_repairing_ = true;
   }
 
-  void fail_without_majority(std::size_t answers) {
+  [[nodiscard]] Error no_majority(std::size_t answers) const {
     ErrorCode code = failure_.code;
-    if (code != ErrorCode::pruned && code != ErrorCode::no_quorum) return done_(failure_);
+    if (code != ErrorCode::pruned && code != ErrorCode::no_quorum) return failure_;
     // `pruned` is final, so it is wrong while other nodes may still complete the majority.
-    if (is_majority(answers + delayed_)) code = ErrorCode::no_quorum;
+    if (is_majority(answers + retryable_failures_)) code = ErrorCode::no_quorum;
     if (is_any_repairing_) code = ErrorCode::repairing;
     const bool is_pruned = code == ErrorCode::pruned;
-    done_(
-        Error{code, std::string(is_pruned ? "too few nodes keep this part of the history: " : "") +
-                        std::to_string(answers) + " of the " + std::to_string(keys_.keys.size()) +
-                        " voters answered, and a verified answer needs a majority" + failures_});
+    return {code, std::string(is_pruned ? "too few nodes keep this part of the history: " : "") +
+                      std::to_string(answers) + " of the " + std::to_string(keys_.keys.size()) +
+                      " voters answered, and a verified answer needs a majority" + failures_};
   }
 
   [[nodiscard]] bool is_majority(std::size_t count) const { return 2 * count > keys_.keys.size(); }
 
-  // All must answer for the same revisions. One node alone can neither lower nor raise the median.
-  void take_newest() {
-    if (!is_majority(pages_.size())) return fail_without_majority(pages_.size());
+  // All nodes must answer for the same revisions. So "the present" is the median of their newest
+  // revisions, which one node alone can neither lower nor raise.
+  Result<void> choose_revisions(const Pages& newest) {
+    if (!is_majority(newest.size())) return no_majority(newest.size());
     std::vector<Revision> revisions;
-    for (const auto& [endpoint, page] : pages_) {
-      endpoints_.push_back(endpoint);
-      revisions.push_back(page.until);
-    }
+    revisions.reserve(newest.size());
+    for (const auto& [endpoint, page] : newest) revisions.push_back(page.until);
     std::ranges::sort(revisions);
     kv::DiffQuery& question = result_.answer.question;
     for (kv::Moment* moment : {&question.since, &question.until}) {
       if (!moment->revision) moment->revision = revisions[revisions.size() / 2];
     }
-    kv::DiffQuery to_sign = question;
-    to_sign.signs = true;
-    ask_all(to_sign, &Inquiry::take_signatures);
+    return {};
   }
 
-  void take_signatures() {
-    std::map<std::string, Version> versions;  // by the signed text
+  // Keeps the note that a majority has signed, and returns those nodes.
+  Result<std::vector<Source>> find_majority(const Pages& notes) {
+    std::map<std::string, Signers> by_text;
     std::size_t answers = 0;
-    for (const auto& [endpoint, page] : pages_) {
+    for (const auto& [endpoint, page] : notes) {
       const std::string_view note = page.body.view();
       const std::string text(ledger::text_of_note(note));
-      const std::vector<NodeId> signers = ledger::signers_of(note, keys_);
-      if (signers.size() != 1) continue;  // not a voter
-      Version& version = versions[text];
-      if (!version.nodes.insert(signers.front()).second) continue;
-      version.signatures += note.substr(text.size() + 1);
-      version.endpoints.emplace_back(endpoint, signers.front());
+      const std::vector<NodeId> nodes = ledger::signers_of(note, keys_);
+      if (nodes.size() != 1) continue;  // The node is not a voter.
+      Signers& signers = by_text[text];
+      if (!signers.nodes.insert(nodes.front()).second) continue;
+      signers.signatures += note.substr(text.size() + 1);
+      signers.sources.push_back({endpoint, nodes.front()});
       ++answers;
     }
     const auto agreed = std::ranges::find_if(
-        versions, [this](const auto& each) { return is_majority(each.second.nodes.size()); });
-    if (agreed == versions.end() && versions.size() <= 1) return fail_without_majority(answers);
-    if (agreed == versions.end()) return done_(disagreement(versions));
-    for (const auto& [text, version] : versions) {
+        by_text, [this](const auto& each) { return is_majority(each.second.nodes.size()); });
+    if (agreed == by_text.end() && by_text.size() <= 1) return no_majority(answers);
+    if (agreed == by_text.end()) return disagreement(by_text);
+    for (const auto& [text, signers] : by_text) {
       if (text == agreed->first) continue;
-      for (const NodeId node : version.nodes) note_dissent(node, "signed");
+      for (const NodeId node : signers.nodes) note_dissent(node, "signed");
     }
     result_.answer.note = agreed->first + "\n" + agreed->second.signatures;
-    sources_ = agreed->second.endpoints;
-    fetch_rows(Error{ErrorCode::unverified, "no node sent the answer that was signed"});
+    return agreed->second.sources;
   }
 
-  [[nodiscard]] Error disagreement(const std::map<std::string, Version>& versions) const {
+  [[nodiscard]] Error disagreement(const std::map<std::string, Signers>& by_text) const {
     std::string groups;
-    for (const auto& [text, version] : versions) {
+    for (const auto& [text, signers] : by_text) {
       groups += groups.empty() ? "one answer from" : ", another from";
-      for (const NodeId node : version.nodes) groups += " node " + std::to_string(node.value());
+      for (const NodeId node : signers.nodes) groups += " node " + std::to_string(node.value());
     }
     return {ErrorCode::unverified,
             "the nodes disagree, and no answer has a majority: " + groups + failures_};
@@ -148,49 +168,55 @@ class Inquiry : public std::enable_shared_from_this<Inquiry> {
                               " another answer than the majority; run `paxledger verify`");
   }
 
-  void fetch_rows(const Error& last_failure) {
-    if (sources_.empty()) return done_(last_failure);
-    const auto [endpoint, node] = sources_.back();
-    sources_.pop_back();
-    const auto diff = std::make_shared<Diff>(result_.answer.question, call_.tie);
-    const auto take = [self = shared_from_this(), diff, node = node](Result<Diff::Page> rows) {
-      if (!rows) return self->fetch_rows(rows.error());
-      SignedAnswer& answer = self->result_.answer;
-      answer.since = diff->since();
-      answer.until = diff->until();
-      answer.rows = std::move(*rows);
-      // Hashing may take long.
-      self->client_.on_file_thread([self, node] { self->check_rows(node); });
-    };
-    diff->rest(client_, {call_.deadline, endpoint}, take);
-  }
+  // Reads the rows from one node, and checks that they are the ones that were signed.
+  Async<Result<void>> fetch_rows(const Source& source) {
+    SignedAnswer& answer = result_.answer;
+    const auto diff = std::make_shared<Diff>(answer.question, call_.tie);
+    const CallOptions call{call_.deadline, source.endpoint};
+    const auto read_all = [&](const Done<Diff::Page>& done) { diff->rest(client_, call, done); };
+    CO_ASSIGN_OR_RETURN(rows, co_await result_of<Result<Diff::Page>>(read_all));
+    answer.since = diff->since();
+    answer.until = diff->until();
+    answer.rows = std::move(rows);
 
-  void check_rows(NodeId source) {
-    auto signers = result_.answer.verify(keys_);
-    if (!signers) return note_dissent(source, "sent"), fetch_rows(signers.error());
+    co_await switch_to_file_thread(client_);  // Hashing may take long.
+    auto signers = answer.verify(keys_);
+    if (!signers) {
+      note_dissent(source.node, "sent");
+      co_return signers.error();
+    }
     result_.signers = std::move(*signers);
-    const auto saved = file_ ? write_atomically(*file_, result_.answer.encode()) : Result<void>();
-    saved ? done_(std::move(result_)) : done_(saved.error());
+    co_return {};
   }
 
-  const std::shared_ptr<Verifier> verifier_;
   Client& client_;
-  const std::optional<std::filesystem::path> file_;
-  const CallOptions call_;
-  const Done<VerifiedDiff> done_;
+  const ledger::ClusterKeys keys_;
+  const CallOptions& call_;
   VerifiedDiff result_;
-  ledger::ClusterKeys keys_;
-  std::vector<std::size_t> endpoints_;                   // to ask next
-  std::vector<std::pair<std::size_t, NodeId>> sources_;  // that signed the answer
+  std::set<std::size_t> endpoints_;  // These have not failed.
 
-  std::mutex mutex_;  // for the rest, while several requests are under way
-  std::size_t awaited_ = 0;
-  std::map<std::size_t, kv::DiffPage> pages_;  // by endpoints
+  // These explain why there is no majority.
   std::string failures_;
-  std::size_t delayed_ = 0;  // This many nodes have failed in a way that may pass.
+  std::size_t retryable_failures_ = 0;
   bool is_any_repairing_ = false;
   Error failure_{ErrorCode::no_quorum, "no quorum"};  // the most telling one
 };
+
+Async<Result<VerifiedDiff>> run_verified_diff(std::shared_ptr<Verifier> verifier,
+                                              kv::DiffQuery question,
+                                              std::optional<std::filesystem::path> file,
+                                              CallOptions call) {
+  // A verified read establishes the keys, and shows that they still sign the known history.
+  const auto prove_keys = [&](const Done<Proven>& done) {
+    verifier->prove(kv::KeyRange::of_prefix(kv::kSignerPrefix), call, done);
+  };
+  CO_RETURN_IF_ERROR(co_await result_of<Result<Proven>>(prove_keys));
+  DiffVerification verification(verifier->client(), *verifier->trust().keys, std::move(question),
+                                call);
+  CO_ASSIGN_OR_RETURN(verified, co_await verification.run());
+  if (file) CO_RETURN_IF_ERROR(write_atomically(*file, verified.answer.encode()));
+  co_return std::move(verified);
+}
 
 }  // namespace
 
@@ -198,9 +224,8 @@ void verify_diff(const std::shared_ptr<Verifier>& verifier, kv::DiffQuery questi
                  std::optional<std::filesystem::path> proof_file, const CallOptions& call,
                  Done<VerifiedDiff> done) {
   if (call.endpoint) return done(Error{ErrorCode::bad_request, "a verified answer asks all nodes"});
-  std::make_shared<Inquiry>(verifier, std::move(question), std::move(proof_file), call,
-                            std::move(done))
-      ->start();
+  spawn(run_verified_diff(verifier, std::move(question), std::move(proof_file), call.tied()),
+        std::move(done));
 }
 
 }  // namespace paxledger::client

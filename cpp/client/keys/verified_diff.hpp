@@ -1,4 +1,8 @@
 // Asks all nodes the same question about the past, and takes the answer that a majority signs.
+//
+// The index of the history is not hashed into the chain, so no single node can prove an answer.
+// Instead, each node signs a digest of its answer. The client then reads the rows from one node of
+// the majority, and checks them against that digest.
 #pragma once
 
 #include <filesystem>
