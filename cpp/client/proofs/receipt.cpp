@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
+#include "client/transport/async_calls.hpp"
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
 #include "kv/state_keys.hpp"
@@ -30,76 +32,84 @@ bool changes_keys(const kv::StepResult& result) {
          std::ranges::any_of(result.results, changes_keys);
 }
 
-// A write whose receipt is wanted. begin() and finish() run on the client's file thread.
-struct WantedReceipt : std::enable_shared_from_this<WantedReceipt> {
+// A write whose receipt is wanted.
+struct WantedReceipt {
   std::shared_ptr<Verifier> verifier;
-  std::string key;    // empty for a transaction
-  std::string value;  // of a transaction: its bytes, and then its writes
-  std::optional<Revision> if_revision;
   std::optional<std::filesystem::path> file;
-  CallOptions call;
-  std::function<void(ReceiptOutcome)> done;
-  Height known;  // of the newest checkpoint before the put
+  std::string key;    // This is empty for a transaction.
+  std::string value;  // For a transaction, this has its bytes, and once it has run, its writes.
+  std::optional<Revision> if_revision;
 
-  void begin(const Budget& budget) {
-    const auto writable = file ? check_writable(*file) : Result<void>();
-    const auto height = writable ? verifier->remembered_height() : writable.error();
-    if (!height) {
-      const Error& error = height.error();
-      return done({{.code = error.code, .message = error.message + "; nothing was written"}, {}});
-    }
-    known = *height;
-    const kv::Operation operation = key.empty() ? kv::Operation(kv::Transaction{value, true})
-                                                : kv::Put{key, value, if_revision, true};
-    verifier->client().execute(operation, budget.left(),
-                               [self = shared_from_this()](const Outcome& put) { self->ask(put); });
+  [[nodiscard]] bool is_transaction() const { return key.empty(); }
+
+  [[nodiscard]] kv::Operation command() const {
+    if (is_transaction()) return kv::Transaction{value, true};
+    return kv::Put{key, value, if_revision, true};
   }
 
-  void ask(const Outcome& put) {
-    if (!put.ok()) return done({put, {}});
-    if (key.empty()) {
-      const auto results = kv::decode_results(value, put.value.view());
-      if (results && !changes_keys(*results)) return done({put, {}});
-      value = kv::writes_of(value, kv::choices_of(put.value.view()));
-    }
-    verifier->get(kv::numbered_key(kv::kReceiptPrefix, put.revision.value()), call,
-                  [self = shared_from_this(), put](const Result<Proven>& proven) {
-                    self->verifier->client().on_file_thread(
-                        [self, put, proven] { self->finish(put, proven); });
-                  });
+  // Checks that the receipt can be saved, and returns the height of the newest known checkpoint.
+  [[nodiscard]] Result<Height> prepare() const {
+    if (file) RETURN_IF_ERROR(check_writable(*file));
+    return verifier->remembered_height();
   }
 
-  void finish(const Outcome& put, const Result<Proven>& proven) const {
-    auto saved = save(proven);
-    if (saved) return done({put, {}, std::move(*saved)});
-    done({put, Error{saved.error().code,
-                     std::string(key.empty() ? "the transaction" : "the value") +
-                         " was written with revision " + std::to_string(put.revision.value()) +
-                         ", but there is no receipt: " + saved.error().message,
-                     saved.error().reason}});
-  }
-
-  [[nodiscard]] Result<std::string> save(const Result<Proven>& proven) const {
+  // Builds the receipt, checks it, and writes it to the file. `known` is the result of prepare().
+  [[nodiscard]] Result<std::string> save(const Result<Proven>& proven, Height known) const {
     if (!proven) return proven.error();
     if (proven->page.items.empty()) {
       return Error{ErrorCode::unverified, "the checkpoint has no receipt for this revision"};
     }
     auto proof = *kv::decode_proof(proven->page.proof.view());
     proof.consistency = {};
-    std::string receipt(key.empty() ? kTransactionReceiptMagic : kReceiptMagic);
+    std::string receipt(is_transaction() ? kTransactionReceiptMagic : kReceiptMagic);
     append_sized(receipt, value);
     receipt += kv::encode_proof(proof);
-    const auto write = verify_receipt(receipt, *verifier->trust().keys);
-    if (!write) return write.error();
-    if (write->key != key) return Error{ErrorCode::unverified, "the receipt is for another key"};
-    if (write->height <= known) {
+    ASSIGN_OR_RETURN(write, verify_receipt(receipt, *verifier->trust().keys));
+    if (write.key != key) return Error{ErrorCode::unverified, "the receipt is for another key"};
+    if (write.height <= known) {
       return Error{ErrorCode::unverified, "the receipt is for an earlier write of the same value"};
     }
-    if (!file) return receipt;
-    if (auto written = write_atomically(*file, receipt); !written) return written.error();
+    if (file) RETURN_IF_ERROR(write_atomically(*file, receipt));
     return receipt;
   }
 };
+
+Async<ReceiptOutcome> write_and_fetch_receipt(WantedReceipt wanted, CallOptions call) {
+  Client& client = wanted.verifier->client();
+  const AsyncCalls calls(client);
+  const Budget budget(client, call);
+
+  co_await switch_to_file_thread(client);
+  const Result<Height> known = wanted.prepare();
+  if (!known) {
+    const Error& error = known.error();
+    co_return ReceiptOutcome{Outcome::of({error.code, error.message + "; nothing was written"})};
+  }
+
+  const kv::Operation command = wanted.command();
+  const CallOptions rest = budget.left();
+  const Outcome put = co_await calls.execute(command, rest);
+  if (!put.ok()) co_return ReceiptOutcome{put};
+  if (wanted.is_transaction()) {
+    const auto results = kv::decode_results(wanted.value, put.value.view());
+    if (results && !changes_keys(*results)) co_return ReceiptOutcome{put};
+    wanted.value = kv::writes_of(wanted.value, kv::choices_of(put.value.view()));
+  }
+
+  const auto prove = [&](const Done<Proven>& done) {
+    wanted.verifier->get(kv::numbered_key(kv::kReceiptPrefix, put.revision.value()), call, done);
+  };
+  const Result<Proven> proven = co_await result_of<Result<Proven>>(prove);
+
+  co_await switch_to_file_thread(client);
+  Result<std::string> saved = wanted.save(proven, *known);
+  if (saved) co_return ReceiptOutcome{put, {}, std::move(*saved)};
+  Error error = saved.error();
+  error.message = std::string(wanted.is_transaction() ? "the transaction" : "the value") +
+                  " was written with revision " + std::to_string(put.revision.value()) +
+                  ", but there is no receipt: " + error.message;
+  co_return ReceiptOutcome{put, error};
+}
 
 }  // namespace
 
@@ -139,23 +149,18 @@ Result<ProvenWrite> verify_receipt(std::string_view receipt, const ledger::Clust
 void put_with_receipt(const std::shared_ptr<Verifier>& verifier, const kv::Operation& operation,
                       const std::optional<std::filesystem::path>& file, const CallOptions& call,
                       std::function<void(ReceiptOutcome)> done) {
-  Client& client = verifier->client();
-  const auto wanted = std::make_shared<WantedReceipt>();
-  wanted->verifier = verifier;
+  WantedReceipt wanted{verifier, file};
   if (const auto* const put = std::get_if<kv::Put>(&operation)) {
     if (const auto fits = check_sizes(put->key, put->value); !fits) {
       return done({Outcome::of(fits.error()), {}});
     }
-    wanted->key = put->key;
-    wanted->value = put->value;
-    wanted->if_revision = put->if_revision;
+    wanted.key = put->key;
+    wanted.value = put->value;
+    wanted.if_revision = put->if_revision;
   } else {
-    wanted->value = std::get<kv::Transaction>(operation).body;
+    wanted.value = std::get<kv::Transaction>(operation).body;
   }
-  wanted->file = file;
-  wanted->call = call;
-  wanted->done = std::move(done);
-  client.on_file_thread([wanted, budget = Budget(client, call)] { wanted->begin(budget); });
+  spawn(write_and_fetch_receipt(std::move(wanted), call), std::move(done));
 }
 
 }  // namespace paxledger::client
