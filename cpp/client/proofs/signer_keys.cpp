@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "client/transport/async_calls.hpp"
 #include "client/transport/request.hpp"
 #include "json/text.hpp"
 #include "kv/state_keys.hpp"
@@ -93,59 +94,56 @@ Result<ledger::ClusterKeys> keys_of(std::vector<Claim> claims, std::size_t endpo
                    " answered. Try again when all nodes run, or pass a cluster.pub as the keys"};
 }
 
-struct KeyFetch : std::enable_shared_from_this<KeyFetch> {
-  KeyFetch(Client& its_client, const CallOptions& call, Done<ledger::ClusterKeys> its_done)
-      : client(its_client), budget(client, call), done(std::move(its_done)) {}
+// The scan comes before the status. If it is linearizable, a follower that lags has then caught up.
+Async<std::optional<Claim>> ask_for_claim(Client& client, kv::Consistency consistency,
+                                          Budget budget) {
+  const auto scan_signers = [&](const Done<wire::ScanReply>& done) {
+    client.scan({.consistency = consistency, .prefix = SharedBytes::copy_of(kv::kSignerPrefix)},
+                budget.left(),
+                [done](Result<wire::ScanReply> page, std::size_t) { done(std::move(page)); });
+  };
+  const auto signers = co_await result_of<Result<wire::ScanReply>>(scan_signers);
+  if (!signers && !is_refusal(signers.error().code)) co_return std::nullopt;
+  const auto ask_status = [&](const Client::Callback& done) {
+    client.admin("status", {}, budget.left(), done);
+  };
+  const Outcome status = co_await result_of<Outcome>(ask_status);
+  co_return claim_of(signers, status);
+}
 
-  // Asking for a proof makes a new cluster log its first checkpoint, and with it the keys.
-  void begin() {
-    const auto range = kv::KeyRange::of_prefix(kv::kSignerPrefix);
-    client.prove({.from = SharedBytes(range.from), .to = SharedBytes(range.to)}, budget.left(),
-                 [self = shared_from_this()](const Outcome& answer) { self->ask_nodes(answer); });
-  }
-
-  void ask_nodes(const Outcome& answer) {
-    if (!answer.ok()) return done(answer.error());
-    const Duration timeout = std::min<Duration>(kNodeTimeout, *budget.left().deadline / 2);
-    for (std::size_t i = 0; i < endpoints; ++i) ask_node(Budget(client, {timeout, i}));
-  }
-
-  // The scan is linearizable and comes first, so that a follower that lags has caught up.
-  void ask_node(const Budget& node) {
-    client.scan(
-        {.consistency = consistency, .prefix = SharedBytes::copy_of(kv::kSignerPrefix)},
-        node.left(),
-        [self = shared_from_this(), node](const Result<wire::ScanReply>& signers, std::size_t) {
-          if (!signers && !is_refusal(signers.error().code)) return self->add(std::nullopt);
-          self->client.admin("status", {}, node.left(), [self, signers](const Outcome& status) {
-            self->add(claim_of(signers, status));
-          });
-        });
-  }
-
-  void add(std::optional<Claim> claim) {
-    {
-      const std::lock_guard lock(mutex);
-      if (claim) claims.push_back(std::move(*claim));
-      if (++answers < endpoints) return;
-    }
-    done(keys_of(claims, endpoints));
-  }
-
-  Client& client;
-  const Budget budget;
-  const Done<ledger::ClusterKeys> done;
+Async<Result<ledger::ClusterKeys>> ask_all_for_keys(Client& client, kv::Consistency consistency,
+                                                    Duration time_left) {
+  const Duration timeout = std::min<Duration>(kNodeTimeout, time_left / 2);
   const std::size_t endpoints = client.options().endpoints.size();
-  kv::Consistency consistency = kv::Consistency::linearizable;
-  std::mutex mutex;  // guards what follows
+  std::vector<Async<std::optional<Claim>>> requests;
+  requests.reserve(endpoints);
+  for (std::size_t i = 0; i < endpoints; ++i) {
+    requests.push_back(ask_for_claim(client, consistency, Budget(client, {timeout, i})));
+  }
+  std::vector<std::optional<Claim>> answers = co_await when_all(requests);
   std::vector<Claim> claims;
-  std::size_t answers = 0;
-};
+  for (std::optional<Claim>& answer : answers) {
+    if (answer) claims.push_back(std::move(*answer));
+  }
+  co_return keys_of(std::move(claims), endpoints);
+}
+
+// Asking for a proof makes a new cluster log its first checkpoint, and with it the keys.
+Async<Result<ledger::ClusterKeys>> fetch_keys_after_checkpoint(Client& client, Budget budget) {
+  const AsyncCalls calls(client);
+  const auto range = kv::KeyRange::of_prefix(kv::kSignerPrefix);
+  const wire::ProveRequest request{.from = SharedBytes(range.from), .to = SharedBytes(range.to)};
+  const CallOptions call = budget.left();
+  const Outcome proof = co_await calls.prove(request, call);
+  if (!proof.ok()) co_return proof.error();
+  const Duration time_left = *budget.left().deadline;
+  co_return co_await ask_all_for_keys(client, kv::Consistency::linearizable, time_left);
+}
 
 }  // namespace
 
 void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKeys> done) {
-  std::make_shared<KeyFetch>(client, call, std::move(done))->begin();
+  spawn(fetch_keys_after_checkpoint(client, Budget(client, call)), std::move(done));
 }
 
 Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call) {
@@ -155,9 +153,8 @@ Result<ledger::ClusterKeys> fetch_keys(Client& client, const CallOptions& call) 
 
 Result<ledger::ClusterKeys> fetch_keys_without_checkpoint(Client& client) {
   return await<Result<ledger::ClusterKeys>>([&](const auto& done) {
-    const auto fetch = std::make_shared<KeyFetch>(client, CallOptions(), done);
-    fetch->consistency = kv::Consistency::local;  // Nodes that cannot write may have no leader.
-    fetch->ask_nodes({.code = ErrorCode::ok});
+    // The reads are local, because nodes that cannot write may have no leader.
+    spawn(ask_all_for_keys(client, kv::Consistency::local, client.options().deadline), done);
   });
 }
 
