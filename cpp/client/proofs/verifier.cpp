@@ -4,7 +4,9 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/proofs/signer_keys.hpp"
+#include "client/transport/async_calls.hpp"
 #include "client/transport/files.hpp"
 #include "client/transport/request.hpp"
 
@@ -13,7 +15,8 @@ namespace {
 
 constexpr Duration kLockRetry = std::chrono::milliseconds(1);
 
-// Never held for long, and by no thread during a fork: the child reads what was published.
+// Guards what verifiers publish. No other thread holds it during a fork, so the child can read
+// that.
 std::mutex& published_mutex() {
   static std::mutex mutex;
   const auto unlock = [] { mutex.unlock(); };
@@ -77,12 +80,12 @@ Outcome outcome_of(const std::vector<kv::ScanItem>& found, Height height) {
           .lease = item.lease};
 }
 
+// The state of one call of prove().
 struct Verifier::Call {
   kv::KeyRange range;
   Budget budget;
-  Done<Proven> done;
-  std::uint64_t number = 0;  // lower is older
-  Trust known;               // when it last asked
+  std::uint64_t number = 0;  // An older call has a lower number.
+  Trust known;               // This is what the verifier trusted when the call last asked a node.
   bool has_learned_keys = false;
 };
 
@@ -115,11 +118,6 @@ void Verifier::publish() {
   published_ = trust_;
 }
 
-void Verifier::run(std::function<void()> step) {
-  if (file_.empty()) return step();
-  client_.on_file_thread(std::move(step));
-}
-
 Result<Height> Verifier::remembered_height() {
   const std::lock_guard lock(mutex_);
   if (auto loaded = reload(); !loaded) return loaded.error();
@@ -136,11 +134,8 @@ Result<Proven> Verifier::get(std::string_view key, const CallOptions& call) {
 }
 
 void Verifier::prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done) {
-  const auto begun = std::make_shared<Call>(Call{.range = std::move(range),
-                                                 .budget = Budget(client_, call),
-                                                 .done = std::move(done),
-                                                 .number = ++calls_});
-  run([self = shared_from_this(), begun] { self->ask(begun); });
+  run_call({.range = std::move(range), .budget = Budget(client_, call), .number = ++calls_},
+           std::move(done));
 }
 
 void Verifier::prove_at(Height height, const std::string& note, const kv::KeyRange& range,
@@ -154,106 +149,121 @@ void Verifier::prove_at(Height height, const std::string& note, const kv::KeyRan
       });
 }
 
-void Verifier::ask(const CallPointer& call) {
-  std::unique_lock lock(mutex_);
-  const auto loaded = reload();
-  call->known = trust_;
-  lock.unlock();
-  if (!loaded) return finish(call, loaded.error());
-  if (!call->known.keys) return learn_keys(call);
-  client_.prove({.from = SharedBytes(call->range.from),
-                 .to = SharedBytes(call->range.to),
-                 .known = call->known.checkpoint.height},
-                call->budget.left(), [self = shared_from_this(), call](const Outcome& answer) {
-                  self->run([self, call, answer] { self->answered(call, answer); });
-                });
-}
-
-void Verifier::learn_keys(const CallPointer& call) {
+Detached Verifier::run_call(Call call, Done<Proven> done) {
+  const auto self = shared_from_this();
+  Result<Proven> proven = co_await ask_until_accepted(call);
   {
     const std::lock_guard lock(mutex_);
-    learning_.push_back(call);
-    if (learning_.size() > 1) return;
+    repeating_.erase(call.number);
   }
-  fetch_keys(client_, call->budget.left(),
-             [self = shared_from_this()](const Result<ledger::ClusterKeys>& keys) {
-               self->run([self, keys] { self->keys_fetched(keys); });
-             });
+  done(std::move(proven));
 }
 
-void Verifier::keys_fetched(Result<ledger::ClusterKeys> keys) {
+Async<Result<Proven>> Verifier::ask_until_accepted(Call& call) {
+  const AsyncCalls calls(client_);
+  if (!file_.empty()) co_await switch_to_file_thread(client_);
+  for (;;) {
+    CO_RETURN_IF_ERROR(load_trust_into(call));
+    if (!call.known.keys) {
+      CO_RETURN_IF_ERROR(co_await learn_keys(call));
+      continue;
+    }
+
+    const wire::ProveRequest request{.from = SharedBytes(call.range.from),
+                                     .to = SharedBytes(call.range.to),
+                                     .known = call.known.checkpoint.height};
+    const CallOptions rest = call.budget.left();
+    const Outcome answer = co_await calls.prove(request, rest);
+    if (!file_.empty()) co_await switch_to_file_thread(client_);
+    if (answer.code == ErrorCode::pruned && !call.known.note.empty()) {
+      co_return checkpoint_too_old(call.known, answer.endpoint);
+    }
+
+    CO_ASSIGN_OR_RETURN(proven, read_proof(client_, call.range, answer));
+    CO_ASSIGN_OR_RETURN(verdict, co_await judge_under_file_lock(call, proven));
+    if (verdict == Verdict::accepted) co_return std::move(proven);
+    if (verdict == Verdict::learn_keys) CO_RETURN_IF_ERROR(co_await learn_keys(call));
+  }
+}
+
+Result<void> Verifier::load_trust_into(Call& call) {
+  const std::lock_guard lock(mutex_);
+  RETURN_IF_ERROR(reload());
+  call.known = trust_;
+  return {};
+}
+
+Pending<Result<void>> Verifier::learn_keys(Call& call) {
+  return Pending<Result<void>>([this, &call](Done<void> done) {
+    std::unique_lock lock(mutex_);
+    awaiting_keys_.push_back({&call, std::move(done)});
+    if (awaiting_keys_.size() > 1) return;
+    lock.unlock();
+    fetch_keys_for_waiters(call.budget.left());
+  });
+}
+
+Detached Verifier::fetch_keys_for_waiters(CallOptions call) {
+  const auto self = shared_from_this();
+  const auto fetch = [&](const Done<ledger::ClusterKeys>& done) {
+    fetch_keys(client_, call, done);
+  };
+  auto keys = co_await result_of<Result<ledger::ClusterKeys>>(fetch);
+  if (!file_.empty()) co_await switch_to_file_thread(client_);
   if (!keys && is_result(keys.error().code)) {
     keys = Error{ErrorCode::unverified, "a node refused to name the keys of the voters"};
   }
+
   std::unique_lock lock(mutex_);
   if (keys && !trust_.keys) trust_.keys = *keys;
   if (keys) fill_missing_keys(*trust_.keys, *keys);
   publish();
-  const auto calls = std::exchange(learning_, {});
+  const std::vector<KeyWaiter> waiters = std::exchange(awaiting_keys_, {});
   lock.unlock();
-  for (const CallPointer& each : calls) {
-    each->has_learned_keys = keys.ok();
-    if (keys || (each != calls.front() && each->budget.left().deadline > Duration::zero())) {
-      ask(each);
+
+  for (const KeyWaiter& waiter : waiters) {
+    waiter.call->has_learned_keys = keys.ok();
+    // The fetch had the deadline of the first call. The others may have time for another one.
+    const bool may_retry =
+        &waiter != &waiters.front() && waiter.call->budget.left().deadline > Duration::zero();
+    if (keys || may_retry) {
+      waiter.done({});
     } else {
-      finish(each, keys.error());
+      waiter.done(keys.error());
     }
   }
 }
 
-void Verifier::answered(const CallPointer& call, const Outcome& answer) {
-  if (answer.code == ErrorCode::pruned && !call->known.note.empty()) {
-    return finish(call, Error{ErrorCode::pruned,
-                              client_.options().endpoints[answer.endpoint] +
-                                  " says that the remembered checkpoint, at height " +
-                                  std::to_string(call->known.checkpoint.height.value()) +
-                                  ", is too old to prove that the history continues it. "
-                                  "If the other nodes say so too, and you trust them, " +
-                                  how_to_forget() +
-                                  ". Keep that checkpoint, since a forger could say the same: "
-                                  "`python3 -m paxledger.audit DATA_DIR --checkpoint FILE` checks "
-                                  "that the blocks of a node continue it"});
-  }
-  auto proven = read_proof(client_, call->range, answer);
-  if (!proven) return finish(call, proven.error());
-  if (file_.empty()) {
-    const auto verdict = judge(*call, *proven, {});
-    return proceed({call, std::move(*proven)}, verdict);
-  }
-  awaiting_lock_.push_back({call, std::move(*proven)});
-  if (awaiting_lock_.size() == 1) await_lock();
+Pending<Result<Verifier::Verdict>> Verifier::judge_under_file_lock(const Call& call,
+                                                                   const Proven& proven) {
+  return Pending<Result<Verdict>>([this, &call, &proven](Done<Verdict> done) {
+    if (file_.empty()) return done(judge(call, proven, {}));
+    awaiting_lock_.push_back({&call, &proven, std::move(done)});
+    if (awaiting_lock_.size() == 1) try_file_lock();
+  });
 }
 
 // Tries the lock once for all calls that need it, and again later while some have time left.
-void Verifier::await_lock() {
-  std::vector<std::pair<Answered, Result<Verdict>>> judged;
+void Verifier::try_file_lock() {
+  std::vector<std::pair<Done<Verdict>, Result<Verdict>>> judged;
   {
     const auto held = lock_beside(file_, Duration::zero());
     const Result<void> writable = held ? Result<void>() : held.error();
     const bool is_taken = !held && held.error().code == ErrorCode::timeout;
-    for (Answered& each : std::exchange(awaiting_lock_, {})) {
+    for (LockWaiter& each : std::exchange(awaiting_lock_, {})) {
       if (is_taken && client_.is_closing()) {
-        judged.emplace_back(std::move(each),
-                            Error{ErrorCode::shutting_down, "the client was closed"});
+        judged.emplace_back(each.done, Error{ErrorCode::shutting_down, "the client was closed"});
       } else if (is_taken && each.call->budget.left().deadline > Duration::zero()) {
         awaiting_lock_.push_back(std::move(each));
       } else {
-        auto verdict = judge(*each.call, each.proven, writable);
-        judged.emplace_back(std::move(each), std::move(verdict));
+        judged.emplace_back(each.done, judge(*each.call, *each.proven, writable));
       }
     }
   }
   if (!awaiting_lock_.empty()) {
-    client_.on_file_thread([self = shared_from_this()] { self->await_lock(); }, kLockRetry);
+    client_.on_file_thread([self = shared_from_this()] { self->try_file_lock(); }, kLockRetry);
   }
-  for (auto& [each, verdict] : judged) proceed(std::move(each), verdict);
-}
-
-void Verifier::proceed(Answered answered, const Result<Verdict>& verdict) {
-  if (!verdict) return finish(answered.call, verdict.error());
-  if (*verdict == Verdict::ask_again) return ask(answered.call);
-  if (*verdict == Verdict::learn_keys) return learn_keys(answered.call);
-  finish(answered.call, std::move(answered.proven));
+  for (const auto& [done, verdict] : judged) done(verdict);
 }
 
 Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven,
@@ -325,14 +335,6 @@ bool Verifier::tolerates(const Error& error) {
   return true;
 }
 
-void Verifier::finish(const CallPointer& call, Result<Proven> result) {
-  {
-    const std::lock_guard lock(mutex_);
-    repeating_.erase(call->number);
-  }
-  call->done(std::move(result));
-}
-
 // Takes what other processes have remembered.
 Result<void> Verifier::reload() {
   if (file_.empty()) return {};
@@ -355,6 +357,18 @@ Result<void> Verifier::reload() {
   }
   publish();
   return {};
+}
+
+Error Verifier::checkpoint_too_old(const Trust& known, std::size_t endpoint) const {
+  return {ErrorCode::pruned, client_.options().endpoints[endpoint] +
+                                 " says that the remembered checkpoint, at height " +
+                                 std::to_string(known.checkpoint.height.value()) +
+                                 ", is too old to prove that the history continues it. "
+                                 "If the other nodes say so too, and you trust them, " +
+                                 how_to_forget() +
+                                 ". Keep that checkpoint, since a forger could say the same: "
+                                 "`python3 -m paxledger.audit DATA_DIR --checkpoint FILE` checks "
+                                 "that the blocks of a node continue it"};
 }
 
 // python/paxledger/errors.py finds the two notes by their headings.

@@ -1,4 +1,9 @@
 // Verified reads: asks for proofs, and trusts nothing in an answer that it has not checked.
+//
+// An answer has the entries of a range, a Merkle proof that links them to a checkpoint, and the
+// voters' signatures of that checkpoint. It also proves that the checkpoint extends the one that
+// the client remembers. If all of that holds, the client remembers the new checkpoint, in memory or
+// in a trust file that several processes may share. ask_until_accepted() has the steps.
 #pragma once
 
 #include <atomic>
@@ -13,6 +18,7 @@
 #include <vector>
 
 #include "client/proofs/trust.hpp"
+#include "client/transport/async.hpp"
 #include "client/transport/client.hpp"
 #include "client/transport/spool.hpp"
 #include "kv/tree/proof.hpp"
@@ -30,7 +36,7 @@ struct Proven {
   std::size_t endpoint = 0;  // that answered
 };
 
-// A read of one key, as Client::get() ends.
+// Converts a read of one key into the outcome that Client::get() would give.
 [[nodiscard]] Outcome outcome_of(const std::vector<kv::ScanItem>& found, Height height);
 [[nodiscard]] Outcome outcome_of(const Result<Proven>& proven);
 
@@ -51,21 +57,21 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   explicit Verifier(Client& client, std::optional<ledger::ClusterKeys> keys = std::nullopt,
                     std::filesystem::path file = {});
 
-  // In a fork: a verifier for the new client, which trusts what this one did.
+  // Returns a verifier for the new client of a fork. It trusts what this one did.
   [[nodiscard]] std::shared_ptr<Verifier> successor(Client& client) const;
 
   // Call it before the first read. If the file cannot be written (a full or read-only disk), reads
   // are still checked against it, the checkpoint is kept in memory, and `warn` is called once.
   void tolerate_unwritable_file(std::function<void(const Error&)> warn) { warn_ = std::move(warn); }
 
-  // The first page of a range, at a checkpoint that has every write acknowledged before.
+  // Reads the first page of a range, at a checkpoint that has every write acknowledged before.
   // Errors: unverified; pruned (the remembered checkpoint is too old); io; those of the call.
   void prove(kv::KeyRange range, const CallOptions& call, Done<Proven> done);
-  // Another page at a checkpoint that prove() gave. Errors: unverified; pruned (the state is gone);
-  // those of the call.
+  // Reads another page at a checkpoint that prove() gave.
+  // Errors: unverified; pruned (the state is gone); those of the call.
   void prove_at(Height height, const std::string& note, const kv::KeyRange& range,
                 const CallOptions& call, Done<Proven> done);
-  // One key: the page has one item, or none if the key does not exist.
+  // Reads one key. The page has one item, or none if the key does not exist.
   void get(std::string_view key, const CallOptions& call, Done<Proven> done);
   [[nodiscard]] Result<Proven> get(std::string_view key, const CallOptions& call = {});
 
@@ -80,23 +86,30 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
 
  private:
   struct Call;
-  using CallPointer = std::shared_ptr<Call>;
   enum class Verdict : std::uint8_t { accepted, ask_again, learn_keys };
 
-  struct Answered {
-    CallPointer call;
-    Proven proven;
+  // These point into coroutines, which wait until `done` is called.
+  struct KeyWaiter {
+    Call* call;
+    Done<void> done;
+  };
+  struct LockWaiter {
+    const Call* call;
+    const Proven* proven;
+    Done<Verdict> done;
   };
 
-  // On the file thread if there is a file, else at once.
-  void run(std::function<void()> step);
-  void ask(const CallPointer& call);
-  void learn_keys(const CallPointer& call);
-  void answered(const CallPointer& call, const Outcome& answer);
-  void keys_fetched(Result<ledger::ClusterKeys> keys);
-  void await_lock();
-  void proceed(Answered answered, const Result<Verdict>& verdict);
-  void finish(const CallPointer& call, Result<Proven> result);
+  Detached run_call(Call call, Done<Proven> done);
+  Async<Result<Proven>> ask_until_accepted(Call& call);
+  [[nodiscard]] Result<void> load_trust_into(Call& call);
+  // Calls that need the keys at the same time share one fetch. After a success, the call asks
+  // again.
+  Pending<Result<void>> learn_keys(Call& call);
+  Detached fetch_keys_for_waiters(CallOptions call);
+  Pending<Result<Verdict>> judge_under_file_lock(const Call& call, const Proven& proven);
+  void try_file_lock();
+  // Checks invariants 1 and 2 for the checkpoint of an answer, and remembers it. `writable` is an
+  // error if the file could not be locked.
   [[nodiscard]] Result<Verdict> judge(const Call& call, const Proven& proven,
                                       const Result<void>& writable);
   // These need the mutex.
@@ -106,6 +119,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   [[nodiscard]] bool tolerates(const Error& error);
   void publish();
 
+  [[nodiscard]] Error checkpoint_too_old(const Trust& known, std::size_t endpoint) const;
   [[nodiscard]] Error conflict(const Trust& known, const Proven& proven);
   [[nodiscard]] std::string how_to_forget() const;
 
@@ -115,9 +129,9 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   std::atomic<std::uint64_t> calls_ = 0;
 
   std::function<void(const Error&)> warn_;
-  std::vector<Answered> awaiting_lock_;  // the file thread's
+  std::vector<LockWaiter> awaiting_lock_;  // Only the file thread uses this.
 
-  // Under a mutex of all verifiers.
+  // published_mutex() guards these two.
   Trust published_;  // a copy of trust_
   std::vector<std::string> evidence_;
 
@@ -127,7 +141,7 @@ class Verifier : public std::enable_shared_from_this<Verifier> {
   std::string signed_note_;  // the last one whose signatures were found valid
   std::optional<ledger::ClusterKeys> stored_keys_;  // those last seen in the file
   std::set<std::uint64_t> repeating_;               // the numbers of calls that had to ask again
-  std::vector<CallPointer> learning_;               // calls that wait for the keys
+  std::vector<KeyWaiter> awaiting_keys_;
 };
 
 }  // namespace paxledger::client
