@@ -3,11 +3,31 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/try.hpp"
 #include "client/keys/reads.hpp"
+#include "client/transport/async_calls.hpp"
 #include "json/text.hpp"
 #include "recipes/lock.hpp"
 
 namespace paxledger::client {
+namespace {
+
+Async<Result<kv::LeasePage>> read_all_leases(Client& client, CallOptions call) {
+  const AsyncCalls calls(client);
+  std::vector<kv::LeaseInfo> all;
+  kv::LeaseQuery query;
+  for (;;) {
+    CO_ASSIGN_OR_RETURN(page, co_await calls.leases(query, call));
+    std::ranges::move(page.leases, std::back_inserter(all));
+    if (page.next == kNoLease) {
+      page.leases = std::move(all);
+      co_return std::move(page);
+    }
+    query.first = page.next;
+  }
+}
+
+}  // namespace
 
 Result<FirstKeys> first_keys(Client& client, const kv::KeyRange& range, std::uint32_t limit,
                              bool keys_only, const CallOptions& call) {
@@ -17,25 +37,14 @@ Result<FirstKeys> first_keys(Client& client, const kv::KeyRange& range, std::uin
               {.keys = kv::Keys::of(range), .keys_only = keys_only, .count = true, .limit = limit})
           .encode();
   const Outcome outcome = client.commit(read, call).get();
-  const auto results =
-      outcome.ok() ? kv::decode_results(read, outcome.value.view()) : outcome.error();
-  if (!results) return results.error();
-  const kv::StepResult& found = results->results.front();
+  if (!outcome.ok()) return outcome.error();
+  ASSIGN_OR_RETURN(decoded, kv::decode_results(read, outcome.value.view()));
+  const kv::StepResult& found = decoded.results.front();
   return FirstKeys{items_of(found.entries, outcome.value), found.count};
 }
 
-void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePage>& done,
-                 kv::LeasePage found) {
-  const CallOptions tied = call.tied();
-  auto take = [&client, tied, done,
-               all = std::move(found.leases)](Result<kv::LeasePage> page) mutable {
-    if (!page) return done(page.error());
-    std::ranges::move(page->leases, std::back_inserter(all));
-    page->leases = std::move(all);
-    page->next == kNoLease ? done(std::move(page))
-                           : list_leases(client, tied, done, std::move(*page));
-  };
-  client.leases({found.next}, tied, std::move(take));
+void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePage>& done) {
+  spawn(read_all_leases(client, call.tied()), done);
 }
 
 Result<LockStatus> lock_status(Client& client, std::string_view name, std::uint32_t next_max) {

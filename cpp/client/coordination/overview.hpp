@@ -9,11 +9,10 @@
 
 namespace paxledger::client {
 
-// Those of this user, after the ones in `found`; for an administrator, all.
-void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePage>& done,
-                 kv::LeasePage found = {});
+// Lists the leases of this user. An administrator gets the leases of all users.
+void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePage>& done);
 
-// The first keys of a range, and the number of all.
+// The first keys of a range, and the number of all keys in it.
 struct FirstKeys {
   std::vector<kv::ScanItem> items;
   std::uint64_t count = 0;
@@ -25,12 +24,12 @@ struct FirstKeys {
 struct LockStatus {
   std::optional<kv::ScanItem> holder;
   std::uint64_t waiting = 0;
-  std::vector<kv::ScanItem> next;  // the first of those
+  std::vector<kv::ScanItem> next;  // the first of the waiting clients
 };
 [[nodiscard]] Result<LockStatus> lock_status(Client& client, std::string_view name,
                                              std::uint32_t next_max = 0);
 
-// Who this process is, for people: "host:pid" as a JSON string.
+// Returns the name under which people see this process: "host:pid" as a JSON string.
 [[nodiscard]] std::string own_name(const Host& host);
 
 }  // namespace paxledger::client
