@@ -2,7 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/try.hpp"
 #include "client/coordination/compat/old_topics.hpp"
+#include "client/transport/async_calls.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::client {
@@ -15,6 +17,90 @@ DeadMessage dead_message_of(const kv::Entry& mark) {
           {},
           kv::attempts_in(mark),
           error.is_string() ? error.get<std::string>() : printable(detail)};
+}
+
+// One command changes a bounded number of dead letters, and says where the next must continue.
+Async<Outcome> edit_until_done(Client& client, kv::GroupKeys group, kv::EditTopic::Edit edit) {
+  const AsyncCalls calls(client);
+  const CallOptions call{};
+  std::uint64_t count = 0;
+  for (;;) {
+    const std::string body = edit.encode();
+    const kv::Operation command = kv::EditTopic{{group.prefix, body}};
+    Outcome outcome = co_await calls.execute(command, call);
+    const auto edited = kv::EditTopic::Edited::of(outcome.ok() ? outcome.value.view() : "");
+    count += edited.count;
+    outcome.count = count;
+    if (edited.next == Revision(0)) co_return std::move(outcome);
+    edit.first = edited.next.value();
+  }
+}
+
+// Reads the keys that mark messages as dead, and then the values of those messages.
+Async<Result<DeadPage>> read_dead_letters(Client& client, kv::GroupKeys group, Revision from) {
+  constexpr std::uint32_t kAtOnce = 64;
+  const AsyncCalls calls(client);
+  const CallOptions call{};
+  const kv::KeyRange range = kv::numbered_keys(group.dead_prefix(), from);
+  const std::string read = kv::TransactionWriter()
+                               .then({.keys = {group.cursor_key()}})
+                               .then({.keys = kv::Keys::of(range), .limit = kAtOnce})
+                               .encode();
+  const Outcome outcome = co_await calls.commit(read, call);
+  if (!outcome.ok()) co_return outcome.error();
+  CO_ASSIGN_OR_RETURN(found, kv::decode_results(read, outcome.value.view()));
+  const bool has_group = found.results[0].count > 0;
+  if (!has_group) co_return kv::Refusal{Reason::no_group, {}, kv::group_of(group.prefix)}.error();
+  const std::vector<kv::Entry> marks = found.results[1].decode_entries();
+  if (marks.empty()) co_return DeadPage();
+
+  std::vector<std::string> keys;
+  keys.reserve(marks.size());
+  for (const kv::Entry& mark : marks) {
+    keys.push_back(kv::with_number(group.topic.message_prefix(), kv::number_in(mark.key)));
+  }
+  const auto read_values = [&](const Done<Entries>& done) {
+    get_many(client, keys, kv::Consistency::linearizable, {}, call, done);
+  };
+  CO_ASSIGN_OR_RETURN(values, co_await result_of<Result<Entries>>(read_values));
+
+  DeadPage page;
+  if (found.results[1].more) page.next = kv::number_in(marks.back().key).next();
+  for (std::size_t i = 0; i < marks.size(); ++i) {
+    if (!values.items[i]) continue;  // The message has been deleted.
+    page.messages.push_back(dead_message_of(marks[i]));
+    page.messages.back().value = values.items[i]->value;
+  }
+  co_return std::move(page);
+}
+
+// The groups of one topic may be spread over several pages.
+void append_topics(kv::TopicPage& all, kv::TopicPage page) {
+  for (kv::TopicStatus& topic : page.topics) {
+    if (all.topics.empty() || all.topics.back().name != topic.name) {
+      all.topics.push_back(std::move(topic));
+    } else {
+      std::ranges::move(topic.groups, std::back_inserter(all.topics.back().groups));
+    }
+  }
+  all.next = std::move(page.next);
+}
+
+Async<Result<kv::TopicPage>> read_topics(Client& client, std::string prefix, CallOptions call,
+                                         std::size_t pages_max) {
+  const AsyncCalls calls(client);
+  kv::TopicPage all;
+  for (std::size_t pages = 1;; ++pages) {
+    const kv::TopicQuery query{prefix, all.next};
+    Result<kv::TopicPage> page = co_await calls.topics(query, call);
+    if (!page && is_too_old(page.error())) {
+      co_await switch_to_file_thread(client);
+      page = list_topics_by_scans(client, query, call);
+    }
+    if (!page) co_return page.error();
+    append_topics(all, std::move(*page));
+    if (all.next.empty() || pages == pages_max) co_return std::move(all);
+  }
 }
 
 }  // namespace
@@ -52,8 +138,8 @@ void Topic::publish(Client& client, kv::Publication message, const CallOptions& 
                done = std::move(done)](const Result<bool>& has_commands,
                                        const CallOptions& rest) mutable {
     if (!has_commands) return done(Outcome::of(has_commands.error()));
-    *has_commands ? batch.send(client, rest, std::move(done))
-                  : publish_by_recipe(client, keys, value, rest, std::move(done));
+    if (*has_commands) return batch.send(client, rest, std::move(done));
+    publish_by_recipe(client, keys, value, rest, std::move(done));
   };
   ask_for_topic_commands(client, keys_, call, std::move(send));
 }
@@ -73,49 +159,13 @@ void Topic::retain(Client& client, const kv::Retention& retention, Client::Callb
 }
 
 void Topic::edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,
-                       const Client::Callback& done, std::uint64_t count) const {
-  const auto go_on = [=, &client, topic = *this, name = std::string(group)](Outcome outcome) {
-    const auto edited = kv::EditTopic::Edited::of(outcome.ok() ? outcome.value.view() : "");
-    outcome.count = count + edited.count;
-    if (edited.next == Revision(0)) return done(std::move(outcome));
-    topic.edit_group(client, name, {edit.action, edited.next.value(), edit.second}, done,
-                     outcome.count);
-  };
-  client.execute(kv::EditTopic{{kv::GroupKeys(keys_, group).prefix, edit.encode()}}, {}, go_on);
+                       const Client::Callback& done) const {
+  spawn(edit_until_done(client, kv::GroupKeys(keys_, group), edit), done);
 }
 
 void Topic::dead(Client& client, std::string_view group, Revision from,
                  const Done<DeadPage>& done) const {
-  constexpr std::uint32_t kAtOnce = 64;
-  const kv::GroupKeys keys(keys_, group);
-  const std::string read =
-      kv::TransactionWriter()
-          .then({.keys = {keys.cursor_key()}})
-          .then(
-              {.keys = kv::Keys::of(kv::numbered_keys(keys.dead_prefix(), from)), .limit = kAtOnce})
-          .encode();
-  client.commit(read, {}, [&client, keys, read, done](const Outcome& outcome) {
-    const auto found =
-        outcome.ok() ? kv::decode_results(read, outcome.value.view()) : outcome.error();
-    if (!found) return done(found.error());
-    if (found->results[0].count == 0)
-      return done(kv::Refusal{Reason::no_group, {}, kv::group_of(keys.prefix)}.error());
-    std::vector<DeadMessage> marks;
-    std::vector<std::string> wanted;
-    for (const kv::Entry& mark : found->results[1].decode_entries())
-      wanted.push_back(kv::with_number(keys.topic.message_prefix(),
-                                       marks.emplace_back(dead_message_of(mark)).number));
-    if (marks.empty()) return done(DeadPage());
-    const auto fill = [marks, done, more = found->results[1].more](const Result<Entries>& values) {
-      if (!values) return done(values.error());
-      DeadPage page{.next = more ? marks.back().number.next() : Revision(0)};
-      for (std::size_t i = 0; i < marks.size(); ++i) {
-        if (values->items[i]) page.messages.emplace_back(marks[i]).value = values->items[i]->value;
-      }
-      done(std::move(page));
-    };
-    get_many(client, std::move(wanted), kv::Consistency::linearizable, {}, {}, fill);
-  });
+  spawn(read_dead_letters(client, kv::GroupKeys(keys_, group), from), done);
 }
 
 WatchQuery Topic::messages(bool skips_old) const {
@@ -129,26 +179,8 @@ WatchQuery Topic::messages(bool skips_old) const {
 }
 
 void list_topics(Client& client, const std::string& prefix, const CallOptions& call,
-                 const Done<kv::TopicPage>& done, std::size_t pages_max, kv::TopicPage found) {
-  const kv::TopicQuery query{prefix, found.next};
-  const auto take = [=, &client, all = std::make_shared<kv::TopicPage>(std::move(found))](
-                        Result<kv::TopicPage> page) {
-    if (!page) return done(page.error());
-    for (kv::TopicStatus& topic : page->topics) {
-      if (all->topics.empty() || all->topics.back().name != topic.name) {
-        all->topics.push_back(std::move(topic));
-      } else {
-        std::ranges::move(topic.groups, std::back_inserter(all->topics.back().groups));
-      }
-    }
-    all->next = page->next;
-    if (all->next.empty() || pages_max == 1) return done(std::move(*all));
-    list_topics(client, prefix, call, done, pages_max - 1, std::move(*all));
-  };
-  client.topics(query, call, [=, &client](Result<kv::TopicPage> page) {
-    if (page || !is_too_old(page.error())) return take(std::move(page));
-    client.on_file_thread([=, &client] { take(list_topics_by_scans(client, query, call)); });
-  });
+                 const Done<kv::TopicPage>& done, std::size_t pages_max) {
+  spawn(read_topics(client, prefix, call, pages_max), done);
 }
 
 std::optional<double> oldest_age_of(const kv::GroupStatus& group) {

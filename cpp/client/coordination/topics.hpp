@@ -1,4 +1,6 @@
-// Topics and their groups. Precondition of all: recipes::check_name() accepts the names.
+// Publishes messages, and manages topics and their consumer groups. member.hpp consumes messages.
+//
+// All functions expect names that recipes::check_name() accepts.
 #pragma once
 
 #include "client/coordination/locks.hpp"
@@ -9,11 +11,11 @@ namespace paxledger::client {
 // Messages that share a command. Send one batch after the other, and they keep their order.
 class MessageBatch {
  public:
-  // False if it must wait for the next batch. An empty one takes any message.
+  // Returns false if the message must wait for the next batch. An empty batch takes any message.
   [[nodiscard]] bool add(const kv::Publication& message);
   [[nodiscard]] std::size_t size() const { return count_; }
-  // The revision of the outcome is the number of the last message. Afterwards it is empty.
-  // Precondition: it is not.
+  // Sends the batch, which must not be empty, and empties it. The revision of the outcome is the
+  // number of the last message.
   void send(Client& client, const CallOptions& call, Client::Callback done);
 
  private:
@@ -44,14 +46,15 @@ class Topic {
   void retain(Client& client, const kv::Retention& retention, Client::Callback done) const;
   // Outcome::count is the number of groups or dead messages that it has changed.
   void edit_group(Client& client, std::string_view group, const kv::EditTopic::Edit& edit,
-                  const Client::Callback& done, std::uint64_t count = 0) const;
+                  const Client::Callback& done) const;
+  // Reads one page of a group's dead letters, from the message with the number `from` on.
   void dead(Client& client, std::string_view group, Revision from,
             const Done<DeadPage>& done) const;
-  // A watch whose changes are the messages, with their revisions.
+  // Returns the query of a watch whose changes are the messages, with their numbers as revisions.
   [[nodiscard]] WatchQuery messages(bool skips_old) const;
 
   [[nodiscard]] const std::string& prefix() const { return keys_.prefix; }
-  // To count the messages, and to delete the topic.
+  // Callers use these ranges to count the messages, and to delete the topic.
   [[nodiscard]] kv::KeyRange message_keys() const { return keys_.messages(); }
   [[nodiscard]] kv::KeyRange all_keys() const { return kv::KeyRange::of_prefix(keys_.prefix); }
 
@@ -59,11 +62,10 @@ class Topic {
   kv::TopicKeys keys_;
 };
 
-// The topics whose keys begin with `prefix`, after those in `found`. The deadline is for each page.
+// Lists the topics whose keys begin with `prefix`. The deadline applies to each page.
 void list_topics(Client& client, const std::string& prefix, const CallOptions& call,
-                 const Done<kv::TopicPage>& done, std::size_t pages_max = SIZE_MAX,
-                 kv::TopicPage found = {});
-// Seconds, by the clock of this machine.
+                 const Done<kv::TopicPage>& done, std::size_t pages_max = SIZE_MAX);
+// Returns the age of the group's oldest message in seconds, by the clock of this machine.
 [[nodiscard]] std::optional<double> oldest_age_of(const kv::GroupStatus& group);
 
 }  // namespace paxledger::client

@@ -13,9 +13,11 @@ struct TopicScans {
   std::optional<Error> error;
 
   FirstKeys first(const kv::KeyRange& range, std::uint32_t limit, bool keys_only = false) {
-    auto found = error ? FirstKeys() : first_keys(client, range, limit, keys_only, call);
-    if (!found) error = found.error();
-    return found ? std::move(*found) : FirstKeys();
+    if (error) return {};
+    auto found = first_keys(client, range, limit, keys_only, call);
+    if (found) return std::move(*found);
+    error = found.error();
+    return {};
   }
 
   kv::GroupStatus group(const kv::GroupKeys& keys, Revision cursor, Revision oldest) {
@@ -56,16 +58,19 @@ struct TopicScans {
 
 void ask_for_topic_commands(Client& client, const kv::TopicKeys& topic, const CallOptions& call,
                             std::function<void(Result<bool>, const CallOptions&)> then) {
-  constexpr auto kTrustedFor = std::chrono::milliseconds(100);  // a version that is too low
+  // A version never falls. But one that is too low may rise, so it is trusted only briefly.
+  constexpr auto kTrustedFor = std::chrono::milliseconds(100);
   Background& background = *client.background();
   const auto held = background.lock();
   Background::KnownVersion& known = background.known_version;
-  const auto has_them = [&known] { return known.version >= kv::Publish::need().version; };
-  if (has_them() || background.now() < known.asked_at + kTrustedFor) return then(has_them(), call);
+  const auto has_commands = [&known] { return known.version >= kv::Publish::need().version; };
+  if (has_commands() || background.now() < known.asked_at + kTrustedFor)
+    return then(has_commands(), call);
   const std::uint64_t ticket = ++known.tickets;
-  known.waiting[ticket] = [then = std::move(then), has_them,
+  known.waiting[ticket] = [then = std::move(then), has_commands,
                            budget = Budget(client, call)](const Result<void>& asked) {
-    then(asked ? Result<bool>(has_them()) : asked.error(), budget.left());
+    if (!asked) return then(asked.error(), budget.left());
+    then(has_commands(), budget.left());
   };
   const auto answered = [&background, &known, ticket](const Result<kv::TopicPage>& page) {
     if (!page && !is_too_old(page.error())) {

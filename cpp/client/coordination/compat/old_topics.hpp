@@ -20,7 +20,7 @@ void retain_by_recipe(Client& client, const kv::TopicKeys& topic, const kv::Rete
 [[nodiscard]] std::function<std::unique_ptr<recipes::Recipe>(bool only_joins)> member_by_recipe(
     const kv::GroupKeys& group, const std::string& name, std::uint64_t ttl_ms, bool skips_old);
 
-// For nodes that cannot list topics. It blocks.
+// Builds a page of topics from scans, for nodes that cannot list topics. It blocks.
 [[nodiscard]] Result<kv::TopicPage> list_topics_by_scans(Client& client,
                                                          const kv::TopicQuery& query,
                                                          const CallOptions& call);
