@@ -1,13 +1,16 @@
 #include "client/coordination/watch.hpp"
 
+#include "base/try.hpp"
 #include "client/keys/scan.hpp"
+#include "client/transport/async_calls.hpp"
 #include "wire/unpack.hpp"
 
 namespace paxledger::client {
 namespace {
 
+constexpr Duration kWatchRetryPause = std::chrono::milliseconds(200);
 constexpr std::size_t kWaitingBytesMax = std::size_t{1} << 20;
-constexpr std::size_t kWatchPageBytes = 256;  // beside its changes
+constexpr std::size_t kWatchPageBytes = 256;  // A page costs about this much beside its changes.
 
 }  // namespace
 
@@ -17,122 +20,167 @@ Duration poll_wait(Host& host) {
 
 void Watch::start(const Client::Callback& done) {
   const auto held = background_->lock();
-  if (started_) return done(*started_);
-  starting_.push_back(done);
-  if (starting_.size() > 1) return;
-  find_start([self = shared_from_this()](const Outcome& outcome) {
-    self->started_ = outcome;
-    for (const auto& waiter : std::exchange(self->starting_, {})) waiter(outcome);
-  });
+  if (start_outcome_) return done(*start_outcome_);
+  start_waiters_.push_back(done);
+  if (start_waiters_.size() == 1) run_start();
 }
 
-void Watch::find_start(const Client::Callback& done) {
-  const auto fail = [self = shared_from_this(), done](const Error& error) {
-    self->end(error);
-    done(Outcome::of(error));
-  };
-  const auto begin = [self = shared_from_this(), done](kv::ChangePage page) {
-    self->is_asking_ = false;
-    self->keep(std::move(page));
-    done({});
-  };
-  Client* const client = background_->client();
-  if (client == nullptr) return fail(client_was_closed());
+Detached Watch::run_start() {
+  const auto self = shared_from_this();
+  Result<kv::ChangePage> first = co_await find_start();
+  if (!first) {
+    fail(first.error());
+  } else if (state_ == State::starting) {
+    buffer(std::move(*first));
+    poll();
+    waiters_.wake();
+  }
+  start_outcome_ = first ? Outcome() : Outcome::of(first.error());
+  const auto waiting = std::exchange(start_waiters_, {});
+  for (const Client::Callback& done : waiting) done(*start_outcome_);
+}
+
+Async<Result<kv::ChangePage>> Watch::find_start() {
+  if (background_->client() == nullptr) co_return client_was_closed();
   if (query_.initial && query_.after) {
-    return fail({ErrorCode::bad_request,
-                 "a watch begins with the present keys or after a revision, not both"});
+    co_return Error{ErrorCode::bad_request,
+                    "a watch begins with the present keys or after a revision, not both"};
   }
   if (query_.initial) {
-    return scan(
-        *client, {.bounds = query_.range}, call_,
-        background_->locked([self = shared_from_this(), fail, begin](Result<Scanned> scanned) {
-          if (!scanned) return fail(scanned.error());
-          if (!self->error_) self->initial_ = scanned->pages;
-
-          begin({{}, {scanned->revision.next(), {}}});
-        }));
+    const auto scan_range = [this](const Done<Scanned>& done) {
+      scan(*background_->client(), {.bounds = query_.range}, call_, background_->locked(done));
+    };
+    CO_ASSIGN_OR_RETURN(scanned, co_await result_of<Result<Scanned>>(scan_range));
+    if (state_ == State::starting) initial_ = scanned.pages;
+    co_return kv::ChangePage{{}, {scanned.revision.next(), {}}};
   }
+
   kv::ChangeQuery query{query_.range, {}, query_.previous};
   if (query_.after) {
     if (query_.after->value() >= wire::kPositionMax) {
-      return fail({ErrorCode::bad_request,
-                   "revision " + std::to_string(query_.after->value()) + " is in the future"});
+      co_return Error{ErrorCode::bad_request,
+                      "revision " + std::to_string(query_.after->value()) + " is in the future"};
     }
     query.from = {query_.after->next(), {}};
     through_ = *query_.after;
   }
-  client->changes(std::move(query), {}, call_,
-                  background_->locked([fail, begin](Result<wire::ChangesReply> reply) {
-                    reply ? begin(std::move(reply->page)) : fail(reply.error());
-                  }));
+  const AsyncCalls calls(*background_);
+  const Duration no_wait = Duration::zero();
+  CO_ASSIGN_OR_RETURN(reply, co_await calls.changes(query, no_wait, call_));
+  co_return std::move(reply.page);
 }
 
-void Watch::ask() {
-  if (is_asking_ || error_ || bytes_ >= kWaitingBytesMax) return;
-  if (background_->client() == nullptr) return end(client_was_closed());
-  is_asking_ = true;
-  background_->client()->changes(
-      {query_.range, next_, query_.previous}, poll_wait(background_->host()),
-      {.endpoint = call_.endpoint, .tie = call_.tie},
-      background_->locked([weak = weak_from_this()](Result<wire::ChangesReply> reply) {
-        if (const auto self = weak.lock()) self->receive(std::move(reply));
-      }));
-}
+// A watch that nobody keeps must end. So this lets go of it during each wait, and uses no member
+// until it has got it back.
+Detached Watch::poll() {
+  std::shared_ptr<Watch> self = shared_from_this();
+  const std::weak_ptr<Watch> weak = self;
+  const std::shared_ptr<Background> background = background_;
+  const AsyncCalls calls(*background);
+  const CallOptions call{.endpoint = call_.endpoint, .tie = call_.tie};
 
-void Watch::receive(Result<wire::ChangesReply> reply) {
-  if (reply) {
-    is_asking_ = false;
-    doubts_since_.reset();
-    return keep(std::move(reply->page));
+  state_ = State::polling;
+  while (state_ == State::polling) {
+    check_invariants();
+    if (buffered_bytes_ >= kWaitingBytesMax) {
+      state_ = State::buffer_full;
+      co_return;
+    }
+    const kv::ChangeQuery query{query_.range, next_, query_.previous};
+    const Duration wait = poll_wait(background->host());
+    self.reset();
+    Result<wire::ChangesReply> reply = co_await calls.changes(query, wait, call);
+    self = weak.lock();
+    if (!self || state_ != State::polling) co_return;
+
+    if (reply) {
+      missing_since_.reset();
+      buffer(std::move(reply->page));
+      waiters_.wake();
+    } else if (background->client() == nullptr) {
+      fail(client_was_closed());
+    } else if (!should_retry(reply.error())) {
+      fail(reply.error());
+    } else {
+      self.reset();
+      co_await calls.sleep(kWatchRetryPause);
+      self = weak.lock();
+      if (!self) co_return;
+    }
   }
-  const Error& error = reply.error();
-  if (background_->client() == nullptr) return end(client_was_closed());
-  // A node that is restarting may have what the others lack.
+}
+
+bool Watch::should_retry(const Error& error) {
+  // A node that is restarting may have what the others lack, so keep asking for one deadline.
   if (error.code == ErrorCode::pruned || is_too_old(error)) {
-    doubts_since_ = doubts_since_.value_or(background_->now());
-    if (background_->now() - *doubts_since_ > background_->client()->options().deadline)
-      return end(error);
-  } else if (error.code == ErrorCode::repairing) {
-    doubts_since_.reset();
-  } else if (!is_retryable(error.code)) {
-    return end(error);
+    if (!missing_since_) missing_since_ = background_->now();
+    return background_->now() - *missing_since_ <= background_->client()->options().deadline;
   }
-  background_->after(std::chrono::milliseconds(200), [weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (!self) return;
-    self->is_asking_ = false;
-    self->ask();
-  });
+  if (error.code == ErrorCode::repairing) missing_since_.reset();
+  return is_retryable(error.code);
 }
 
-void Watch::keep(kv::ChangePage page) {
-  if (error_) return;
+void Watch::buffer(kv::ChangePage page) {
   next_ = std::move(page.next);
   const Revision through(next_.revision.value() - 1);
   if (!page.changes.empty()) {
-    bytes_ += kWatchPageBytes + page.changes.size();
+    buffered_bytes_ += kWatchPageBytes + page.changes.size();
     // A slice would keep the whole packet alive.
     pages_.push_back(
-        {SharedBytes::copy_of(page.changes.view()), false, !next_.key.empty(), through});
+        {.changes = SharedBytes::copy_of(page.changes.view()), .is_cut = !next_.key.empty()});
   }
-  (pages_.empty() ? through_ : pages_.back().through) = through;
-  ask();
+  // Even an empty page shows that nothing else has happened up to this revision.
+  if (pages_.empty()) {
+    through_ = through;
+  } else {
+    pages_.back().through = through;
+  }
+}
+
+void Watch::fail(const Error& error) {
+  if (!error_) {
+    error_ = error;
+    state_ = State::failed;
+  }
+  check_invariants();
   waiters_.wake();
 }
 
-void Watch::end(const Error& error, bool drops_pages) {
+void Watch::discard(const Error& error) {
   const auto held = background_->lock();
-  if (!error_ || drops_pages) error_ = error;
-  if (drops_pages) {
-    pages_.clear();
-    initial_.reset();
-  }
+  error_ = error;
+  if (state_ != State::closed) state_ = State::failed;
+  pages_.clear();
+  buffered_bytes_ = 0;
+  initial_.reset();
   waiters_.wake();
 }
+
+void Watch::close() {
+  const auto held = background_->lock();
+  state_ = State::closed;
+  discard({ErrorCode::shutting_down, "the watch was closed", Reason::closed});
+}
+
+void Watch::check_invariants() const {
+  const State state = state_;
+  invariant(error_.has_value() == (state == State::failed || state == State::closed),
+            "a watch has an error exactly if it has ended");
+  invariant(pages_.empty() == (buffered_bytes_ == 0), "a watch counts the bytes of its pages");
+  invariant(state != State::buffer_full || buffered_bytes_ >= kWaitingBytesMax,
+            "a watch polls while it has room");
+  invariant(state != State::closed || (pages_.empty() && !initial_),
+            "a closed watch keeps no pages");
+}
+
+// --- the reader ---------------------------------------------------------------------------------
 
 Result<std::optional<Watch::WatchPage>> Watch::pop_initial() {
   const auto page = initial_->pop();
-  if (!page) return end(page.error(), true), page.error();
+  if (!page) {
+    discard(page.error());
+    return page.error();
+  }
   std::string changes;
   for (const auto& [key, value, revision, created, version, lease] : page->items) {
     kv::append_change(changes, {{key.view(), value.view(), created, revision, version, lease}});
@@ -149,21 +197,24 @@ Result<std::optional<Watch::WatchPage>> Watch::pop() {
   if (pages_.empty()) return std::optional<WatchPage>();
   WatchPage page = std::move(pages_.front());
   pages_.pop_front();
-  bytes_ -= kWatchPageBytes + page.changes.size();
+  buffered_bytes_ -= kWatchPageBytes + page.changes.size();
   through_ = page.through;
-  ask();
+  if (state_ == State::buffer_full && buffered_bytes_ < kWaitingBytesMax) poll();
+  check_invariants();
   return std::optional(std::move(page));
 }
 
 void Watch::when_ready(std::function<void()> ready) {
   const auto held = background_->lock();
-  initial_ || !pages_.empty() || error_ ? ready() : waiters_.add(std::move(ready));
+  if (initial_ || !pages_.empty() || error_) return ready();
+  waiters_.add(std::move(ready));
 }
 
+// Returns whether the decoded changes suffice for take().
 bool Watch::has_enough(bool whole) const {
-  if (changes_.empty() || is_closed_) return false;
+  if (changes_.empty() || state_ == State::closed) return false;
   if (!whole || !last_.is_cut) return true;
-  // The page that ends a large revision may go on with others.
+  // The page that ends a large revision may also have later revisions.
   return !last_.is_initial && changes_.front().entry.revision != changes_.back().entry.revision;
 }
 
@@ -176,16 +227,19 @@ Result<Changes> Watch::take(bool whole) {
       if (!*page) return taken;
       last_ = std::move(**page);
       const auto changes = kv::decode_changes(last_.changes.view());
-      if (!changes) return end(changes.error(), true), changes.error();
+      if (!changes) {
+        discard(changes.error());
+        return changes.error();
+      }
       for (const kv::WatchedChange& change : *changes) changes_.push_back({change, last_.changes});
       if (last_.is_initial && !last_.is_cut) break;
     }
     const auto follows = [&](const Change& change) {
       return whole && (last_.is_initial || change.entry.revision == taken.back().entry.revision);
     };
-    for (; !changes_.empty() && (taken.empty() || follows(changes_.front()));
-         changes_.pop_front()) {
+    while (!changes_.empty() && (taken.empty() || follows(changes_.front()))) {
       taken.push_back(std::move(changes_.front()));
+      changes_.pop_front();
     }
     if (query_.filter) query_.filter(taken);
   }
@@ -194,7 +248,10 @@ Result<Changes> Watch::take(bool whole) {
 
 Result<Changes> Watch::wait(bool whole, std::optional<Duration> timeout) {
   Result<Changes> taken = Changes();
-  const auto has_any = [&] { return !(taken = take(whole)) || !taken->empty(); };
+  const auto has_any = [&] {
+    taken = take(whole);
+    return !taken || !taken->empty();
+  };
   block_until(
       has_any, [this](const auto& ready) { when_ready(ready); }, timeout);
   return taken;

@@ -1,33 +1,43 @@
-// A watch: every change of a range, once and in order, whichever nodes fail meanwhile.
+// A watch delivers every change of a range, once and in order, whichever nodes fail meanwhile.
 //
-// It is a place in the history, and one request at a time for what follows. It stops asking while
-// about a mebibyte waits to be taken, so a slow reader costs neither side more than that.
+// No node remembers a watch. The client keeps a place in the history, and asks any node for the
+// changes from there on. The node answers as soon as there are some, and names the next place.
+// After a failure the client asks for the same place again, so nothing is lost or doubled.
+//
+// poll() fills a buffer of pages, and take() empties it. The watch stops polling while about a
+// mebibyte waits to be taken, so a slow reader costs neither side more than that.
 #pragma once
 
 #include <deque>
 #include <memory>
 #include <optional>
 
+#include "client/transport/async.hpp"
 #include "client/transport/background.hpp"
 #include "client/transport/spool.hpp"
 
 namespace paxledger::client {
 
 struct Change : kv::WatchedChange {
-  SharedBytes page;  // has its bytes
+  SharedBytes page;  // The keys and values of the change point into this.
 };
 using Changes = std::vector<Change>;
 
 struct WatchQuery {
   kv::KeyRange range;
-  std::optional<Revision> after;  // nothing: from now on
-  bool initial = false;           // first the present keys; not with `after`
+  std::optional<Revision> after;  // Without this, the watch begins now.
+  bool initial = false;           // It first delivers the present keys. This excludes `after`.
+  // Each change comes with the entry that it replaces.
   bool previous = false;
   // If set, it edits what take() returns. It is also called if no key is present.
   std::function<void(Changes&)> filter;
 };
 
-// One thread at a time reads it; any may close it.
+// One thread at a time reads it; any may close it. Dropping it ends it, too.
+//
+// Invariants:
+//  1. At most one poll is under way.
+//  2. Until it has an error, a started watch either polls or has a full buffer.
 class Watch : public std::enable_shared_from_this<Watch> {
  public:
   // The deadline of `call` is for the start, and for each page of present keys.
@@ -37,23 +47,29 @@ class Watch : public std::enable_shared_from_this<Watch> {
   // Calls `done` once no later change can be missed. Further calls wait for the first.
   void start(const Client::Callback& done);
 
-  // The next change; with `whole`, all of its revision, or all present keys. None if they have not
-  // arrived. An error is final: pruned (also if another cluster has replaced its own),
-  // unauthorized, or Reason::closed.
+  // Returns the next change; with `whole`, all changes of its revision, or all present keys.
+  // Returns none if they have not arrived. An error is final: pruned (also if another cluster has
+  // replaced its own), unauthorized, or Reason::closed.
   [[nodiscard]] Result<Changes> take(bool whole);
-  // After take() gave none: calls `ready` when it may have something.
+  // Calls `ready` when take() may have something. Use it after take() has returned no change.
   void when_ready(std::function<void()> ready);
-  // The same as a blocking call. None if the time is up first.
+  // Like take(), but blocks. Returns no change if the time is up first.
   [[nodiscard]] Result<Changes> wait(bool whole, std::optional<Duration> timeout);
-  // All changes up to this revision were taken; nothing while present keys are left.
+  // Returns the revision up to which all changes were taken, or nothing while present keys are
+  // left.
   [[nodiscard]] std::optional<Revision> through() const;
-  void close() {
-    end({ErrorCode::shutting_down, "the watch was closed", Reason::closed}, true);
-    is_closed_ = true;
-  }
+  void close();
 
  private:
-  // Changes as in kv::ChangePage.
+  enum class State : std::uint8_t {
+    starting,     // It does not know its place yet.
+    polling,      // poll() runs.
+    buffer_full,  // pop() starts poll() again when there is room.
+    failed,       // The reader gets the buffered changes, and then the error.
+    closed,       // The reader gets the error at once.
+  };
+
+  // The changes are encoded as in kv::ChangePage.
   struct WatchPage {
     SharedBytes changes;
     bool is_initial = false;  // present keys, in their order, as puts
@@ -61,11 +77,17 @@ class Watch : public std::enable_shared_from_this<Watch> {
     Revision through;         // a watch after this misses nothing that follows the page
   };
 
-  void find_start(const Client::Callback& done);
-  void ask();
-  void receive(Result<wire::ChangesReply> reply);
-  void keep(kv::ChangePage page);
-  void end(const Error& error, bool drops_pages = false);
+  Detached run_start();
+  // Returns the first page, which has the place at which polling begins.
+  Async<Result<kv::ChangePage>> find_start();
+  Detached poll();
+  [[nodiscard]] bool should_retry(const Error& error);
+  void buffer(kv::ChangePage page);
+  // fail() keeps the buffered pages and an earlier error, and discard() keeps neither.
+  void fail(const Error& error);
+  void discard(const Error& error);
+  void check_invariants() const;
+
   [[nodiscard]] Result<std::optional<WatchPage>> pop();
   [[nodiscard]] Result<std::optional<WatchPage>> pop_initial();
   [[nodiscard]] bool has_enough(bool whole) const;
@@ -73,26 +95,26 @@ class Watch : public std::enable_shared_from_this<Watch> {
   const std::shared_ptr<Background> background_;
   const WatchQuery query_;
   const CallOptions call_;
-  std::vector<Client::Callback> starting_;
-  std::optional<Outcome> started_;
-  std::shared_ptr<Spool> initial_;
 
-  kv::PastPlace next_;
-  Revision through_;
+  // The lock of the background guards these. Only `state_` is also read without it.
+  std::atomic<State> state_ = State::starting;
+  std::vector<Client::Callback> start_waiters_;
+  std::optional<Outcome> start_outcome_;
+  std::shared_ptr<Spool> initial_;  // the present keys, which come before `pages_`
   std::deque<WatchPage> pages_;
-  std::size_t bytes_ = 0;  // of those
-  bool is_asking_ = true;
-  std::optional<Clock::time_point> doubts_since_;
+  std::size_t buffered_bytes_ = 0;
+  kv::PastPlace next_;                              // The next poll begins here.
+  Revision through_;                                // All changes up to here have left `pages_`.
+  std::optional<Clock::time_point> missing_since_;  // Since then, no node has had `next_`.
   std::optional<Error> error_;
   Waiters waiters_;
-  std::atomic<bool> is_closed_ = false;
 
-  // Of the reader.
-  std::deque<Change> changes_;
-  WatchPage last_;  // that they end with
+  // Only the reader uses these.
+  std::deque<Change> changes_;  // These are decoded, but not yet taken.
+  WatchPage last_;              // This page was decoded last.
 };
 
-// How long a poll should wait. It varies, so that watches that began together do not stay so.
+// Returns how long a poll should wait. The time is random, so that many watches spread their polls.
 [[nodiscard]] Duration poll_wait(Host& host);
 
 }  // namespace paxledger::client
