@@ -1,50 +1,66 @@
 #include "client/coordination/cache.hpp"
 
+#include "client/transport/async_calls.hpp"
+
 namespace paxledger::client {
 
-std::function<void()> Cache::later(std::function<void()> task, Duration delay) {
+std::function<void()> Cache::on_file_thread(std::function<void()> task, Duration delay) {
   return [weak = weak_from_this(), background = background_, task = std::move(task), delay] {
     const auto held = background->lock();
     const auto run = [weak, task] {
       if (const auto self = weak.lock()) task();
     };
-    background->client() == nullptr ? run() : background->client()->on_file_thread(run, delay);
+    if (background->client() == nullptr) return run();
+    background->client()->on_file_thread(run, delay);
   };
 }
 
 void Cache::load(const Client::Callback& done) {
   const auto held = background_->lock();
   if (background_->client() == nullptr) return done(Outcome::of(client_was_closed()));
-  // Its first batch has the present keys. This marks the end of those, also if there are none.
+  load_and_follow(done);
+}
+
+// This runs under the lock of the background until it switches to the file thread.
+Detached Cache::load_and_follow(Client::Callback done) {
+  const auto self = shared_from_this();
+  // The first batch of the watch has the present keys. A change without a key marks their end, so
+  // that the batch is never empty, and apply() knows that it replaces the copy.
   auto mark = [is_first = true](Changes& changes) mutable {
     if (std::exchange(is_first, false)) changes.emplace_back();
   };
   const auto watch = std::make_shared<Watch>(
       *background_->client(), WatchQuery{.range = range_, .initial = true, .filter = mark}, call_);
-  watch->start([self = shared_from_this(), watch, done](const Outcome& started) {
-    if (!started.ok()) return done(started);
-    self->later([self, watch, done] {
-      const auto present = watch->take(true);
-      if (!present) return done(Outcome::of(present.error()));
-      self->apply(*present, watch->through());
-      if (const std::lock_guard lock(self->mutex_); !self->error_) self->watch_ = watch;
-      self->follow();
-      done({});
-    })();
-  });
+  const auto start = [&watch](const Client::Callback& on_started) { watch->start(on_started); };
+  const Outcome started = co_await result_of<Outcome>(start);
+  if (!started.ok()) co_return done(started);
+
+  Client* const client = background_->client();
+  if (client != nullptr) co_await switch_to_file_thread(*client);
+  const Result<Changes> present = watch->take(true);
+  if (!present) co_return done(Outcome::of(present.error()));
+  apply(*present, watch->through());
+  {
+    const std::lock_guard lock(mutex_);
+    if (!error_) watch_ = watch;
+  }
+  follow();
+  done({});
 }
 
+// Applies the changes that have arrived. This is not a coroutine, because a watch that is dropped
+// never calls its waiters.
 void Cache::follow() {
   const auto watch = read([this](const Copy&) { return watch_; });
   if (!watch) return;
   // Other tasks of the thread get their turn in between.
   for (int batch = 0; batch < 1000; ++batch) {
     const auto changes = (*watch)->take(true);
-    if (!changes) return fail(changes.error());
+    if (!changes) return reload_or_end(changes.error());
     apply(*changes, (*watch)->through());
-    if (changes->empty()) return (*watch)->when_ready(later([this] { follow(); }));
+    if (changes->empty()) return (*watch)->when_ready(on_file_thread([this] { follow(); }));
   }
-  later([this] { follow(); })();
+  on_file_thread([this] { follow(); })();
 }
 
 void Cache::apply(const Changes& changes, std::optional<Revision> through) {
@@ -62,16 +78,17 @@ void Cache::apply(const Changes& changes, std::optional<Revision> through) {
   waiters_.wake();
 }
 
-void Cache::fail(const Error& error) {
-  const bool may_pass = error.code == ErrorCode::pruned || is_retryable(error.code);
-  if (!may_pass || error.reason == Reason::closed) return end(error);
+void Cache::reload_or_end(const Error& error) {
+  const bool may_retry = error.code == ErrorCode::pruned || is_retryable(error.code);
+  if (!may_retry || error.reason == Reason::closed) return end(error);
   const auto again = [this] {
-    if (!read([](const Copy&) { return true; })) return;
+    const bool is_open = read([](const Copy&) { return true; }).ok();
+    if (!is_open) return;
     load([this](const Outcome& loaded) {
-      if (!loaded.ok()) fail(loaded.error());
+      if (!loaded.ok()) reload_or_end(loaded.error());
     });
   };
-  later(again, std::chrono::milliseconds(200))();
+  on_file_thread(again, std::chrono::milliseconds(200))();
 }
 
 void Cache::end(const Error& error) {
@@ -84,7 +101,8 @@ void Cache::end(const Error& error) {
 
 void Cache::when_reached(Revision revision, std::function<void()> reached) {
   const std::lock_guard lock(mutex_);
-  error_ || copy_.revision >= revision ? reached() : waiters_.add(std::move(reached), 65'536);
+  if (error_ || copy_.revision >= revision) return reached();
+  waiters_.add(std::move(reached), 65'536);
 }
 
 }  // namespace paxledger::client

@@ -31,16 +31,19 @@ class Cache : public std::enable_shared_from_this<Cache> {
     if (error_) return *error_;
     return look(copy_);
   }
-  // Calls `reached` when it may have this revision, or an error. It must not use the cache.
+  // Calls `reached` when the cache may have this revision, or an error. The callback runs under the
+  // mutex of the cache, so it must not use the cache.
   void when_reached(Revision revision, std::function<void()> reached);
   void close() { end({ErrorCode::shutting_down, "the cache is closed", Reason::closed}); }
 
  private:
-  // A callback that runs the task on the file thread, if the cache still exists by then.
-  [[nodiscard]] std::function<void()> later(std::function<void()> task, Duration delay = {});
+  // Returns a callback that runs the task on the file thread, if the cache still exists by then.
+  [[nodiscard]] std::function<void()> on_file_thread(std::function<void()> task,
+                                                     Duration delay = {});
+  Detached load_and_follow(Client::Callback done);
   void follow();
   void apply(const Changes& changes, std::optional<Revision> through);
-  void fail(const Error& error);
+  void reload_or_end(const Error& error);
   void end(const Error& error);
 
   const std::shared_ptr<Background> background_;
