@@ -1,17 +1,26 @@
 #include "client/coordination/hold.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include "client/coordination/watch.hpp"
 
 namespace paxledger::client {
 namespace {
 
-constexpr auto kHoldRetryPause = std::chrono::milliseconds(100);
+constexpr Duration kHoldRetryPause = std::chrono::milliseconds(100);
 // Most locks and messages are gone before a watch of their key would pay.
-constexpr auto kUnwatchedTime = std::chrono::milliseconds(50);
-// How long a caller whose time is up waits for an answer. Even a mere try needs some.
+constexpr Duration kUnwatchedTime = std::chrono::milliseconds(50);
+// After `max_wait`, the cluster still has this long for an answer. Even a `max_wait` of 0 needs
+// one.
 constexpr Duration kAnswerGrace = std::chrono::seconds(1);
+
+using OnFailure = recipes::Recipe::OnFailure;
+
+Result<recipes::Move> pass_to_recipe(recipes::Recipe& recipe, const Outcome& outcome) {
+  if (!outcome.ok()) return outcome.error();
+  return recipe.take(outcome.value.view(), outcome.revision);
+}
 
 }  // namespace
 
@@ -19,275 +28,321 @@ constexpr Duration kAnswerGrace = std::chrono::seconds(1);
 
 void Hold::grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback done) {
   const auto held = background_->lock();
-  if (stage_ != Stage::unused || background_->client() == nullptr)
+  if (stage_ != Stage::unused || background_->client() == nullptr) {
     return done(Outcome::of(client_was_closed()));
+  }
   stage_ = Stage::waiting;
-  done_ = std::move(done);
+  caller_ = std::move(done);
   call_ = call.tied();
-  is_sending_ = true;
-  const auto granted = [self = shared_from_this(), ttl_ms,
-                        sent = background_->lease_now()](const Outcome& outcome) {
-    self->is_sending_ = false;
-    const auto ids = kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "");
-    if (!ids.empty()) self->claim_.lease = ids.front();
-    if (self->stage_ == Stage::ended) return self->release([](const Outcome&) {});
-    if (ids.empty()) return self->end("it was not granted", outcome);
-    if (self->background_->client() == nullptr)
-      return self->end(client_was_closed().message, Outcome::of(client_was_closed()));
-    self->keep(sent, ttl_ms);
-    self->stage_ = Stage::held;
-    self->answer({});
-  };
-  background_->client()->execute(kv::GrantLease(ttl_ms), call_, background_->locked(granted));
+  request_lease(ttl_ms);
 }
 
-void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> patience,
+Detached Hold::request_lease(std::uint64_t ttl_ms) {
+  const auto self = shared_from_this();
+  const kv::Operation command = kv::GrantLease(ttl_ms);
+  const LeaseClock::time_point sent = background_->lease_now();
+  lease_state_ = LeaseState::requested;
+  const Outcome outcome = co_await calls_.execute(command, call_);
+  const auto ids = kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "");
+  set_claim({.lease = ids.empty() ? kNoLease : ids.front()});
+
+  if (stage_ == Stage::ended) co_return release(ignore_outcome);  // Invariant 1.
+  if (claim_.lease == kNoLease) co_return end("it was not granted", outcome);
+  if (background_->client() == nullptr) co_return end_with(client_was_closed());
+  keep_renewing(sent, ttl_ms);
+  stage_ = Stage::held;
+  answer_caller({});
+}
+
+void Hold::run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> max_wait,
                const CallOptions& call, Client::Callback done) {
   const auto held = background_->lock();
   if (stage_ != Stage::unused) return done(Outcome::of(client_was_closed()));
   stage_ = Stage::waiting;
   recipe_ = std::move(recipe);
-  if (patience) until_ = background_->now() + *patience;
+  if (max_wait) wait_until_ = background_->now() + *max_wait;
   call_ = call.tied();
-  done_ = std::move(done);
-  start_over();
-  if (until_) watch_the_time();
+  caller_ = std::move(done);
+  start_round();
+  if (wait_until_) enforce_max_wait();
 }
 
 void Hold::adopt(recipes::Claim claim) {
   claim_ = std::move(claim);
   stage_ = Stage::held;
-  shares_lease_ = true;
+  lease_state_ = LeaseState::shared;
+  check_invariants();
 }
 
 void Hold::watch_adopted() {
-  if (!shares_lease_ || stage_ != Stage::held || std::exchange(is_watched_, true)) return;
+  if (!shares_lease() || stage_ != Stage::held || watches_adopted_key_) return;
+  watches_adopted_key_ = true;
   call_ = call_.tied();
-  watch_own_key(claim_.token);
+  watch_own_key(claim_.token, Duration::zero());
 }
 
-void Hold::start_over() {
+// Gives up what the last round has claimed, and begins the recipe anew.
+void Hold::start_round() {
   ++round_;
   if (claim_.lease != kNoLease) background_->renewals().revoke(claim_.lease, call_);
-  claim_ = {};
-  send(recipe_->begin());
+  set_claim({});
+  check_invariants();
+  follow_recipe(round_);
 }
 
-void Hold::send(const std::string& transaction) {
-  if (background_->client() == nullptr) return fail(transaction, Outcome::of(client_was_closed()));
-  is_sending_ = claim_.lease == kNoLease;
-  background_->client()->commit(
-      transaction, call_,
-      background_->locked([self = shared_from_this(), round = round_, transaction,
-                           sent = background_->lease_now()](const Outcome& outcome) {
-        if (self->round_ == round) self->take(transaction, sent, outcome);
-      }));
-}
-
-void Hold::take(const std::string& transaction, LeaseClock::time_point sent,
-                const Outcome& outcome) {
-  const bool may_claim = std::exchange(is_sending_, false);
-  auto move =
-      outcome.ok() ? recipe_->take(outcome.value.view(), outcome.revision) : outcome.error();
-  if (may_claim) claim_ = recipe_->claim();
-  if (stage_ == Stage::ended) return release([](const Outcome&) {});
-  // A caller must hear whether its message was published.
-  if (background_->client() == nullptr && recipe_->ttl_ms() != 0) {
-    return end(client_was_closed().message, Outcome::of(client_was_closed()));
+Detached Hold::follow_recipe(Round round) {
+  const auto self = shared_from_this();
+  std::string transaction = recipe_->begin();
+  Revision revision;
+  while (!transaction.empty()) {
+    std::optional<NextMove> next = co_await commit_with_retry(round, transaction);
+    if (!next) co_return;
+    revision = next->revision;
+    recipes::Move& move = next->move;
+    if (!move.probed.empty()) {
+      co_await await_renewal_or_expiry(round, move.probed);
+      if (!is_current(round)) co_return;
+    }
+    if (move.awaited) {
+      co_await await_change(round, *move.awaited, revision);
+      if (!is_current(round)) co_return;
+    }
+    transaction = std::move(move.transaction);
   }
-  if (!outcome.ok()) return fail(transaction, outcome);
-  answered_at_ = background_->now();
-  if (may_claim && claim_.lease != kNoLease) keep(sent, recipe_->ttl_ms());
-  if (move) return proceed(std::move(*move), outcome.revision);
-  if (move.error().code == ErrorCode::compare_failed) return start_over();
-  end(move.error().message, Outcome::of(move.error()));
+
+  // The recipes that only publish, or only join a group, leave nothing to hold.
+  if (claim_.lease == kNoLease) co_return end("it needs no lease", {.revision = claim_.message});
+  // The answer may have taken longer than the lease lasts.
+  if (left() == Duration::zero()) co_return start_round();
+  stage_ = Stage::held;
+  watch_own_key(revision, kUnwatchedTime);
+  answer_caller({.revision = claim_.open_key.empty() ? claim_.token : claim_.message});
 }
 
-void Hold::fail(const std::string& transaction, const Outcome& outcome) {
-  using enum recipes::Recipe::OnFailure;
-  const auto remedy = recipe_->on_failure();
-  if (remedy == succeed) return proceed({}, {});
-  if (remedy == give_up || !is_retryable(outcome.code))
-    return end(outcome.error().message, outcome);
-  if (runs_out()) return;
-  later(kHoldRetryPause,
-        [this, remedy, transaction] { remedy == repeat ? send(transaction) : this->start_over(); });
+Async<std::optional<Hold::NextMove>> Hold::commit_with_retry(Round round,
+                                                             const std::string& transaction) {
+  for (;;) {
+    const bool may_claim = claim_.lease == kNoLease;
+    if (may_claim) lease_state_ = LeaseState::requested;
+    const LeaseClock::time_point sent = background_->lease_now();
+    const Outcome outcome = co_await calls_.commit(transaction, call_);
+    if (round != round_) co_return std::nullopt;
+
+    // Even after a release, the recipe must read the answer: it may name a lease (invariant 1).
+    Result<recipes::Move> move = pass_to_recipe(*recipe_, outcome);
+    if (may_claim) set_claim(recipe_->claim());
+    if (stage_ == Stage::ended) {
+      release(ignore_outcome);
+      co_return std::nullopt;
+    }
+    // A recipe without a lease continues, since its caller must hear whether it has published.
+    if (background_->client() == nullptr && recipe_->ttl_ms() != 0) {
+      end_with(client_was_closed());
+      co_return std::nullopt;
+    }
+    if (outcome.ok()) {
+      answered_at_ = background_->now();
+      if (may_claim && claim_.lease != kNoLease) keep_renewing(sent, recipe_->ttl_ms());
+      co_return accept_move(std::move(move), outcome.revision);
+    }
+
+    const OnFailure remedy = recipe_->on_failure();
+    if (remedy == OnFailure::succeed) co_return NextMove();
+    if (remedy == OnFailure::give_up || !is_retryable(outcome.code)) {
+      end(outcome.error().message, outcome);
+      co_return std::nullopt;
+    }
+    if (end_if_closed_or_late()) co_return std::nullopt;
+    co_await calls_.sleep(kHoldRetryPause);
+    if (!is_current(round)) co_return std::nullopt;
+    if (remedy == OnFailure::start_over) {
+      start_round();
+      co_return std::nullopt;
+    }
+  }
 }
 
-void Hold::keep(LeaseClock::time_point sent, std::uint64_t ttl_ms) {
+std::optional<Hold::NextMove> Hold::accept_move(Result<recipes::Move> move, Revision revision) {
+  if (move) return NextMove{std::move(*move), revision};
+  if (move.error().code == ErrorCode::compare_failed) {
+    start_round();
+  } else {
+    end_with(move.error());
+  }
+  return std::nullopt;
+}
+
+void Hold::set_claim(recipes::Claim claim) {
+  claim_ = std::move(claim);
+  lease_state_ = claim_.lease == kNoLease ? LeaseState::none : LeaseState::own;
+}
+
+// `sent` is the time of the request that granted the lease.
+void Hold::keep_renewing(LeaseClock::time_point sent, std::uint64_t ttl_ms) {
   const Duration ttl = std::chrono::milliseconds(ttl_ms);
-  // A new member of a group waits until it has seen the others renew.
+  // A new member of a group waits until it has seen the others renew, so messages renew often.
   const Duration longest = claim_.open_key.empty() ? ttl : std::chrono::seconds(1);
   const auto lost = [self = shared_from_this()](const std::string& reason) {
-    if (self->stage_ == Stage::waiting) self->claim_.lease = kNoLease;
-    if (self->stage_ == Stage::waiting && self->background_->client() != nullptr)
-      return self->start_over();
-    self->is_revoked_ = true;
-    self->end(reason, Outcome::of(client_was_closed()));
+    self->on_lease_lost(reason);
   };
   background_->renewals().keep(claim_.lease, {ttl, std::min(ttl / 3, longest), sent, lost});
 }
 
-void Hold::proceed(recipes::Move move, Revision revision) {
-  if (!move.probed.empty()) {
-    auto leases = std::exchange(move.probed, {});
-    return probe(std::move(leases), {}, [this, move, revision] { proceed(move, revision); });
+// If the cluster may still have the lease, Renewals revokes it.
+void Hold::on_lease_lost(const std::string& reason) {
+  lease_state_ = LeaseState::gone;
+  if (stage_ == Stage::waiting) {
+    claim_.lease = kNoLease;
+    if (background_->client() != nullptr) return start_round();
   }
-  if (move.awaited) {
-    return await_change({*move.awaited, kv::PastPlace{revision.next(), {}}},
-                        [this, transaction = move.transaction] { send(transaction); });
-  }
-  if (!move.transaction.empty()) return send(move.transaction);
-  if (claim_.lease == kNoLease) return end("it needs no lease", {.revision = claim_.message});
-  if (left() == Duration::zero()) return start_over();
-  stage_ = Stage::held;
-  later(kUnwatchedTime, [this, revision] { watch_own_key(revision); });
-  answer({.revision = claim_.open_key.empty() ? claim_.token : claim_.message});
+  end(reason, Outcome::of(client_was_closed()));
 }
 
 // --- waiting ------------------------------------------------------------------------------------
 
-bool Hold::runs_out() {
+// Waits until each of the leases has been renewed, so that its holder is alive, or has ended.
+Async<void> Hold::await_renewal_or_expiry(Round round, std::vector<LeaseId>& leases) {
+  std::map<LeaseId, ClusterTime> deadlines;
+  while (!leases.empty()) {
+    if (!is_current(round) || end_if_closed_or_late()) co_return;
+    // All deadlines are noted first, so that the waits overlap.
+    const bool is_noting = deadlines.size() < leases.size();
+    const LeaseId id = is_noting ? leases[deadlines.size()] : leases.back();
+    const kv::LeaseQuery query{id, 1, 0};
+    const Result<kv::LeasePage> page = co_await calls_.leases(query, call_);
+    if (!is_current(round) || end_if_closed_or_late()) co_return;
+    if (!page && !is_retryable(page.error().code)) co_return end_with(page.error());
+
+    bool has_learned = false;
+    if (page) {
+      const bool exists = !page->leases.empty() && page->leases.front().id == id;
+      if (!exists || (!is_noting && page->leases.front().deadline != deadlines.at(id))) {
+        std::erase(leases, id);
+        deadlines.erase(id);
+        has_learned = true;
+      } else {
+        has_learned = !deadlines.contains(id);
+        deadlines[id] = page->leases.front().deadline;
+      }
+    }
+    const Duration pause = has_learned ? Duration::zero() : kHoldRetryPause;
+    co_await calls_.sleep(pause);
+  }
+}
+
+// Waits until the range may have changed. After a failed poll it returns too, because the read
+// that follows finds out more.
+Async<void> Hold::await_change(Round round, const kv::KeyRange& range, Revision after) {
+  kv::ChangeQuery query{range, kv::PastPlace{after.next(), {}}};
+  while (!end_if_closed_or_late()) {
+    Duration wait = poll_wait(host());
+    if (stage_ == Stage::waiting && wait_until_) {
+      wait = std::min<Duration>(wait, *wait_until_ - background_->now());
+    }
+    const Result<wire::ChangesReply> reply = co_await calls_.changes(query, wait, call_);
+    if (!is_current(round)) co_return;
+    if (!reply) {
+      if (!end_if_closed_or_late()) co_await calls_.sleep(kHoldRetryPause);
+      co_return;
+    }
+    if (!reply->page.changes.empty()) co_return;
+    query.from = reply->page.next;
+  }
+}
+
+// Ends the hold as soon as its key is gone, which the renewals would notice late or never.
+Detached Hold::watch_own_key(Revision after, Duration delay) {
+  const auto self = shared_from_this();
+  if (delay > Duration::zero()) co_await calls_.sleep(delay);
+  while (stage_ == Stage::held) {
+    const kv::KeyRange key = kv::KeyRange::of_key(claim_.key);
+    co_await await_change(round_, key, after);
+    if (stage_ == Stage::ended || end_if_closed_or_late()) co_return;
+
+    const std::string guard = kv::TransactionWriter().when(claim_.guard()).encode();
+    const Outcome outcome = co_await calls_.commit(guard, call_);
+    if (stage_ == Stage::ended || end_if_closed_or_late()) co_return;
+    if (outcome.code == ErrorCode::pruned) co_return end("its cluster was replaced", {});
+    const bool is_gone = outcome.ok() && !kv::choices_of(outcome.value.view()).empty();
+    if (is_gone) co_return end("it has expired, or was revoked or deleted", {});
+    after = outcome.ok() ? outcome.revision : claim_.token;
+    co_await calls_.sleep(kHoldRetryPause);
+  }
+}
+
+bool Hold::end_if_closed_or_late() {
   if (background_->client() == nullptr) {
-    end(client_was_closed().message, Outcome::of(client_was_closed()));
-  } else if (stage_ == Stage::waiting && until_ && background_->now() >= *until_) {
-    // The caller goes on only when its place in the queue is gone.
-    leaving_ = std::exchange(done_, nullptr);
+    end_with(client_was_closed());
+  } else if (stage_ == Stage::waiting && wait_until_ && background_->now() >= *wait_until_) {
+    // The caller gets its answer only when its place in the queue is gone.
+    late_caller_ = std::exchange(caller_, nullptr);
     release([self = shared_from_this()](const Outcome&) {
-      if (const auto done = std::exchange(self->leaving_, nullptr))
-        done({.code = ErrorCode::not_found});
+      const auto done = std::exchange(self->late_caller_, nullptr);
+      if (done) done({.code = ErrorCode::not_found});
     });
   }
   return stage_ == Stage::ended;
 }
 
-// Requests keep their own deadlines: a late answer names a lease, which is then revoked.
-void Hold::watch_the_time() {
-  if ((!done_ && !leaving_) || background_->client() == nullptr) return;
-  const Duration rest = std::max(*until_, answered_at_) + kAnswerGrace - background_->now();
+// Answers the caller soon after `max_wait`, even if the cluster is silent. Requests keep their own
+// deadlines: a late answer may name a lease, which is then revoked.
+void Hold::enforce_max_wait() {
+  if ((!caller_ && !late_caller_) || background_->client() == nullptr) return;
+  const Duration rest = std::max(*wait_until_, answered_at_) + kAnswerGrace - background_->now();
   if (rest > Duration::zero()) {
-    // In short steps, for a timer cannot be cancelled.
+    // A timer cannot be cancelled, so it is short, and does not keep the hold alive.
     return background_->after(std::min(rest, kAnswerGrace), [weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->watch_the_time();
+      if (const auto self = weak.lock()) self->enforce_max_wait();
     });
   }
-  if (leaving_) return std::exchange(leaving_, nullptr)({.code = ErrorCode::not_found});
-  const bool has_begun = recipe_->on_failure() != recipes::Recipe::OnFailure::give_up;
-  end("its time was up", has_begun ? Outcome{.code = ErrorCode::not_found}
-                                   : Outcome{.code = ErrorCode::timeout,
-                                             .message = "no answer from the cluster in time",
-                                             .outcome_unknown = true});
-}
-
-void Hold::later(Duration pause, Step step) {
-  background_->after(pause, [self = shared_from_this(), round = round_, step = std::move(step)] {
-    if (self->round_ == round && self->stage_ != Stage::ended) step();
-  });
-}
-
-void Hold::probe(std::vector<LeaseId> leases, const std::map<LeaseId, ClusterTime>& deadlines,
-                 const Step& then) {
-  // All deadlines are noted first, so that the waits overlap.
-  const bool is_noting = deadlines.size() < leases.size();
-  if (leases.empty()) return then();
-  if (runs_out()) return;
-  const LeaseId id = is_noting ? leases[deadlines.size()] : leases.back();
-  const auto take = [self = shared_from_this(), round = round_, leases, deadlines, then, id,
-                     is_noting](const Result<kv::LeasePage>& page) {
-    if (self->round_ != round || self->stage_ == Stage::ended || self->runs_out()) return;
-    if (!page && !is_retryable(page.error().code))
-      return self->end(page.error().message, Outcome::of(page.error()));
-    auto left = leases;
-    auto noted = deadlines;
-    const bool exists = page && !page->leases.empty() && page->leases.front().id == id;
-    if (page && (!exists || (!is_noting && page->leases.front().deadline != noted.at(id)))) {
-      std::erase(left, id);
-      noted.erase(id);
-    } else if (page) {
-      noted[id] = page->leases.front().deadline;
-    }
-    const bool has_learned = left.size() != leases.size() || noted.size() != deadlines.size();
-    self->later(has_learned ? Duration() : kHoldRetryPause,
-                [hold = self.get(), left, noted, then] { hold->probe(left, noted, then); });
-  };
-  background_->client()->leases({id, 1, 0}, call_, background_->locked(take));
-}
-
-void Hold::await_change(const kv::ChangeQuery& query, const Step& then) {
-  if (runs_out()) return;
-  const bool is_limited = stage_ == Stage::waiting && until_;
-  const Duration wait =
-      is_limited ? std::min<Duration>(poll_wait(background_->host()), *until_ - background_->now())
-                 : poll_wait(background_->host());
-  const auto take = [self = shared_from_this(), round = round_, query,
-                     then](const Result<wire::ChangesReply>& reply) {
-    if (self->round_ != round || self->stage_ == Stage::ended) return;
-    if (reply && reply->page.changes.empty())
-      return self->await_change({query.range, reply->page.next}, then);
-    if (reply) return then();
-    // A read finds out more.
-    if (!self->runs_out()) self->later(kHoldRetryPause, then);
-  };
-  background_->client()->changes(query, wait, call_, background_->locked(take));
-}
-
-// So that the holder hears at once of a revoked lease or a deleted key.
-void Hold::watch_own_key(Revision after) {
-  const auto look = [this] {
-    if (runs_out()) return;
-    const std::string guard = kv::TransactionWriter().when(claim_.guard()).encode();
-    background_->client()->commit(
-        guard, call_, background_->locked([self = shared_from_this()](const Outcome& outcome) {
-          if (self->stage_ == Stage::ended || self->runs_out()) return;
-          if (outcome.code == ErrorCode::pruned) return self->end("its cluster was replaced", {});
-          if (!outcome.ok() || kv::choices_of(outcome.value.view()).empty()) {
-            const Revision seen = outcome.ok() ? outcome.revision : self->claim_.token;
-            return self->later(kHoldRetryPause,
-                               [hold = self.get(), seen] { hold->watch_own_key(seen); });
-          }
-          self->end("it has expired, or was revoked or deleted", {});
-        }));
-  };
-  await_change({kv::KeyRange::of_key(claim_.key), kv::PastPlace{after.next(), {}}}, look);
+  if (late_caller_) return std::exchange(late_caller_, nullptr)({.code = ErrorCode::not_found});
+  const bool has_reached_cluster = recipe_->on_failure() != OnFailure::give_up;
+  if (has_reached_cluster) return end("its time was up", {.code = ErrorCode::not_found});
+  end("its time was up", {.code = ErrorCode::timeout,
+                          .message = "no answer from the cluster in time",
+                          .outcome_unknown = true});
 }
 
 // --- its end ------------------------------------------------------------------------------------
 
-void Hold::answer(Outcome outcome) {
-  if (const auto done = std::exchange(done_, nullptr)) done(std::move(outcome));
+void Hold::answer_caller(Outcome outcome) {
+  const auto done = std::exchange(caller_, nullptr);
+  check_invariants();
+  if (done) done(std::move(outcome));
 }
 
-// `outcome` is for a caller that still waits.
 void Hold::end(const std::string& reason, Outcome outcome) {
-  if (std::exchange(stage_, Stage::ended) != Stage::ended) {
+  if (stage_ != Stage::ended) {
+    stage_ = Stage::ended;
     ending_ = reason;
-    ended();
+    on_ended();
   }
-  if (!shares_lease_ && background_->renewals().keeps(claim_.lease))
+  if (!shares_lease() && background_->renewals().keeps(claim_.lease)) {
     background_->renewals().revoke(claim_.lease, call_);
-  answer(std::move(outcome));
-  waiters_.wake();
+  }
+  answer_caller(std::move(outcome));
+  end_waiters_.wake();
 }
 
 void Hold::release(Client::Callback done) {
   const auto held = background_->lock();
-  if (released_) {
-    done = [earlier = std::exchange(released_, nullptr),
+  if (pending_release_) {
+    done = [earlier = std::exchange(pending_release_, nullptr),
             last = std::move(done)](const Outcome& outcome) {
       earlier(outcome);
       last(outcome);
     };
   }
-  if (is_sending_) {
-    released_ = std::move(done);
-  } else if (claim_.lease == kNoLease || is_revoked_) {
-    done({});
-  } else {
+  if (lease_state_ == LeaseState::requested) {
+    pending_release_ = std::move(done);
+  } else if (lease_state_ == LeaseState::own) {
     background_->renewals().revoke(
         claim_.lease, call_, [self = shared_from_this(), done = std::move(done)](Outcome outcome) {
-          self->is_revoked_ |= outcome.ok();
+          if (outcome.ok()) self->lease_state_ = LeaseState::gone;
           done(std::move(outcome));
         });
+  } else {
+    done({});
   }
   end("it was released",
       Outcome::of({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed}));
@@ -295,8 +350,10 @@ void Hold::release(Client::Callback done) {
 
 void Hold::forget() {
   const auto held = background_->lock();
-  if (!shares_lease_) background_->renewals().forget(claim_.lease);
-  is_revoked_ = true;
+  if (lease_state_ == LeaseState::own) {
+    background_->renewals().forget(claim_.lease);
+    lease_state_ = LeaseState::gone;
+  }
   end("it was acknowledged", {});
 }
 
@@ -321,7 +378,19 @@ std::optional<std::string> Hold::ending() const {
 void Hold::when_ended(std::function<void()> waiter) {
   const auto held = background_->lock();
   watch_adopted();
-  ending() ? waiter() : waiters_.add(std::move(waiter));
+  if (ending()) return waiter();
+  end_waiters_.add(std::move(waiter));
+}
+
+void Hold::check_invariants() const {
+  const bool has_lease = lease_state_ == LeaseState::own || shares_lease();
+  invariant(lease_state_ == LeaseState::gone || has_lease == (claim_.lease != kNoLease),
+            "the claim of a hold names its lease");
+  invariant(stage_ != Stage::held || has_lease, "what is held has a lease");
+  invariant(!caller_ || stage_ == Stage::waiting,
+            "the caller of a hold is answered when the wait ends");
+  invariant(!pending_release_ || lease_state_ == LeaseState::requested,
+            "a release waits only for a request that may grant a lease");
 }
 
 }  // namespace paxledger::client

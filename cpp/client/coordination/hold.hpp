@@ -1,22 +1,41 @@
 // Something that a client has for as long as it renews a lease: the lease itself, a lock, or a
-// message. It runs the recipe that gets it (recipes/recipe.hpp).
+// message.
+//
+// Getting it. grant() asks for a plain lease. run() follows a recipe (recipes/recipe.hpp), which
+// says which transaction to send and what to wait for. A client that waits for a lock already has
+// a lease, for its place in the queue. If it loses that, the recipe starts over in a new *round*.
+// Requests cannot be withdrawn, so each coroutine checks after a wait that its round still counts.
+//
+// Keeping it. Renewals (client/transport/renewals.hpp) renews the lease at whichever node answers,
+// so a broken connection alone ends nothing.
+//
+// Losing it. If no renewal is confirmed for nine tenths of the time to live, the hold ends. That is
+// before the cluster can give it to another client. The hold also watches its key, to hear at once
+// of a revoked lease. A paused process notices neither, so writes need a guard (locks.hpp).
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "client/transport/async_calls.hpp"
 #include "client/transport/background.hpp"
 #include "recipes/recipe.hpp"
 
 namespace paxledger::client {
 
-// Thread-safe. Call grant() or run() once. From then on it lasts until it is released or lost, or
-// its client closes, whether or not anybody keeps this object.
+// The callback of a request whose outcome nobody needs.
+inline void ignore_outcome(const Outcome& /*outcome*/) {}
+
+// Thread-safe: all of its code runs under the lock of the Background. Call grant() or run() once.
+// From then on it lasts until it is released or lost, or its client closes, whether or not anybody
+// keeps this object.
 //
-// Invariant: once release() was called, no lease of it is renewed, and each is revoked as soon as
-// it is known.
+// Invariants:
+//  1. Once release() was called, no lease of it is renewed, and each is revoked as soon as its id
+//     is known.
+//  2. While it is held, it has a lease.
+//  3. The caller of grant() or run() gets exactly one answer.
 class Hold : public std::enable_shared_from_this<Hold> {
  public:
   explicit Hold(Client& client) : background_(client.background()) {}
@@ -25,74 +44,98 @@ class Hold : public std::enable_shared_from_this<Hold> {
   virtual ~Hold() = default;
 
   void grant(std::uint64_t ttl_ms, const CallOptions& call, Client::Callback done);
-  // `call` is for each request. The code is not_found if it would have to wait for others beyond
-  // `patience`. From then on the cluster has a second for each answer; if it never gave one, the
-  // code is timeout. The revision is Claim::message, or else Claim::token.
-  void run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> patience,
+  // `call` applies to each request. The code is not_found if it would have to wait for others for
+  // longer than `max_wait`. From then on the cluster has a second for each answer; if it never gave
+  // one, the code is timeout. The revision is Claim::message, or else Claim::token.
+  void run(std::unique_ptr<recipes::Recipe> recipe, std::optional<Duration> max_wait,
            const CallOptions& call, Client::Callback done);
 
-  // Also ends a wait. If it fails, the client tries on, and so does another call.
+  // Ends the hold, or the wait for it, and revokes the lease. If no node answers, `done` gets the
+  // error, and the client keeps trying in the background. It may be called again.
   virtual void release(Client::Callback done);
-  // Its key was deleted, and with that its lease.
+  // Ends the hold without a request, because a command of the caller has deleted its key.
   void forget();
 
   [[nodiscard]] Host& host() const { return background_->host(); }
   [[nodiscard]] recipes::Claim claim() const;
-  // For how long it is certain to last, unless somebody revokes it; zero once it has ended.
+  // Returns how long it is certain to last, unless somebody revokes it; zero once it has ended.
   [[nodiscard]] Duration left() const;
-  // Why it has ended; nothing while it lasts, or is waited for.
+  // Returns why it has ended, or nothing while it is held or waited for.
   [[nodiscard]] std::optional<std::string> ending() const;
-  // Calls `ended` when it may have.
+  // Calls `waiter` when it has ended, or earlier. So the waiter must check ending().
   void when_ended(std::function<void()> waiter);
 
  protected:
+  // The stage only moves forward.
   enum class Stage : std::uint8_t { unused, waiting, held, ended };
 
-  // Instead of run(): it has this key, under a lease that somebody else renews and ends.
+  // Replaces run() for a key that already exists, under a lease that somebody else renews and ends.
   void adopt(recipes::Claim claim);
-  // From now on it hears if that key is deleted.
+  // From now on, the hold ends if the adopted key is deleted.
   void watch_adopted();
+  [[nodiscard]] bool shares_lease() const { return lease_state_ == LeaseState::shared; }
+  // A caller that still waits gets `outcome`.
   void end(const std::string& reason, Outcome outcome);
-  virtual void ended() {}
+  virtual void on_ended() {}
 
   const std::shared_ptr<Background> background_;
   Stage stage_ = Stage::unused;
   recipes::Claim claim_;
-  bool shares_lease_ = false;
 
  private:
-  using Step = std::function<void()>;
+  enum class LeaseState : std::uint8_t {
+    none,
+    requested,  // A request that may grant one is under way. A release must wait for the answer.
+    own,        // This hold must revoke it.
+    gone,       // It is revoked or lost, so a release has nothing to do.
+    shared,     // See adopt().
+  };
+  using Round = std::uint64_t;
+  // What the recipe wants next, after a transaction that saw `revision`.
+  struct NextMove {
+    recipes::Move move;
+    Revision revision;
+  };
 
-  void start_over();
-  void send(const std::string& transaction);
-  void take(const std::string& transaction, LeaseClock::time_point sent, const Outcome& outcome);
-  void fail(const std::string& transaction, const Outcome& outcome);
-  void keep(LeaseClock::time_point sent, std::uint64_t ttl_ms);
-  void proceed(recipes::Move move, Revision revision);
-  void probe(std::vector<LeaseId> leases, const std::map<LeaseId, ClusterTime>& deadlines,
-             const Step& then);
-  void await_change(const kv::ChangeQuery& query, const Step& then);
-  void watch_own_key(Revision after);
-  // Runs a step after a pause, unless this has started over or ended by then.
-  void later(Duration pause, Step step);
-  // If the time is up, ends this and returns true.
-  [[nodiscard]] bool runs_out();
-  void watch_the_time();
-  void answer(Outcome outcome);
+  Detached request_lease(std::uint64_t ttl_ms);
+  void start_round();
+  Detached follow_recipe(Round round);
+  // Both give nothing if the round is over.
+  Async<std::optional<NextMove>> commit_with_retry(Round round, const std::string& transaction);
+  [[nodiscard]] std::optional<NextMove> accept_move(Result<recipes::Move> move, Revision revision);
+  void set_claim(recipes::Claim claim);
+  void keep_renewing(LeaseClock::time_point sent, std::uint64_t ttl_ms);
+  void on_lease_lost(const std::string& reason);
 
+  // Both also return if the round is over, so check is_current() afterwards.
+  Async<void> await_renewal_or_expiry(Round round, std::vector<LeaseId>& leases);
+  Async<void> await_change(Round round, const kv::KeyRange& range, Revision after);
+  Detached watch_own_key(Revision after, Duration delay);
+  [[nodiscard]] bool is_current(Round round) const {
+    return round == round_ && stage_ != Stage::ended;
+  }
+
+  // Ends the hold if the client has closed or `max_wait` has passed. Returns whether it has ended.
+  [[nodiscard]] bool end_if_closed_or_late();
+  void enforce_max_wait();
+  void end_with(const Error& error) { end(error.message, Outcome::of(error)); }
+  void answer_caller(Outcome outcome);
+  void check_invariants() const;
+
+  const AsyncCalls calls_{*background_};
   std::unique_ptr<recipes::Recipe> recipe_;
-  std::optional<Clock::time_point> until_;
   CallOptions call_;
-  Client::Callback done_;
-  Client::Callback leaving_;       // that of a caller whose time is up
-  Clock::time_point answered_at_;  // the last transaction
-  std::uint64_t round_ = 0;        // steps of earlier rounds are dropped
-  bool is_sending_ = false;        // a request that may grant a lease
-  bool is_revoked_ = false;        // for certain, or it is lost
-  Client::Callback released_;      // waits for that request
-  bool is_watched_ = false;
+  Round round_ = 0;
+  LeaseState lease_state_ = LeaseState::none;
+  bool watches_adopted_key_ = false;
+  std::optional<Clock::time_point> wait_until_;
+  Clock::time_point answered_at_;  // The last transaction succeeded at this time.
   std::string ending_;
-  Waiters waiters_;
+
+  Client::Callback caller_;           // It has called grant() or run(), and waits.
+  Client::Callback late_caller_;      // Its `max_wait` has passed, and it waits for the release.
+  Client::Callback pending_release_;  // It waits for the end of LeaseState::requested.
+  Waiters end_waiters_;
 };
 
 }  // namespace paxledger::client

@@ -8,12 +8,15 @@
 namespace paxledger::client {
 namespace {
 
-void ignore_outcome(const Outcome& /*outcome*/) {}
+constexpr Duration kHoldingsTick = std::chrono::milliseconds(50);
 
+// Returns a JSON string with as much of the error as a dead letter can store.
 std::string error_as_json(std::string error) {
-  for (error.resize(std::min(error.size(), kv::kLabelBytesMax));; error.pop_back()) {
+  error.resize(std::min(error.size(), kv::kLabelBytesMax));
+  for (;;) {
     std::string json = json::to_text(nlohmann::json(error));
     if (json.size() <= kv::kLabelBytesMax) return json;
+    error.pop_back();
   }
 }
 
@@ -23,7 +26,8 @@ class JoinedOutcome {
   explicit JoinedOutcome(Client::Callback done)
       : state_(std::make_shared<State>(State{std::move(done)})) {}
 
-  // Each is called once, under one lock. Hold one until all others are made.
+  // Returns the callback for one request. Call each once, under the same lock. The last call ends
+  // the whole, so keep one part back until all others are made.
   [[nodiscard]] Client::Callback part() const {
     ++state_->left;
     return [state = state_](const Outcome& outcome) {
@@ -46,41 +50,13 @@ class JoinedOutcome {
 
 }  // namespace
 
-// --- one message --------------------------------------------------------------------------------
-
-Result<void> Message::extend(std::uint64_t milliseconds) {
-  const auto held = background_->lock();
-  if (ending()) return guard_of(claim_).lost;
-  if (milliseconds == 0) milliseconds = holdings_->settings.ack_within_ms;
-  if (due_) due_ = background_->now() + std::chrono::milliseconds(milliseconds);
-  return {};
-}
-
-void Message::settle(const Verdict& verdict, Client::Callback done) {
-  holdings_->settle({std::static_pointer_cast<Message>(shared_from_this())}, verdict,
-                    std::move(done));
-}
-
-Attempt::Part Message::acknowledgement() {
-  const auto held = background_->lock();
-  kv::TransactionWriter writer;
-  recipes::add_acknowledgement(writer, claim_);
-  return {guard_of(claim_), writer.encode(), [self = shared_from_this()] { self->forget(); }};
-}
-
-void Message::ended() {
-  if (!shares_lease_) return;
-  --holdings_->held_count_;
-  if (unsent_.empty()) holdings_->remove(std::static_pointer_cast<Message>(shared_from_this()));
-}
-
 // --- getting them -------------------------------------------------------------------------------
 
 LeaseId Holdings::lease() {
   used_at_ = background_->now();
   // After a pause of the process, the timer of the renewals may not have run yet.
   if (current_ != kNoLease && background_->renewals().left(current_) == Duration::zero())
-    drop_all(current_);
+    drop_messages(current_);
   return current_;
 }
 
@@ -89,17 +65,19 @@ void Holdings::add_lease(LeaseId id, LeaseClock::time_point sent) {
   // A new member may wait until it has seen this one renew.
   const Duration interval = std::min<Duration>(ttl / 3, std::chrono::seconds(1));
   const auto lost = [self = shared_from_this(), id](const std::string& reason) {
-    self->background_->client() == nullptr ? self->give_up(id, reason) : self->drop_all(id);
+    self->on_lease_lost(id, reason);
   };
   background_->renewals().keep(id, {ttl, interval, sent, lost});
-  leases_[current_ = id];
+  current_ = id;
+  leases_.try_emplace(id);
   used_at_ = background_->now();
-  if (!is_ticking_) tick();
+  if (!is_timer_running_) run_timer();
 }
 
 Messages Holdings::add(const kv::Take::Taken& taken, Revision token) {
   const std::string held = group.held_prefix();
   const std::string open = group.open_prefix();
+  auto& messages = leases_.at(current_).messages;
   Messages added;
   for (const auto& [number, attempt, value] : taken.messages) {
     const auto& message =
@@ -107,19 +85,21 @@ Messages Holdings::add(const kv::Take::Taken& taken, Revision token) {
     message->adopt({kv::with_number(held, number), token, current_, kv::with_number(open, number),
                     number, std::string(value), attempt});
     if (settings.ack_within_ms != 0)
-      message->due_ = background_->now() + std::chrono::milliseconds(settings.ack_within_ms);
+      message->ack_deadline_ =
+          background_->now() + std::chrono::milliseconds(settings.ack_within_ms);
     if (taken.is_suspect) suspect_ = message;
+    message->serial_ = ++last_serial_;
+    messages.emplace(message->serial_, message);
   }
   held_count_ += added.size();
-  auto& messages = leases_.at(current_).messages;
-  messages.insert(added.begin(), added.end());
+  // The next take might not fit into this lease.
   if (messages.size() + kv::kMessagesAtOnceMax > kv::kLeaseKeysMax) retire();
   return added;
 }
 
-void Holdings::add_alone(const std::shared_ptr<Message>& message) {
-  std::erase_if(alone_, [](const auto& each) { return each.expired(); });
-  alone_.push_back(message);
+void Holdings::add_with_own_lease(const std::shared_ptr<Message>& message) {
+  std::erase_if(with_own_lease_, [](const auto& each) { return each.expired(); });
+  with_own_lease_.push_back(message);
 }
 
 bool Holdings::holds_suspect() const {
@@ -130,6 +110,7 @@ bool Holdings::holds_suspect() const {
 bool Holdings::is_giving_back() const {
   std::size_t count = 0;
   for (const auto& [id, lease] : leases_) {
+    // The end of a retired lease gives back the messages of a take that got no answer.
     if (id != current_ && lease.messages.empty()) return true;
     count += lease.messages.size();
   }
@@ -138,10 +119,12 @@ bool Holdings::is_giving_back() const {
 
 // --- verdicts -----------------------------------------------------------------------------------
 
-std::string Holdings::encode(const Message& message, const Verdict& verdict) const {
+std::string Holdings::encode_verdict(const Message& message, const Verdict& verdict) const {
   using enum Verdict::Kind;
   const recipes::Claim& claim = message.claim_;
   Verdict::Kind kind = verdict.kind;
+  // A message that the program never read does not use up an attempt, unless the program itself has
+  // given a delay or an error.
   const bool has_reason = verdict.delay_ms || (!verdict.error.empty() && !message.is_overdue_);
   if ((kind == failed || kind == dropped) && !message.is_seen_ && !has_reason) kind = unseen;
   if (kind == failed && settings.attempts_max != 0 && claim.attempt >= settings.attempts_max)
@@ -150,10 +133,10 @@ std::string Holdings::encode(const Message& message, const Verdict& verdict) con
                                 << std::min<std::uint64_t>(claim.attempt - 1, 28);
   const std::uint64_t delay_ms =
       verdict.delay_ms.value_or(std::min(doubled, settings.backoff_ms_max));
-  const std::string error =
-      kind != dead
-          ? ""
-          : error_as_json(verdict.error.empty() ? "its member gave no reason" : verdict.error);
+  std::string error;
+  if (kind == dead) {
+    error = error_as_json(verdict.error.empty() ? "its member gave no reason" : verdict.error);
+  }
   std::string bytes;
   kv::Settlement{kind, claim.message, claim.token, claim.lease, delay_ms, error}.append_to(bytes);
   return bytes;
@@ -164,7 +147,7 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
   if (std::ranges::any_of(messages,
                           [this](const auto& each) { return each->holdings_.get() != this; }))
     return done(Outcome::of({ErrorCode::bad_request, "a message is of another subscription"}));
-  const bool must_hold = verdict.kind == Verdict::Kind::done || verdict.kind == Verdict::Kind::dead;
+  const bool must_hold = needs_held_message(verdict.kind);
   const JoinedOutcome joined([done = std::move(done), must_hold, messages](const Outcome& outcome) {
     if (!outcome.ok() || outcome.count == 0 || !must_hold) return done(outcome);
     Error lost = guard_of(messages.front()->claim_).lost;
@@ -175,32 +158,30 @@ void Holdings::settle(const Messages& messages, const Verdict& verdict, Client::
     done(Outcome::of(lost));
   });
   const Client::Callback own = joined.part();
-  std::uint64_t ended = 0;
+  std::uint64_t lost_count = 0;
   Messages batch;
   for (const auto& message : messages) {
-    const bool has_ended = message->stage_ == Message::Stage::ended;
-    if (!message->shares_lease_) {
-      settle_alone(message, verdict, joined.part());
-    } else if (has_ended &&
-               (message->unsent_.empty() ||
-                (must_hold && message->unsent_[0] != static_cast<char>(verdict.kind)))) {
-      ++ended;
+    if (!message->shares_lease()) {
+      settle_with_own_lease(message, verdict, joined.part());
+    } else if (!message->can_settle_as(verdict.kind)) {
+      ++lost_count;
     } else {
-      if (verdict.is_final && !has_ended) {
-        message->unsent_ = encode(*message, verdict);
+      if (verdict.is_final && message->state() == Message::State::held) {
+        message->pending_verdict_ = encode_verdict(*message, verdict);
         message->end(message->is_overdue_ ? verdict.error : "it was settled", {});
       }
       batch.push_back(message);
     }
-    if (batch.size() == kv::kMessagesAtOnceMax) send(std::exchange(batch, {}), joined.part());
+    if (batch.size() == kv::kMessagesAtOnceMax)
+      send_verdicts(std::exchange(batch, {}), joined.part());
   }
-  if (!batch.empty()) send(batch, joined.part());
-  own({.count = ended});
+  if (!batch.empty()) send_verdicts(batch, joined.part());
+  own({.count = lost_count});
 }
 
 // Below cluster version 3, a message can only be acknowledged, or lose its lease.
-void Holdings::settle_alone(const std::shared_ptr<Message>& message, const Verdict& verdict,
-                            const Client::Callback& done) {
+void Holdings::settle_with_own_lease(const std::shared_ptr<Message>& message,
+                                     const Verdict& verdict, const Client::Callback& done) {
   const bool is_done = verdict.kind == Verdict::Kind::done;
   if (!is_done && verdict.kind != Verdict::Kind::dead && verdict.delay_ms.value_or(0) == 0)
     return message->Hold::release(done);
@@ -211,15 +192,15 @@ void Holdings::settle_alone(const std::shared_ptr<Message>& message, const Verdi
     done(outcome);
   });
   if (!is_done)
-    return background_->client()->execute(kv::Settle{{group.prefix, encode(*message, verdict)}}, {},
-                                          answered);
+    return background_->client()->execute(
+        kv::Settle{{group.prefix, encode_verdict(*message, verdict)}}, {}, answered);
   const Attempt::Part part = message->acknowledgement();
   commit(*background_->client(), part.transaction, {{part.guard}}, {},
          [answered](const ReceiptOutcome& end) { answered(end.put); });
 }
 
-// A message without an unsent verdict is acknowledged.
-void Holdings::send(const Messages& messages, const Client::Callback& done) {
+// Sends the pending verdict of each message. A message that has none is acknowledged.
+void Holdings::send_verdicts(const Messages& messages, const Client::Callback& done) {
   if (background_->client() == nullptr) {
     return done(
         {.code = ErrorCode::shutting_down,
@@ -227,11 +208,13 @@ void Holdings::send(const Messages& messages, const Client::Callback& done) {
   }
   std::string list;
   for (const auto& message : messages) {
-    list += message->unsent_.empty() ? encode(*message, {}) : message->unsent_;
-    ++message->sendings_;
+    list += message->pending_verdict_.empty() ? encode_verdict(*message, {})
+                                              : message->pending_verdict_;
+    ++message->verdicts_under_way_;
   }
   const auto answered = [self = shared_from_this(), messages, done](Outcome outcome) {
-    self->take_answer(messages, outcome);
+    self->on_verdicts_answered(messages, outcome);
+    // The result lists the numbers of the messages that the member no longer held.
     outcome.count = outcome.ok() ? outcome.value.size() / sizeof(Revision) : 0;
     done(std::move(outcome));
   };
@@ -239,110 +222,165 @@ void Holdings::send(const Messages& messages, const Client::Callback& done) {
                                  background_->locked(answered));
 }
 
-void Holdings::take_answer(const Messages& messages, const Outcome& outcome) {
+void Holdings::on_verdicts_answered(const Messages& messages, const Outcome& outcome) {
+  // After such a failure the messages stay as they are, and tick() repeats their pending verdicts.
+  const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::too_large ||
+                         outcome.code == ErrorCode::session_expired;
   for (const auto& message : messages) {
-    --message->sendings_;
+    --message->verdicts_under_way_;
     if (outcome.ok()) {
-      message->unsent_.clear();
+      message->pending_verdict_.clear();
       message->forget();
-      remove(message);
-    } else if (!is_retryable(outcome.code) && outcome.code != ErrorCode::too_large &&
-               outcome.code != ErrorCode::session_expired) {
-      give_up(message->claim_.lease, outcome.error().message);
+      remove(*message);
+    } else if (!may_retry) {
+      forget_lease(message->claim_.lease, outcome.error().message);
     }
   }
   after_request(!outcome.ok());
 }
 
-void Holdings::remove(const std::shared_ptr<Message>& message) {
-  const auto lease = leases_.find(message->claim_.lease);
-  if (lease != leases_.end()) lease->second.messages.erase(message);
+void Holdings::remove(const Message& message) {
+  const auto lease = leases_.find(message.claim_.lease);
+  if (lease != leases_.end()) lease->second.messages.erase(message.serial_);
 }
 
 // --- the ends of leases -------------------------------------------------------------------------
 
 void Holdings::retire() {
   current_ = kNoLease;
-  end_retired();
+  end_retired_leases();
 }
 
-void Holdings::drop_all(LeaseId id) {
-  if (!leases_.contains(id)) return;
-  const auto& messages = leases_.at(id).messages;
+// Renewals calls this if no renewal was confirmed in time, if the cluster no longer has the lease,
+// or if the client closes. In the first and the last case, it also tries to revoke the lease.
+void Holdings::on_lease_lost(LeaseId id, const std::string& reason) {
+  if (background_->client() == nullptr) return forget_lease(id, reason);
+  drop_messages(id);
+}
+
+// Retires a lease, and ends its held messages with the verdict `dropped`, which the cluster treats
+// like a crash. A message that already has a final verdict keeps that.
+void Holdings::drop_messages(LeaseId id) {
+  const auto lease = leases_.find(id);
+  if (lease == leases_.end()) return;
   if (id == current_) current_ = kNoLease;
-  settle({messages.begin(), messages.end()}, {Verdict::Kind::dropped}, ignore_outcome);
-  end_retired();
+  Messages messages;
+  messages.reserve(lease->second.messages.size());
+  for (const auto& [serial, message] : lease->second.messages) messages.push_back(message);
+  settle(messages, {Verdict::Kind::dropped}, ignore_outcome);
+  end_retired_leases();
 }
 
-// The lease expires by itself.
-void Holdings::give_up(LeaseId id, const std::string& reason) {
+// Stops renewing a lease, and ends its messages without a request. If the cluster still has the
+// lease, it expires there.
+void Holdings::forget_lease(LeaseId id, const std::string& reason) {
   const auto lease = leases_.extract(id);
   if (!lease) return;
   if (id == current_) current_ = kNoLease;
   background_->renewals().forget(id);
-  for (const auto& message : lease.mapped().messages) message->end(reason, {});
+  for (const auto& [serial, message] : lease.mapped().messages) message->end(reason, {});
 }
 
-void Holdings::end_retired() {
+// Keeps invariant 2.
+void Holdings::end_retired_leases() {
+  if (background_->client() == nullptr) return;
+  // A request that is refused at once may change `leases_`, so collect the ids first.
   std::vector<LeaseId> ids;
   for (auto& [id, lease] : leases_) {
-    if (id != current_ && lease.messages.empty() && !std::exchange(lease.is_ending, true))
-      ids.push_back(id);
+    if (id == current_ || !lease.messages.empty() || lease.is_ending) continue;
+    lease.is_ending = true;
+    ids.push_back(id);
   }
-  for (const LeaseId id : ids) {
-    const auto answered = [self = shared_from_this(), id](const Outcome& outcome) {
-      if (self->leases_.contains(id)) self->leases_.at(id).is_ending = false;
-      if (!is_retryable(outcome.code)) {
-        if (!outcome.ok()) self->background_->renewals().revoke(id, {});
-        self->give_up(id, {});
-      }
-      self->after_request(!outcome.ok());
-    };
-    if (Client* const client = background_->client())
-      client->execute(kv::Settle{{group.prefix, {}}, id}, {}, background_->locked(answered));
+  for (const LeaseId id : ids) end_lease(id);
+}
+
+// Unlike a revocation, this gives the unknown messages back without using up an attempt. If no node
+// answers, the next tick() tries again.
+Detached Holdings::end_lease(LeaseId id) {
+  const auto self = shared_from_this();
+  const kv::Operation command = kv::Settle{{group.prefix, {}}, id};
+  const CallOptions call{};
+  const Outcome outcome = co_await calls_.execute(command, call);
+  if (leases_.contains(id)) leases_.at(id).is_ending = false;
+  if (!is_retryable(outcome.code)) {
+    if (!outcome.ok()) background_->renewals().revoke(id, {});
+    forget_lease(id, {});
   }
+  after_request(!outcome.ok());
 }
 
 void Holdings::after_request(bool has_failed) {
-  if (!has_failed) end_retired();
-  if (has_failed || leases_.empty()) closers_.wake();
+  if (!has_failed) end_retired_leases();
+  if (has_failed || leases_.empty()) close_waiters_.wake();
   on_change();
 }
 
 void Holdings::close(const Client::Callback& done) {
   const JoinedOutcome joined([done](const Outcome&) { done({}); });
-  closers_.add([own = joined.part()] { own({}); });
-  for (const auto& each : std::exchange(alone_, {})) {
+  close_waiters_.add([own = joined.part()] { own({}); });
+  for (const auto& each : std::exchange(with_own_lease_, {})) {
     if (const auto message = each.lock()) message->Hold::release(joined.part());
   }
-  for (const auto& [id, lease] : std::map(leases_)) drop_all(id);
-  if (leases_.empty() || background_->client() == nullptr) closers_.wake();
+  for (const auto& [id, lease] : std::map(leases_)) drop_messages(id);
+  if (leases_.empty() || background_->client() == nullptr) close_waiters_.wake();
 }
 
-// Keeps the time limits, sends again what has failed, and ends the lease of an idle member.
+// --- the timer ----------------------------------------------------------------------------------
+
+Detached Holdings::run_timer() {
+  const auto self = shared_from_this();
+  is_timer_running_ = true;
+  while (background_->client() != nullptr && !leases_.empty()) {
+    check_invariants();
+    tick();
+    co_await calls_.sleep(kHoldingsTick);
+  }
+  while (!leases_.empty()) forget_lease(leases_.begin()->first, client_was_closed().message);
+  is_timer_running_ = false;
+  after_request(/*has_failed=*/false);
+}
+
+// Enforces visibility timeouts, repeats failed requests, and retires the lease of an idle member.
 void Holdings::tick() {
-  constexpr auto kPause = std::chrono::milliseconds(50);
   constexpr auto kIdleFor = std::chrono::seconds(5);
   constexpr std::size_t kWatchedMax = 16;
-  while (background_->client() == nullptr && !leases_.empty())
-    give_up(leases_.begin()->first, client_was_closed().message);
-  is_ticking_ = !leases_.empty();
-  if (!is_ticking_) return after_request(false);
   const Clock::time_point now = background_->now();
+  // A watch costs a request for each message, which pays only for a few slow jobs.
+  const bool watches_keys = held_count_ <= kWatchedMax && now > used_at_ + kHoldingsTick;
   Messages due;
   for (const auto& [id, lease] : leases_) {
-    for (const auto& message : lease.messages) {
-      if (message->sendings_ > 0) continue;
-      if (message->unsent_.empty() && message->due_ && *message->due_ <= now)
+    for (const auto& [serial, message] : lease.messages) {
+      if (message->verdicts_under_way_ > 0) continue;
+      if (message->state() == Message::State::settling) {
+        due.push_back(message);
+      } else if (message->ack_deadline_ && *message->ack_deadline_ <= now) {
         message->is_overdue_ = true;
-      if (message->is_overdue_ || !message->unsent_.empty()) due.push_back(message);
-      if (held_count_ <= kWatchedMax && now > used_at_ + kPause) message->watch_adopted();
+        due.push_back(message);
+      }
+      if (watches_keys) message->watch_adopted();
     }
   }
-  const std::string error = "it was not acknowledged in time";
-  if (!due.empty()) settle(due, {.kind = Verdict::Kind::failed, .error = error}, ignore_outcome);
-  held_count_ == 0 && now > used_at_ + kIdleFor && !is_taking ? retire() : end_retired();
-  background_->after(kPause, [self = shared_from_this()] { self->tick(); });
+  if (!due.empty()) {
+    // Only the overdue messages get this verdict. The others keep the one that they have.
+    settle(due, {.kind = Verdict::Kind::failed, .error = "it was not acknowledged in time"},
+           ignore_outcome);
+  }
+  const bool is_idle = held_count_ == 0 && !is_taking && now > used_at_ + kIdleFor;
+  if (is_idle) return retire();
+  end_retired_leases();
+}
+
+void Holdings::check_invariants() const {
+  invariant(current_ == kNoLease || leases_.contains(current_), "the current lease is listed");
+  std::size_t held = 0;
+  for (const auto& [id, lease] : leases_) {
+    for (const auto& [serial, message] : lease.messages) {
+      invariant(message->claim_.lease == id, "a message is listed under its lease");
+      invariant(message->state() != Message::State::finished, "no finished message is listed");
+      if (message->state() == Message::State::held) ++held;
+    }
+  }
+  invariant(held == held_count_, "all held messages are listed");
 }
 
 }  // namespace paxledger::client

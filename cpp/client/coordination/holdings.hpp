@@ -1,131 +1,126 @@
-// The messages that a member of a group holds, and the leases under which it holds them.
+// The messages (jobs) that a member of a consumer group holds, and their leases.
+//
+// In the cluster, a held message is a key `held/N` with the member's lease (kv/topics). While that
+// key exists, no other member of the group gets the message. The member ends that with a verdict,
+// such as `done` or `failed`. A verdict names the lease and the *token*, the revision that created
+// the key. So a verdict that arrives late cannot touch the message of its next holder.
+//
+// New messages are taken under the *current* lease. A *retired* lease gets no more messages, and is
+// ended when those that it has are settled.
+//
+// What happens to a held message when the member loses its connection:
+//  1. At first, nothing. A lease does not belong to a connection, and Renewals tries all nodes
+//     (client/transport/renewals.hpp). If a renewal is confirmed in time, the message stays held.
+//     A final verdict that found no node is sent again by tick().
+//  2. Nine tenths of `ttl_ms` after it sent the last confirmed renewal, the client counts the lease
+//     as lost, and drop_messages() ends its messages. The handler is not interrupted. But
+//     Message::ending() tells it, and an acknowledgement now fails with Reason::lock_lost.
+//  3. No earlier than the full `ttl_ms` after that renewal, the cluster expires the lease, which
+//     deletes `held/N`. It cannot tell this from a crash: the attempt counts, and the next take of
+//     any member gets the message. After too many attempts, it becomes a dead letter instead.
+//  4. When the connection returns, the member sends its pending verdicts, and ends the old lease.
+//     A verdict counts if `held/N` is still the member's, and is ignored otherwise. The member then
+//     gets a new lease, and takes messages again. Its fetches have waited, and see no error.
+// So the job is not lost, but it may run twice, even at the same time. Its writes take effect only
+// once if they share a transaction with Message::acknowledgement().
 #pragma once
 
-#include <set>
+#include <map>
 
-#include "client/coordination/topics.hpp"
+#include "client/coordination/message.hpp"
 
 namespace paxledger::client {
 
 struct MemberSettings {
-  std::uint64_t ttl_ms = 10'000;
-  bool skips_old = false;  // a new group begins after the newest message
-  // 0 is none for each of these.
+  std::uint64_t ttl_ms = 10'000;  // the time to live of the member's leases
+  bool skips_old = false;         // A new group begins after the newest message.
+  // 0 turns each of these off.
   std::uint32_t attempts_max = 0;
-  std::uint64_t backoff_ms = 0;  // after the first failure; it doubles with each further one
+  std::uint64_t backoff_ms = 0;  // This is the first delay. It doubles with each further failure.
   std::uint64_t backoff_ms_max = 0;
-  std::uint64_t ack_within_ms = 0;
-  std::uint32_t concurrency = 0;  // of a worker, which keeps no order
+  std::uint64_t ack_within_ms = 0;  // the visibility timeout, which the client enforces
+  std::uint32_t concurrency = 0;    // Above 0, the member is a *worker*, which keeps no order.
 };
 
-// What a member says of messages.
-struct Verdict {
-  using Kind = kv::Settlement::Verdict;
-
-  Kind kind = Kind::done;                 // the settings may turn `failed` into `dead`
-  std::optional<std::uint64_t> delay_ms;  // of `failed`; by default the backoff
-  std::string error;
-  // The message is no longer held from now on, and the client tries until a node has heard of it.
-  bool is_final = kind != Kind::done;
-};
-
-class Holdings;
-
-// Thread-safe.
-class Message final : public Hold {
- public:
-  Message(Client& client, std::shared_ptr<Holdings> holdings)
-      : Hold(client), holdings_(std::move(holdings)) {}
-
-  // From now on, giving it back counts as an attempt.
-  void see() { is_seen_ = true; }
-  // Starts its time limit again; 0 is that of the settings. Errors: Reason::lock_lost.
-  [[nodiscard]] Result<void> extend(std::uint64_t milliseconds);
-  [[nodiscard]] bool is_overdue() const { return is_overdue_; }
-  void settle(const Verdict& verdict, Client::Callback done);
-  void release(Client::Callback done) override { settle({Verdict::Kind::failed}, std::move(done)); }
-  // What acknowledges it in a transaction.
-  [[nodiscard]] Attempt::Part acknowledgement();
-
- private:
-  friend Holdings;
-  void ended() override;
-
-  const std::shared_ptr<Holdings> holdings_;
-  std::atomic<bool> is_seen_ = false;
-  std::atomic<bool> is_overdue_ = false;
-  std::optional<Clock::time_point> due_;
-  std::string unsent_;  // its final kv::Settlement, until a node has confirmed it
-  int sendings_ = 0;    // of that, under way
-};
-using Messages = std::vector<std::shared_ptr<Message>>;
-
-// Used under the lock of its Background, except for settle().
+// Callers hold the lock of the Background. Only settle() takes it itself.
 //
 // Invariants:
 //  1. Each message that the cluster holds under the current lease is known here, or is on its way.
 //     After a take without an answer, the lease is therefore retired.
-//  2. A retired lease is ended as soon as its known messages are settled. That gives back all
-//  others,
-//     and makes a late take fail.
+//  2. A retired lease is ended as soon as its known messages are settled. That gives back the
+//     unknown ones, and makes a late take fail.
+//  3. A lease lists exactly its messages that are held or settling.
+//  4. The timer runs while there is a lease.
 class Holdings : public std::enable_shared_from_this<Holdings> {
  public:
   Holdings(Client& client, kv::GroupKeys its_group, const MemberSettings& its_settings)
       : group(std::move(its_group)), settings(its_settings), background_(client.background()) {}
 
-  // For the next take; kNoLease if there is none.
+  // Returns the current lease, or kNoLease. If its time is up, this drops its messages first.
   [[nodiscard]] LeaseId lease();
+  // Makes a new lease the current one. `sent` is the time of the request that granted it.
   void add_lease(LeaseId id, LeaseClock::time_point sent);
+  // Retires the current lease, if there is one.
   void retire();
-  // Precondition: they were taken with lease().
+  // Precondition: the messages were taken with lease().
   [[nodiscard]] Messages add(const kv::Take::Taken& taken, Revision token);
-  // One that has a lease of its own, or is about to get one.
-  void add_alone(const std::shared_ptr<Message>& message);
+  // Below cluster version 3, each message gets a lease of its own. close() releases those too.
+  void add_with_own_lease(const std::shared_ptr<Message>& message);
 
-  // Outcome::count is the number of those that were no longer held; for `done` and `dead` that is
-  // the error Reason::lock_lost. Errors: bad_request, for a message of another member.
+  // Outcome::count is the number of messages that were no longer held. For `done` and `dead`, any
+  // such message gives the error Reason::lock_lost. A message of another member is a bad_request.
   void settle(const Messages& messages, const Verdict& verdict, Client::Callback done);
   // Gives everything back. Calls `done` when the cluster has it, or does not answer.
   void close(const Client::Callback& done);
 
   [[nodiscard]] bool holds_any() const { return held_count_ > 0; }
+  // A *suspect* is a message whose last holder crashed. A worker runs one at a time, so that the
+  // next crash can be blamed on the right message.
   [[nodiscard]] bool holds_suspect() const;
-  // Whether messages may be on their way back, which a take would overtake.
+  // Returns whether messages may be on their way back, which a take would overtake.
   [[nodiscard]] bool is_giving_back() const;
 
   const kv::GroupKeys group;
   const MemberSettings settings;
-  std::function<void()> on_change = [] {};  // of is_giving_back()
-  bool is_taking = false;                   // so the lease is not idle
+  std::function<void()> on_change = [] {};  // This is called when is_giving_back() may change.
+  bool is_taking = false;                   // During a take, the current lease is not idle.
 
  private:
   friend Message;
   struct Lease {
-    std::set<std::shared_ptr<Message>> messages;  // held, or with an unsent verdict
-    bool is_ending = false;
+    std::map<std::uint64_t, std::shared_ptr<Message>> messages;  // by their serial numbers
+    bool is_ending = false;  // The request that ends it is under way.
   };
 
-  [[nodiscard]] std::string encode(const Message& message, const Verdict& verdict) const;
-  void settle_alone(const std::shared_ptr<Message>& message, const Verdict& verdict,
-                    const Client::Callback& done);
-  void send(const Messages& messages, const Client::Callback& done);
-  void take_answer(const Messages& messages, const Outcome& outcome);
-  void remove(const std::shared_ptr<Message>& message);
-  void drop_all(LeaseId id);
-  void give_up(LeaseId id, const std::string& reason);
-  void end_retired();
+  [[nodiscard]] std::string encode_verdict(const Message& message, const Verdict& verdict) const;
+  void settle_with_own_lease(const std::shared_ptr<Message>& message, const Verdict& verdict,
+                             const Client::Callback& done);
+  void send_verdicts(const Messages& messages, const Client::Callback& done);
+  void on_verdicts_answered(const Messages& messages, const Outcome& outcome);
+  void remove(const Message& message);
+
+  void on_lease_lost(LeaseId id, const std::string& reason);
+  void drop_messages(LeaseId id);
+  void forget_lease(LeaseId id, const std::string& reason);
+  void end_retired_leases();
+  Detached end_lease(LeaseId id);
   void after_request(bool has_failed);
+
+  Detached run_timer();
   void tick();
+  void check_invariants() const;
 
   const std::shared_ptr<Background> background_;
-  std::map<LeaseId, Lease> leases_;
+  const AsyncCalls calls_{*background_};
+  std::map<LeaseId, Lease> leases_;  // All but `current_` are retired.
   LeaseId current_;
-  Clock::time_point used_at_;
-  std::size_t held_count_ = 0;  // of the messages of those leases
+  Clock::time_point used_at_;   // The member last asked for the current lease at this time.
+  std::size_t held_count_ = 0;  // This many messages of `leases_` are held.
+  std::uint64_t last_serial_ = 0;
   std::weak_ptr<Message> suspect_;
-  std::vector<std::weak_ptr<Message>> alone_;
-  bool is_ticking_ = false;
-  Waiters closers_;
+  std::vector<std::weak_ptr<Message>> with_own_lease_;
+  bool is_timer_running_ = false;
+  Waiters close_waiters_;
 };
 
 }  // namespace paxledger::client

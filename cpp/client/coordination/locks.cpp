@@ -7,30 +7,37 @@
 namespace paxledger::client {
 
 void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> value,
-             std::uint64_t ttl_ms, std::optional<Duration> patience, Client::Callback done) {
+             std::uint64_t ttl_ms, std::optional<Duration> max_wait, Client::Callback done) {
   std::string shown = value ? std::string(*value) : own_name(hold.host());
   hold.run(std::make_unique<recipes::LockWaiter>(std::string(name), std::move(shown), ttl_ms),
-           patience, {}, std::move(done));
+           max_wait, {}, std::move(done));
 }
 
 void read_leader(Client& client, std::string_view name, const CallOptions& call,
                  const Client::Callback& done) {
   scan(client, {.limit = 1, .bounds = recipes::lock_queue(name)}, call,
        [done](Result<Scanned> queue) {
-         const auto page = queue ? queue->pages->pop() : queue.error();
-         done(page ? outcome_of(page->items, queue->height) : Outcome::of(page.error()));
+         if (!queue) return done(Outcome::of(queue.error()));
+         const auto page = queue->pages->pop();
+         if (!page) return done(Outcome::of(page.error()));
+         done(outcome_of(page->items, queue->height));
        });
 }
 
 WatchQuery leaders_of(std::string_view name) {
+  // The filter keeps a copy of the lock's queue, and reports its first key whenever that changes.
   auto filter = [queue = std::map<std::string, Change>(),
-                 told = std::string("nothing yet")](Changes& changes) mutable {
+                 last_reported = std::string("nothing yet")](Changes& changes) mutable {
     for (const Change& change : std::exchange(changes, {})) {
       const std::string key(change.entry.key);
-      change.deleted ? void(queue.erase(key)) : void(queue[key] = change);
+      if (change.deleted) {
+        queue.erase(key);
+      } else {
+        queue[key] = change;
+      }
     }
     const Change first = queue.empty() ? Change{{.deleted = true}} : queue.begin()->second;
-    if (std::exchange(told, first.entry.key) != first.entry.key) changes = {first};
+    if (std::exchange(last_reported, first.entry.key) != first.entry.key) changes = {first};
   };
   return {.range = recipes::lock_queue(name), .initial = true, .filter = std::move(filter)};
 }
@@ -49,7 +56,7 @@ Guard guard_of(const recipes::Claim& claim) {
 
 std::optional<Guard> guard_of_key(const std::string& key) {
   if (!recipes::lock_queue(key.substr(0, key.find('#'))).contains(key)) return std::nullopt;
-  // A key that does not exist was "created at 0".
+  // A missing key counts as created at revision 0, so a guard with that token would wrongly hold.
   const Revision token = recipes::number_in(key);
   return guard_of({key, token == Revision(0) ? Revision(UINT64_MAX) : token});
 }

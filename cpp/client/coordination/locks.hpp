@@ -1,5 +1,7 @@
-// Locks, and elections: locks whose holder tells who it is. Precondition of all:
-// recipes::check_name() accepts the name.
+// Locks and elections. An election is a lock whose holder, the leader, tells who it is.
+// recipes/lock.hpp has the algorithm, and hold.hpp runs it.
+//
+// All functions expect a name that recipes::check_name() accepts.
 #pragma once
 
 #include "client/coordination/hold.hpp"
@@ -8,20 +10,20 @@
 
 namespace paxledger::client {
 
-// As Hold::run(). Others see `value`; by default own_name().
+// Waits for a lock, and ends as Hold::run() does. Others see `value`, by default own_name().
 void acquire(Hold& hold, std::string_view name, std::optional<std::string_view> value,
-             std::uint64_t ttl_ms, std::optional<Duration> patience, Client::Callback done);
+             std::uint64_t ttl_ms, std::optional<Duration> max_wait, Client::Callback done);
 
-// The entry of the holder, or not_found.
+// Reads the entry of the holder. The code is not_found if the lock is free.
 void read_leader(Client& client, std::string_view name, const CallOptions& call,
                  const Client::Callback& done);
-// A watch whose whole batches are one change each: the entry of the holder, and then of each later
-// one; a delete while there is none.
+// Returns the query of a watch that follows the holder. Each whole batch is one change: the entry
+// of the new holder, or a delete if there is none.
 [[nodiscard]] WatchQuery leaders_of(std::string_view name);
 
-// Holds while a lock or a message is held.
+// Returns a guard (a fencing token) that lets a write pass only while the lock or message is held.
 [[nodiscard]] Guard guard_of(const recipes::Claim& claim);
-// The same of the key of a lock alone; nothing for other keys.
+// Returns the guard for the key of a lock, or nothing if the key belongs to no lock.
 [[nodiscard]] std::optional<Guard> guard_of_key(const std::string& key);
 
 }  // namespace paxledger::client

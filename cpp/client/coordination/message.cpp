@@ -1,0 +1,45 @@
+#include "client/coordination/message.hpp"
+
+#include "client/coordination/holdings.hpp"
+
+namespace paxledger::client {
+
+Result<void> Message::extend(std::uint64_t milliseconds) {
+  const auto held = background_->lock();
+  if (ending()) return guard_of(claim_).lost;
+  if (milliseconds == 0) milliseconds = holdings_->settings.ack_within_ms;
+  if (ack_deadline_) ack_deadline_ = background_->now() + std::chrono::milliseconds(milliseconds);
+  return {};
+}
+
+void Message::settle(const Verdict& verdict, Client::Callback done) {
+  holdings_->settle({std::static_pointer_cast<Message>(shared_from_this())}, verdict,
+                    std::move(done));
+}
+
+Attempt::Part Message::acknowledgement() {
+  const auto held = background_->lock();
+  kv::TransactionWriter writer;
+  recipes::add_acknowledgement(writer, claim_);
+  return {guard_of(claim_), writer.encode(), [self = shared_from_this()] { self->forget(); }};
+}
+
+Message::State Message::state() const {
+  if (stage_ != Stage::ended) return State::held;
+  return pending_verdict_.empty() ? State::finished : State::settling;
+}
+
+bool Message::can_settle_as(Verdict::Kind kind) const {
+  if (state() != State::settling) return state() == State::held;
+  // The pending verdict stays, and is sent again. Its first byte is its kind.
+  return !needs_held_message(kind) || pending_verdict_[0] == static_cast<char>(kind);
+}
+
+void Message::on_ended() {
+  if (!shares_lease()) return;
+  invariant(holdings_->held_count_ > 0, "a message that ends was counted as held");
+  --holdings_->held_count_;
+  if (state() == State::finished) holdings_->remove(*this);
+}
+
+}  // namespace paxledger::client

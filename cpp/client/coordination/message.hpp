@@ -1,0 +1,68 @@
+// A message that a member of a consumer group holds. holdings.hpp describes its life.
+#pragma once
+
+#include "client/coordination/topics.hpp"
+
+namespace paxledger::client {
+
+// What became of a message. To *settle* a message is to send its verdict to the cluster.
+struct Verdict {
+  using Kind = kv::Settlement::Verdict;
+
+  Kind kind = Kind::done;                 // After the last attempt, `failed` turns into `dead`.
+  std::optional<std::uint64_t> delay_ms;  // For `failed`, this replaces the backoff.
+  std::string error;
+  // With a final verdict, the message ends at once, and the client repeats the verdict until a node
+  // confirms it. Otherwise the message stays held if no node answers, and the caller may try again.
+  bool is_final = kind != Kind::done;
+};
+
+class Holdings;
+
+// Thread-safe.
+class Message final : public Hold {
+ public:
+  Message(Client& client, std::shared_ptr<Holdings> holdings)
+      : Hold(client), holdings_(std::move(holdings)) {}
+
+  // Notes that the program has read the message. From now on, giving it back uses up an attempt.
+  void see() { is_seen_ = true; }
+  // Restarts the visibility timeout. 0 stands for `ack_within_ms`. Errors: Reason::lock_lost.
+  [[nodiscard]] Result<void> extend(std::uint64_t milliseconds);
+  // Returns whether the visibility timeout has expired.
+  [[nodiscard]] bool is_overdue() const { return is_overdue_; }
+  void settle(const Verdict& verdict, Client::Callback done);
+  void release(Client::Callback done) override { settle({Verdict::Kind::failed}, std::move(done)); }
+  // Returns the steps that acknowledge the message within a transaction. That transaction fails
+  // unless the cluster still has the message as held by this member.
+  [[nodiscard]] Attempt::Part acknowledgement();
+
+ private:
+  friend Holdings;
+
+  enum class State : std::uint8_t {
+    held,      // The program may work on it.
+    settling,  // It has ended with a final verdict, which no node has confirmed yet.
+    finished,  // It has ended, and there is nothing to tell the cluster.
+  };
+  [[nodiscard]] State state() const;
+  // Returns whether settling it with this verdict needs a request. If not, it counts as lost.
+  [[nodiscard]] bool can_settle_as(Verdict::Kind kind) const;
+  void on_ended() override;
+
+  const std::shared_ptr<Holdings> holdings_;
+  std::uint64_t serial_ = 0;  // A member numbers its messages in the order in which it takes them.
+  std::atomic<bool> is_seen_ = false;
+  std::atomic<bool> is_overdue_ = false;
+  std::optional<Clock::time_point> ack_deadline_;
+  std::string pending_verdict_;  // While it is settling, this is its encoded kv::Settlement.
+  int verdicts_under_way_ = 0;
+};
+using Messages = std::vector<std::shared_ptr<Message>>;
+
+// Acknowledging or rejecting a lost message is an error. Giving it back is not.
+[[nodiscard]] constexpr bool needs_held_message(Verdict::Kind kind) {
+  return kind == Verdict::Kind::done || kind == Verdict::Kind::dead;
+}
+
+}  // namespace paxledger::client
