@@ -6,15 +6,23 @@
 #include "client/coordination/overview.hpp"
 
 namespace paxledger::client {
+namespace {
+
+constexpr Duration kMemberPause = std::chrono::milliseconds(100);
+// After the `max_wait` of a fetch, the cluster still has this long for each answer.
+constexpr Duration kFetchGrace = std::chrono::seconds(1);
+
+}  // namespace
 
 Member::Member(Client& client, kv::GroupKeys group, const MemberSettings& settings)
     : background_(client.background()),
       holdings_(std::make_shared<Holdings>(client, std::move(group), settings)),
       name_(own_name(client.host())) {
-  const auto [ttl_ms, skips_old, attempts, backoff, backoff_max, ack_within, concurrency] =
-      settings;
-  if (attempts == 0 && backoff == 0 && ack_within == 0 && concurrency == 0)
-    recipes_ = member_by_recipe(holdings_->group, name_, ttl_ms, skips_old);
+  const bool works_in_version_2 = settings.attempts_max == 0 && settings.backoff_ms == 0 &&
+                                  settings.ack_within_ms == 0 && settings.concurrency == 0;
+  if (works_in_version_2) {
+    make_recipe_ = member_by_recipe(holdings_->group, name_, settings.ttl_ms, settings.skips_old);
+  }
 }
 
 std::shared_ptr<Member> Member::open(Client& client, std::string_view topic, std::string_view group,
@@ -22,28 +30,33 @@ std::shared_ptr<Member> Member::open(Client& client, std::string_view topic, std
   const auto member =
       std::make_shared<Member>(client, kv::GroupKeys(kv::TopicKeys(topic), group), settings);
   member->holdings_->on_change = [weak = std::weak_ptr(member)] {
-    if (const auto self = weak.lock()) self->proceed();
+    if (const auto self = weak.lock()) self->wake();
   };
-  return {member.get(), [member](Member*) { member->close([](const Outcome&) {}); }};
+  // The member's coroutines keep it alive, so the callers get a pointer with a count of its own.
+  return {member.get(), [member](Member*) { member->close(ignore_outcome); }};
 }
 
 // --- fetches ------------------------------------------------------------------------------------
 
-void Member::fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> patience,
+void Member::fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> max_wait,
                    Client::Callback done) {
   const auto held = background_->lock();
-  if (fetch->count == 0 && has_begun_ && !is_stopped_) return done({});
-  if (patience) fetch->until = background_->now() + *patience;
+  if (fetch->count == 0 && stage_ == Stage::running) return done({});
+  if (max_wait) fetch->until = background_->now() + *max_wait;
   fetch->done = std::move(done);
   fetches_.push_back(fetch);
-  if (patience) is_polling_ = false;  // that poll may last too long
-  proceed();
-  if (patience && !is_watching_time_) watch_the_time();
+  if (max_wait && activity_ == Activity::polling) {
+    // That poll may last too long, and cannot be withdrawn. So its answer will be ignored.
+    ++replaced_polls_;
+    activity_ = Activity::idle;
+  }
+  wake();
+  if (max_wait && !is_timer_running_) enforce_max_wait();
 }
 
-Result<Messages> Member::fetch(std::size_t count, std::optional<Duration> patience) {
+Result<Messages> Member::fetch(std::size_t count, std::optional<Duration> max_wait) {
   const auto wanted = std::make_shared<Fetch>(Fetch{count});
-  const Outcome outcome = await([&](const auto& done) { fetch(wanted, patience, done); });
+  const Outcome outcome = await([&](const auto& done) { fetch(wanted, max_wait, done); });
   if (!outcome.ok()) return outcome.error();
   return wanted->messages;
 }
@@ -51,218 +64,282 @@ Result<Messages> Member::fetch(std::size_t count, std::optional<Duration> patien
 void Member::cancel(const std::shared_ptr<Fetch>& fetch, const Client::Callback& done) {
   const auto held = background_->lock();
   const Messages messages = std::exchange(fetch->messages, {});
-  end(fetch, Outcome::of({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed}));
+  end_fetch(fetch,
+            Outcome::of({ErrorCode::shutting_down, "the wait was cancelled", Reason::closed}));
   holdings_->settle(messages, {Verdict::Kind::unseen}, done);
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it may be the one that is erased
-void Member::end(std::shared_ptr<Fetch> fetch, const Outcome& outcome) {
+void Member::end_fetch(std::shared_ptr<Fetch> fetch, const Outcome& outcome) {
   if (std::erase(fetches_, fetch) > 0) std::exchange(fetch->done, nullptr)(outcome);
 }
 
-// One with a message runs a recipe, which keeps the time itself.
-void Member::end_late(Duration grace) {
-  const Clock::time_point now = background_->now();
-  for (const auto& fetch : std::deque(fetches_)) {
-    if (fetch->until && fetch->messages.empty() &&
-        std::max(*fetch->until, answered_at_) + grace <= now)
-      end(fetch, {});
+void Member::end_fetches_if_stopped() {
+  while (!fetches_.empty() && (stage_ == Stage::stopped || background_->client() == nullptr)) {
+    const Error closed{ErrorCode::shutting_down, "the subscription is closed", Reason::closed};
+    end_fetch(fetches_.front(),
+              Outcome::of(stage_ == Stage::stopped ? closed : client_was_closed()));
   }
 }
 
-void Member::watch_the_time() {
-  end_late(std::chrono::seconds(1));
-  is_watching_time_ =
-      background_->client() != nullptr &&
-      std::ranges::any_of(fetches_, [](const auto& each) { return each->until.has_value(); });
-  if (!is_watching_time_) return;
-  background_->after(std::chrono::milliseconds(100),
-                     [self = shared_from_this()] { self->watch_the_time(); });
+// Ends the fetches whose `max_wait` has passed, with no message and no error.
+void Member::end_late_fetches(Duration grace) {
+  const Clock::time_point now = background_->now();
+  for (const auto& fetch : std::deque(fetches_)) {
+    // Skip a fetch that uses the recipe of cluster version 2, which has its own timeout.
+    const bool uses_recipe = !fetch->messages.empty();
+    if (!fetch->until || uses_recipe) continue;
+    if (std::max(*fetch->until, answered_at_) + grace <= now) end_fetch(fetch, {});
+  }
+}
+
+// The loop ends late fetches after its answers. This timer does so while the cluster is silent.
+Detached Member::enforce_max_wait() {
+  const auto self = shared_from_this();
+  const auto has_max_wait = [](const std::shared_ptr<Fetch>& each) {
+    return each->until.has_value();
+  };
+  is_timer_running_ = true;
+  for (;;) {
+    end_late_fetches(kFetchGrace);
+    if (background_->client() == nullptr || std::ranges::none_of(fetches_, has_max_wait)) break;
+    co_await calls_.sleep(kMemberPause);
+  }
+  is_timer_running_ = false;
 }
 
 void Member::stop() {
   const auto held = background_->lock();
-  is_stopped_ = true;
-  proceed();
+  stage_ = Stage::stopped;
+  wake();
 }
 
 void Member::close(const Client::Callback& done) {
   const auto held = background_->lock();
   stop();
-  closers_.add([holdings = holdings_, done] { holdings->close(done); });
-  if (!is_granting_) closers_.wake();
+  close_waiters_.add([holdings = holdings_, done] { holdings->close(done); });
+  if (activity_ != Activity::granting) close_waiters_.wake();
 }
 
-// --- requests -----------------------------------------------------------------------------------
+// --- the loop -----------------------------------------------------------------------------------
 
-void Member::proceed() {
-  while (!fetches_.empty() && (is_stopped_ || background_->client() == nullptr)) {
-    const Error closed{ErrorCode::shutting_down, "the subscription is closed", Reason::closed};
-    end(fetches_.front(), Outcome::of(is_stopped_ ? closed : client_was_closed()));
+void Member::wake() {
+  end_fetches_if_stopped();
+  if (activity_ == Activity::idle && !fetches_.empty()) serve_fetches();
+  check_invariants();
+}
+
+Detached Member::serve_fetches() {
+  const auto self = shared_from_this();
+  activity_ = Activity::busy;
+  while (!fetches_.empty()) {
+    // This comes first: if it finds the lease lost, messages begin their way back.
+    const LeaseId lease = joined_at_ && expects_messages_ ? holdings_->lease() : kNoLease;
+    if (would_overtake()) break;  // Holdings::on_change wakes the member again.
+
+    Next next = Next::proceed;
+    if (make_recipe_) {
+      next = co_await fetch_by_recipe();
+    } else if (!joined_at_) {
+      next = co_await join();
+    } else if (!expects_messages_) {
+      next = co_await await_turn();
+    } else if (lease == kNoLease) {
+      next = co_await grant_lease();
+    } else {
+      next = co_await take(lease);
+    }
+
+    if (next == Next::leave_to_new_loop) co_return;
+    close_waiters_.wake();
+    if (next == Next::pause) {
+      end_late_fetches();
+      co_await calls_.sleep(kMemberPause);
+    }
+    end_fetches_if_stopped();
+    check_invariants();
   }
-  if (fetches_.empty() || is_busy_ || is_polling_) return;
-  if (recipes_) return choose_way();
-  if (!joined_) return join();
-  if (expects_messages_) std::ignore = holdings_->lease();  // which may find it lost
-  if (is_busy_ || (holdings_->settings.concurrency == 0 && holdings_->is_giving_back())) return;
-  if (!expects_messages_) return await_turn();
-  const LeaseId lease = holdings_->lease();
-  lease == kNoLease ? grant() : take(lease);
+  activity_ = Activity::idle;
 }
 
-Client::Callback Member::request(std::function<void(const Outcome&)> then) {
-  is_busy_ = true;
-  return background_->locked(
-      [self = shared_from_this(), then = std::move(then)](const Outcome& outcome) {
-        self->is_granting_ = false;
-        if (outcome.ok()) {
-          self->answered_at_ = self->background_->now();
-          self->seen_ = std::max(self->seen_, outcome.revision);
-        }
-        if (self->background_->client() != nullptr)
-          outcome.ok() ? then(outcome) : self->fail(outcome);
-        self->closers_.wake();
-        const auto go_on = [self] {
-          self->is_busy_ = false;
-          self->proceed();
-        };
-        if (!std::exchange(self->pauses_, false)) return go_on();
-        self->background_->after(std::chrono::milliseconds(100), go_on);
-      });
+// Returns whether invariant 2 forbids a take.
+bool Member::would_overtake() const {
+  return joined_at_ && holdings_->settings.concurrency == 0 && holdings_->is_giving_back();
 }
 
-void Member::fail(const Outcome& outcome) {
+bool Member::accept(const Outcome& outcome) {
+  if (!outcome.ok()) return false;
+  answered_at_ = background_->now();
+  seen_ = std::max(seen_, outcome.revision);
+  return background_->client() != nullptr;
+}
+
+Member::Next Member::handle_failure(const Outcome& outcome) {
+  if (background_->client() == nullptr) return Next::proceed;         // The loop ends the fetches.
+  if (outcome.reason == Reason::unknown_lease) return Next::proceed;  // It gets a new lease.
+  if (outcome.reason == Reason::data_limit && count_max_ > 1) {
+    count_max_ = (count_max_ + 9) / 10;
+    return Next::proceed;
+  }
   const bool may_retry = is_retryable(outcome.code) || outcome.code == ErrorCode::session_expired ||
                          outcome.reason == Reason::block_read_too_much;
-  if (outcome.reason == Reason::unknown_lease) return;
-  if (outcome.reason == Reason::data_limit && count_max_ > 1)
-    return void(count_max_ = (count_max_ + 9) / 10);
-  if (has_begun_ && may_retry) return pause();
+  if (stage_ == Stage::running && may_retry) return Next::pause;
   if (outcome.code == ErrorCode::pruned) {
+    // A restore has replaced the cluster. The next fetch joins the new one.
     call_ = CallOptions().tied();
     seen_ = {};
-    joined_.reset();
+    joined_at_.reset();
   }
-  for (const auto& fetch : std::deque(fetches_)) end(fetch, outcome);
+  for (const auto& fetch : std::deque(fetches_)) end_fetch(fetch, outcome);
+  return Next::proceed;
 }
 
-void Member::pause() {
-  pauses_ = true;
-  end_late({});
+void Member::check_invariants() const {
+  invariant(stage_ != Stage::stopped || fetches_.empty(), "no fetch waits at a stopped member");
+  invariant(activity_ != Activity::idle || fetches_.empty() || would_overtake(),
+            "a member serves the fetches that wait");
+  invariant(activity_ == Activity::busy || !holdings_->is_taking,
+            "a member has one request under way");
+  invariant(!make_recipe_ || !joined_at_, "a member uses either the recipe or the commands");
 }
 
-void Member::choose_way() {
-  is_busy_ = true;
-  const auto chosen = [self = shared_from_this()](const Result<bool>& has_commands,
-                                                  const CallOptions&) {
-    if (!has_commands) return self->request({})(Outcome::of(has_commands.error()));
-    if (*has_commands) self->recipes_ = nullptr;
-    if (self->recipes_ && !self->fetches_.empty() && self->background_->client() != nullptr)
-      return self->run_recipe();
-    self->is_busy_ = false;
-    self->proceed();
+// --- the steps of the loop ----------------------------------------------------------------------
+
+// Below cluster version 3, a recipe gets one message for the first fetch. As soon as the cluster
+// has the commands for topics, the member drops the recipe.
+Async<Member::Next> Member::fetch_by_recipe() {
+  const auto ask_version = [this](const Done<bool>& done) {
+    ask_for_topic_commands(
+        *background_->client(), holdings_->group.topic, {},
+        [done](const Result<bool>& answer, const CallOptions&) { done(answer); });
   };
-  ask_for_topic_commands(*background_->client(), holdings_->group.topic, {}, chosen);
-}
+  const Result<bool> has_commands = co_await result_of<Result<bool>>(ask_version);
+  if (!has_commands) co_return handle_failure(Outcome::of(has_commands.error()));
+  if (*has_commands) make_recipe_ = nullptr;
+  if (*has_commands || fetches_.empty() || background_->client() == nullptr)
+    co_return Next::proceed;
 
-void Member::run_recipe() {
-  const auto fetch = fetches_.front();
+  const std::shared_ptr<Fetch> first = fetches_.front();
+  const bool only_joins = first->count == 0;
   const auto message = std::make_shared<Message>(*background_->client(), holdings_);
   message->see();
-  fetch->messages = {message};
-  holdings_->add_alone(message);
-  std::optional<Duration> patience;
-  if (fetch->until) patience = *fetch->until - background_->now();
-  message->run(recipes_(fetch->count == 0), patience, {},
-               [self = shared_from_this(), fetch](const Outcome& outcome) {
-                 if (!outcome.ok() || fetch->count == 0) fetch->messages.clear();
-                 self->has_begun_ = self->has_begun_ || outcome.ok();
-                 self->is_busy_ = false;
-                 const bool is_late = outcome.code == ErrorCode::not_found ||
-                                      (outcome.code == ErrorCode::timeout && fetch->until &&
-                                       *fetch->until <= self->background_->now());
-                 self->end(fetch, is_late ? Outcome() : outcome);
-                 self->proceed();
-               });
+  first->messages.assign(1, message);  // A cancellation finds it there, and ends the recipe.
+  holdings_->add_with_own_lease(message);
+  std::optional<Duration> max_wait;
+  if (first->until) max_wait = *first->until - background_->now();
+  const auto run_recipe = [&](const Client::Callback& done) {
+    message->run(make_recipe_(only_joins), max_wait, {}, done);
+  };
+  const Outcome outcome = co_await result_of<Outcome>(run_recipe);
+
+  if (!outcome.ok() || only_joins) first->messages.clear();
+  if (outcome.ok() && stage_ == Stage::starting) stage_ = Stage::running;
+  const bool is_time_up = first->until && *first->until <= background_->now();
+  const bool is_late =
+      outcome.code == ErrorCode::not_found || (outcome.code == ErrorCode::timeout && is_time_up);
+  end_fetch(first, is_late ? Outcome() : outcome);
+  co_return Next::proceed;
 }
 
-void Member::join() {
-  const bool skips_old = holdings_->settings.skips_old && !has_begun_;
+// Creates the group, unless it exists.
+Async<Member::Next> Member::join() {
+  const bool skips_old = holdings_->settings.skips_old && stage_ == Stage::starting;
   const kv::EditTopic::Edit edit{Topic::Action::add_group, skips_old ? UINT64_MAX : 0};
-  const auto joined = [this](const Outcome& outcome) {
-    const bool is_worker = holdings_->settings.concurrency > 0;
-    joined_ = is_worker ? ClusterTime(0) : kv::EditTopic::Edited::of(outcome.value.view()).time;
-    has_begun_ = true;
-    for (const auto& fetch : std::deque(fetches_)) {
-      if (fetch->count == 0) end(fetch, {});
-    }
-  };
-  background_->client()->execute(kv::EditTopic{{holdings_->group.prefix, edit.encode()}}, call_,
-                                 request(joined));
-}
+  const std::string body = edit.encode();
+  const kv::Operation command = kv::EditTopic{{holdings_->group.prefix, body}};
+  const Outcome outcome = co_await calls_.execute(command, call_);
+  if (!accept(outcome)) co_return handle_failure(outcome);
 
-// It writes nothing, so an idle member adds no blocks.
-void Member::await_turn() {
-  Duration wait = poll_wait(background_->host());
-  for (const auto& fetch : fetches_) {
-    if (fetch->until) wait = std::min<Duration>(wait, *fetch->until - background_->now());
+  const bool is_worker = holdings_->settings.concurrency > 0;
+  joined_at_ = is_worker ? ClusterTime(0) : kv::EditTopic::Edited::of(outcome.value.view()).time;
+  if (stage_ == Stage::starting) stage_ = Stage::running;
+  const auto waiting = fetches_;
+  for (const auto& each : waiting) {
+    if (each->count == 0) end_fetch(each, {});
   }
-  is_polling_ = true;
+  co_return Next::proceed;
+}
+
+// Waits at a node until a message is ready. This writes nothing, so an idle member adds no blocks.
+Async<Member::Next> Member::await_turn() {
+  Duration wait = poll_wait(background_->host());
+  for (const auto& each : fetches_) {
+    if (each->until) wait = std::min<Duration>(wait, *each->until - background_->now());
+  }
   count_max_ = kv::kMessagesAtOnceMax;
-  const auto answered = [self = shared_from_this(),
-                         poll = ++polls_](const Result<wire::ChangesReply>& reply) {
-    if (self->polls_ != poll || !std::exchange(self->is_polling_, false)) return;
-    if (!reply) return self->request({})(Outcome::of(reply.error()));
-    self->answered_at_ = self->background_->now();
-    self->expects_messages_ = !reply->page.changes.empty();
-    if (!self->expects_messages_) self->end_late({});
-    self->proceed();
-  };
-  background_->client()->turn(holdings_->group.prefix, seen_, wait, call_,
-                              background_->locked(answered));
+  const std::uint64_t replaced_before = replaced_polls_;
+  activity_ = Activity::polling;
+  const auto reply = co_await calls_.turn(holdings_->group.prefix, seen_, wait, call_);
+  if (replaced_polls_ != replaced_before) co_return Next::leave_to_new_loop;
+  activity_ = Activity::busy;
+  if (!reply) co_return handle_failure(Outcome::of(reply.error()));
+
+  answered_at_ = background_->now();
+  expects_messages_ = !reply->page.changes.empty();
+  if (!expects_messages_) end_late_fetches();
+  co_return Next::proceed;
 }
 
-void Member::grant() {
-  const auto granted = [this, sent = background_->lease_now()](const Outcome& outcome) {
-    holdings_->add_lease(LeaseId(kv::EditTopic::Edited::of(outcome.value.view()).count), sent);
-    if (holdings_->lease() == kNoLease) pause();  // the answer took longer than the lease lasts
-  };
-  is_granting_ = true;
+Async<Member::Next> Member::grant_lease() {
   const kv::EditTopic::Edit edit{Topic::Action::grant, holdings_->settings.ttl_ms};
-  background_->client()->execute(kv::EditTopic{{holdings_->group.prefix, edit.encode()}}, call_,
-                                 request(granted));
+  const std::string body = edit.encode();
+  const kv::Operation command = kv::EditTopic{{holdings_->group.prefix, body}};
+  const LeaseClock::time_point sent = background_->lease_now();
+  activity_ = Activity::granting;
+  const Outcome outcome = co_await calls_.execute(command, call_);
+  activity_ = Activity::busy;
+  if (!accept(outcome)) co_return handle_failure(outcome);
+
+  holdings_->add_lease(LeaseId(kv::EditTopic::Edited::of(outcome.value.view()).count), sent);
+  // The answer may have taken longer than the lease lasts.
+  if (holdings_->lease() == kNoLease) co_return Next::pause;
+  co_return Next::proceed;
 }
 
-void Member::take(LeaseId lease) {
+// Asks for as many messages as all waiting fetches want together.
+std::string Member::encode_take(LeaseId lease) const {
   const MemberSettings& settings = holdings_->settings;
   std::size_t count = 0;
-  for (const auto& fetch : fetches_)
+  for (const auto& fetch : fetches_) {
     count = std::min(count + std::min(fetch->count, count_max_), count_max_);
-  const kv::Take::Wish wish{.lease = lease,
-                            .count = static_cast<std::uint32_t>(count),
-                            .attempts_max = settings.attempts_max,
-                            .has_others = settings.concurrency > 1 || holdings_->holds_any(),
-                            .has_suspect = settings.concurrency > 1 && holdings_->holds_suspect(),
-                            .joined = *joined_,
-                            .member = name_};
-  const auto took = request([this, lease](const Outcome& outcome) {
-    const auto taken = kv::Take::Taken::of(outcome.value.view());
-    expects_messages_ = taken.has_more;
-    if (holdings_->lease() != lease) return pause();  // its end gives them back
-    if (taken.messages.empty()) return taken.is_held_back ? pause() : end_late({});
-    joined_ = ClusterTime(0);
-    deliver(holdings_->add(taken, outcome.revision));
-  });
-  holdings_->is_taking = true;
-  const auto answered = [holdings = holdings_, took](const Outcome& outcome) {
-    holdings->is_taking = false;
-    if (outcome.outcome_unknown || outcome.reason == Reason::unknown_lease) holdings->retire();
-    took(outcome);
-  };
-  background_->client()->execute(kv::Take{{holdings_->group.prefix, wish.encode()}}, call_,
-                                 background_->locked(answered));
+  }
+  const kv::Take::Wish request{
+      .lease = lease,
+      .count = static_cast<std::uint32_t>(count),
+      .attempts_max = settings.attempts_max,
+      .has_others = settings.concurrency > 1 || holdings_->holds_any(),
+      .has_suspect = settings.concurrency > 1 && holdings_->holds_suspect(),
+      .joined = *joined_at_,
+      .member = name_};
+  return request.encode();
 }
 
+Async<Member::Next> Member::take(LeaseId lease) {
+  const std::string body = encode_take(lease);
+  const kv::Operation command = kv::Take{{holdings_->group.prefix, body}};
+  holdings_->is_taking = true;
+  const Outcome outcome = co_await calls_.execute(command, call_);
+  holdings_->is_taking = false;
+  // Without an answer, the lease may hold messages that this member never sees. Renewing it would
+  // block them for ever. Retiring it gives them back.
+  if (outcome.outcome_unknown || outcome.reason == Reason::unknown_lease) holdings_->retire();
+  if (!accept(outcome)) co_return handle_failure(outcome);
+
+  const auto taken = kv::Take::Taken::of(outcome.value.view());
+  expects_messages_ = taken.has_more;
+  // If the lease was lost or retired meanwhile, its end gives these messages back.
+  if (holdings_->lease() != lease) co_return Next::pause;
+  if (taken.messages.empty()) {
+    if (taken.is_held_back) co_return Next::pause;
+    end_late_fetches();
+    co_return Next::proceed;
+  }
+  joined_at_ = ClusterTime(0);
+  deliver(holdings_->add(taken, outcome.revision));
+  co_return Next::proceed;
+}
+
+// Serves the fetches in their order. Messages for fetches that have ended meanwhile go back.
 void Member::deliver(Messages messages) {
   while (!messages.empty() && !fetches_.empty()) {
     Fetch& fetch = *fetches_.front();
@@ -271,10 +348,9 @@ void Member::deliver(Messages messages) {
     messages.front()->see();
     fetch.messages.assign(messages.begin(), rest);
     messages.erase(messages.begin(), rest);
-    end(fetches_.front(), {});
+    end_fetch(fetches_.front(), {});
   }
-  if (!messages.empty())
-    holdings_->settle(messages, {Verdict::Kind::unseen}, [](const Outcome&) {});
+  if (!messages.empty()) holdings_->settle(messages, {Verdict::Kind::unseen}, ignore_outcome);
 }
 
 }  // namespace paxledger::client

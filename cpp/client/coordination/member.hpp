@@ -1,4 +1,13 @@
-// A member of a group: it waits for its turn at a node, and then takes messages.
+// A member of a consumer group. It gets messages for the fetches that wait.
+//
+// serve_fetches() is its loop. The member joins the group once. It then waits for its turn at a
+// node, with a long poll that writes nothing. When the node says that a message is ready, the
+// member gets a lease if it has none, and takes messages with one command. It takes again for as
+// long as the cluster has more.
+//
+// Once it has joined, a member outlasts outages: it pauses and tries again, and its fetches keep
+// waiting. The messages that it has taken belong to its Holdings. holdings.hpp explains what
+// happens to them when the connection is lost.
 #pragma once
 
 #include <deque>
@@ -7,9 +16,9 @@
 
 namespace paxledger::client {
 
-// One wait for messages. Its maker reads `messages` once it has ended.
+// One wait for messages. The caller sets `count`, and reads `messages` once the fetch has ended.
 struct Fetch {
-  std::size_t count = 0;  // 0: it ends once the group exists
+  std::size_t count = 0;  // With 0, the fetch ends as soon as the member has joined.
   Messages messages;
   std::optional<Clock::time_point> until;
   Client::Callback done;
@@ -23,68 +32,94 @@ struct Fetch {
 //  3. Once it is closed, it neither holds nor awaits a message.
 class Member : public std::enable_shared_from_this<Member> {
  public:
-  // It closes when the last copy of this pointer is gone.
+  // The member closes when the last copy of this pointer is gone.
   static std::shared_ptr<Member> open(Client& client, std::string_view topic,
                                       std::string_view group, const MemberSettings& settings);
 
-  // Ends as soon as there are any messages; after `patience`, with none. The cluster then has
+  // Ends as soon as there are any messages; after `max_wait`, with none. The cluster then has
   // another second for an answer. Errors: Reason::closed, Reason::no_group, pruned (once, after a
   // restore), and until it has joined, those of an outage.
-  void fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> patience,
+  void fetch(const std::shared_ptr<Fetch>& fetch, std::optional<Duration> max_wait,
              Client::Callback done);
   // The same as a blocking call.
-  [[nodiscard]] Result<Messages> fetch(std::size_t count, std::optional<Duration> patience);
-  // Also after its end. What it has got goes back unseen.
+  [[nodiscard]] Result<Messages> fetch(std::size_t count, std::optional<Duration> max_wait);
+  // Cancels a fetch, even one that has ended. Its messages go back without using up an attempt.
   void cancel(const std::shared_ptr<Fetch>& fetch, const Client::Callback& done);
   void settle(const Messages& messages, const Verdict& verdict, Client::Callback done) {
     holdings_->settle(messages, verdict, std::move(done));
   }
-  // Ends all fetches, and keeps the messages.
+  // Ends all fetches, and refuses new ones. The member keeps the messages that it holds.
   void stop();
-  // Calls `done` when the cluster has its messages back, or does not answer.
+  // Stops, and gives all messages back. Calls `done` when the cluster has them, or does not answer.
   void close(const Client::Callback& done);
 
-  // For open().
+  // Only open() calls this.
   Member(Client& client, kv::GroupKeys group, const MemberSettings& settings);
 
  private:
-  void proceed();
-  void choose_way();
-  void run_recipe();
-  void join();
-  void await_turn();
-  void grant();
-  void take(LeaseId lease);
+  // The stage only moves forward.
+  enum class Stage : std::uint8_t {
+    starting,  // It has never joined. An outage fails its fetches.
+    running,   // It waits through outages.
+    stopped,
+  };
+  // What serve_fetches() is doing.
+  enum class Activity : std::uint8_t {
+    idle,      // The loop does not run.
+    polling,   // It waits for its turn. A fetch with a `max_wait` replaces the poll and the loop.
+    granting,  // It waits for a lease. close() waits too, so that it can end that lease.
+    busy,      // It does anything else.
+  };
+  // What the loop does after a step.
+  enum class Next : std::uint8_t { proceed, pause, leave_to_new_loop };
+
+  // Starts the loop if it is needed. Every event that may give the member work calls this.
+  void wake();
+  Detached serve_fetches();
+  [[nodiscard]] bool would_overtake() const;
+
+  // These are the steps of the loop.
+  Async<Next> fetch_by_recipe();
+  Async<Next> join();
+  Async<Next> await_turn();
+  Async<Next> grant_lease();
+  Async<Next> take(LeaseId lease);
+
+  [[nodiscard]] std::string encode_take(LeaseId lease) const;
+  // Notes the answer to a command. Returns whether it has succeeded, and the client is still open.
+  [[nodiscard]] bool accept(const Outcome& outcome);
+  [[nodiscard]] Next handle_failure(const Outcome& outcome);
+
   void deliver(Messages messages);
-  // A callback for the one request. It passes a success to `then`, and proceeds.
-  [[nodiscard]] Client::Callback request(std::function<void(const Outcome&)> then);
-  void fail(const Outcome& outcome);
-  void pause();
-  void end(std::shared_ptr<Fetch> fetch, const Outcome& outcome);
-  void end_late(Duration grace);
-  void watch_the_time();
+  void end_fetch(std::shared_ptr<Fetch> fetch, const Outcome& outcome);
+  void end_fetches_if_stopped();
+  void end_late_fetches(Duration grace = {});
+  Detached enforce_max_wait();
+  void check_invariants() const;
 
   const std::shared_ptr<Background> background_;
+  const AsyncCalls calls_{*background_};
   const std::shared_ptr<Holdings> holdings_;
   const std::string name_;
-  std::function<std::unique_ptr<recipes::Recipe>(bool only_joins)>
-      recipes_;  // while it may need them
+  // This is set while the cluster may be below version 3, if the settings work there.
+  std::function<std::unique_ptr<recipes::Recipe>(bool only_joins)> make_recipe_;
+
+  Stage stage_ = Stage::starting;
+  Activity activity_ = Activity::idle;
   std::deque<std::shared_ptr<Fetch>> fetches_;
+  std::uint64_t replaced_polls_ = 0;
+  bool is_timer_running_ = false;
+  Waiters close_waiters_;
+
+  // The member has learned these from the cluster.
   CallOptions call_ = CallOptions().tied();
-  Revision seen_;
-  std::optional<ClusterTime> joined_;  // 0 once it is no newcomer
-  bool has_begun_ = false;             // it waits through outages from now on
-  bool expects_messages_ = false;
-  std::size_t count_max_ = kv::kMessagesAtOnceMax;  // fewer at the data limit
+  Revision seen_;  // the newest revision of its commands
   Clock::time_point answered_at_;
-  std::uint64_t polls_ = 0;
-  bool is_polling_ = false;
-  bool is_busy_ = false;
-  bool is_granting_ = false;
-  bool pauses_ = false;  // after this request
-  bool is_watching_time_ = false;
-  bool is_stopped_ = false;
-  Waiters closers_;
+  // This is empty until it has joined this cluster. With this time, the cluster keeps a restarted
+  // member from overtaking the messages that it held before. It is 0 once that no longer matters.
+  std::optional<ClusterTime> joined_at_;
+  bool expects_messages_ = false;
+  std::size_t count_max_ = kv::kMessagesAtOnceMax;  // A take asks for fewer at the data limit.
 };
 
 }  // namespace paxledger::client
