@@ -1,4 +1,8 @@
-// Runs a handler for the messages of a group, in threads.
+// Runs a handler for the messages (jobs) of a consumer group, in threads.
+//
+// Each thread fetches one message, calls the handler, and settles the message as done or failed.
+// The client's own threads renew the lease meanwhile. Nothing here interrupts a handler, not even
+// if its message is lost; holdings.hpp explains what happens to the job then.
 #pragma once
 
 #include "client/coordination/member.hpp"
@@ -11,8 +15,9 @@ struct Work {
   std::size_t concurrency = 1;
   // Returns why it has failed, or nothing. It may settle the message itself.
   std::function<std::optional<std::string>(const std::shared_ptr<Message>&)> handle;
-  std::function<bool()> must_stop;  // asked often by the calling thread, also while it stops
-  std::optional<Duration> idle;     // it stops after so long without a message
+  // The calling thread asks this often, also while it waits for the last handlers.
+  std::function<bool()> must_stop;
+  std::optional<Duration> idle;  // The worker stops after so long without a message.
 };
 
 // Blocks until it must stop and all handlers have returned, and closes the member. A handler whose
