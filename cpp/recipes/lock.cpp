@@ -41,7 +41,7 @@ Result<Move> LockWaiter::next(const kv::StepResult& result, Revision revision) {
     return Error{ErrorCode::compare_failed, "its place in the queue is gone"};
   }
   if (last.size() == 1) return Move();
-  // That one may give up instead of getting the lock, so look again.
+  // The client before this one may give up instead of getting the lock, so read the queue again.
   const kv::KeyRange through_own{lock_queue(name_).from, claim_.key + '\0'};
   return Move{.awaited = kv::KeyRange::of_key(last.back().key),
               .transaction = kv::TransactionWriter().then(last_two_of(through_own)).encode()};

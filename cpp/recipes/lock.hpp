@@ -1,8 +1,7 @@
 // A lock is a queue of keys, NAME#lock/REVISION, each with a time to live. The first one holds it.
 //
 // Invariants:
-//  1. Clients get the lock in the order in which they asked. So its token, that revision, only
-//  grows.
+//  1. Clients get the lock in the order in which they asked. So its token, REVISION, only grows.
 //  2. A client waits only for the key before its own. So a release wakes one client.
 #pragma once
 
@@ -31,7 +30,7 @@ class LockWaiter final : public Recipe {
 
   std::string name_;
   std::string value_;
-  bool has_queued_ = false;  // ever
+  bool has_queued_ = false;  // This stays true when the recipe starts over.
 };
 
 }  // namespace paxledger::recipes

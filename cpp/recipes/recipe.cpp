@@ -1,16 +1,19 @@
 #include "recipes/recipe.hpp"
 
+#include "base/try.hpp"
+
 namespace paxledger::recipes {
 
 std::string Recipe::begin() {
   claim_ = {};
-  return transaction_ = first();
+  transaction_ = first();
+  return transaction_;
 }
 
 Result<Move> Recipe::take(std::string_view results, Revision revision) {
-  const auto result = kv::decode_results(transaction_, results);
-  auto move = result ? next(*result, revision) : result.error();
-  if (move) transaction_ = move->transaction;
+  ASSIGN_OR_RETURN(result, kv::decode_results(transaction_, results));
+  ASSIGN_OR_RETURN(move, next(result, revision));
+  transaction_ = move.transaction;
   return move;
 }
 

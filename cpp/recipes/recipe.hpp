@@ -19,15 +19,15 @@ namespace paxledger::recipes {
 // A key that is this client's while its lease lasts.
 struct Claim {
   std::string key;
-  Revision token;  // that created the key
+  Revision token;  // the revision that created the key
   LeaseId lease;
-  // Of a message.
+  // Only the claim of a message has the following fields.
   std::string open_key;  // exists until it is acknowledged
   Revision message;      // at which it was published
   std::string value;
   std::uint64_t attempt = 0;
 
-  // Holds as long as the key is this client's.
+  // Returns a condition that holds as long as the key is this client's.
   [[nodiscard]] kv::Condition guard() const {
     return {kv::Condition::Target::created, kv::Condition::Relation::equal, {key}, token.value()};
   }
@@ -44,12 +44,13 @@ class Recipe {
  public:
   virtual ~Recipe() = default;
 
-  // The first transaction. Calling it again gives up the claim, and starts over.
+  // Returns the first transaction. Calling it again gives up the claim, and starts over.
   [[nodiscard]] std::string begin();
+  // Reads the results of the last transaction, and returns what to do next.
   // Errors: compare_failed, if it must start over; bad_request, if foreign keys are in the way.
   [[nodiscard]] Result<Move> take(std::string_view results, Revision revision);
 
-  // It has a lease from when the key exists. The caller renews that.
+  // The claim has a lease as soon as its key exists. The caller must renew that lease.
   [[nodiscard]] const Claim& claim() const { return claim_; }
   [[nodiscard]] std::uint64_t ttl_ms() const { return ttl_ms_; }
 
@@ -69,7 +70,7 @@ class Recipe {
   std::string transaction_;  // whose results come next
 };
 
-// Of a lock, a topic or a group. Errors: bad_request.
+// Checks the name of a lock, a topic or a group. Errors: bad_request.
 [[nodiscard]] Result<void> check_name(std::string_view what, std::string_view name);
 
 using kv::number_in;
@@ -78,8 +79,8 @@ using kv::numbered_keys;
 // Adds what acknowledges a message, on the condition that it is still held.
 void add_acknowledgement(kv::TransactionWriter& writer, const Claim& claim);
 
-// Whether it is a key of a lock, a group or a retention. Clients write these in order to delete
-// others.
+// Returns whether the key belongs to a lock, a group or a retention. Clients must write such keys
+// in order to delete others.
 [[nodiscard]] bool is_bookkeeping(std::string_view key);
 
 }  // namespace paxledger::recipes

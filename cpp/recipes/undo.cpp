@@ -21,7 +21,7 @@ std::optional<LeftAlone> reason_to_leave(const kv::Difference& difference,
   return std::nullopt;
 }
 
-// Invariant 2.
+// Returns the sort key for invariant 2 of UndoPlan.
 std::pair<bool, std::uint64_t> rank_of(const kv::Difference& difference) {
   if (difference.before) return {true, difference.before->created.value()};
   return {false, ~difference.last.created.value()};
@@ -38,7 +38,8 @@ std::vector<std::size_t> steps_of(const std::vector<kv::Difference>& changes) {
     const std::size_t size =
         kFramingBytes + 2 * last.key.size() + (before ? before->value.size() : 0);
     if (next > first && (bytes + size > bytes_max || next - first == kKeysMax)) {
-      ends.push_back(first = next);
+      ends.push_back(next);
+      first = next;
       bytes = 0;
     }
     bytes += size;
@@ -84,7 +85,8 @@ kv::Operation UndoPlan::command(std::size_t step, std::string& bytes) const {
     writer.then(before ? kv::Step{kv::Step::Kind::put, key, before->value.view()}
                        : kv::Step{kv::Step::Kind::remove, key});
   }
-  return kv::Transaction{bytes = writer.encode()};
+  bytes = writer.encode();
+  return kv::Transaction{bytes};
 }
 
 }  // namespace paxledger::recipes

@@ -13,7 +13,7 @@ namespace paxledger::recipes {
 
 // Why an undo does not write a key.
 enum class LeftAlone : std::uint8_t { lock, topic, lease, other_user };
-// E.g. "it belongs to a lock".
+// Returns a clause such as "it belongs to a lock".
 [[nodiscard]] std::string_view to_string(LeftAlone why);
 
 // Invariants:
@@ -26,19 +26,19 @@ struct UndoPlan {
   std::vector<std::pair<kv::Difference, LeftAlone>> left_alone;
   std::vector<std::size_t> steps;  // where each ends in `changes`
 
-  // `user`: as in the query that gave the differences.
+  // `user` must be that of the query that gave the differences.
   [[nodiscard]] static UndoPlan of(std::vector<kv::Difference> differences,
                                    const std::optional<std::string>& user);
 
   [[nodiscard]] std::size_t begin_of(std::size_t step) const {
     return step == 0 ? 0 : steps[step - 1];
   }
-  // It refers to `bytes` and to the plan. Either it ends with compare_failed, or it is a
-  // transaction whose conditions fail, if a key is not as the plan shows it.
+  // Returns the command of a step, which points into `bytes` and into the plan. If a key has
+  // changed, a single put ends with compare_failed, and the conditions of a transaction fail.
   [[nodiscard]] kv::Operation command(std::size_t step, std::string& bytes) const;
 };
 
-// The revision that the key has after its last change; 0 if it is absent.
+// Returns the revision of the key after its last change, or 0 if that deleted it.
 [[nodiscard]] inline Revision revision_after(const kv::Difference& difference) {
   return difference.last.value ? difference.last.revision : Revision(0);
 }

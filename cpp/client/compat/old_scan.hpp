@@ -7,7 +7,7 @@ namespace paxledger::client {
 
 class OldScan {
  public:
-  // Nothing for other bounds than "after a key".
+  // Returns nothing unless the bounds mean "all keys" or "after a key". Such nodes know no others.
   static std::optional<OldScan> within(const kv::KeyRange& bounds) {
     if (!bounds.to.empty() || !(bounds.from.empty() || bounds.from.ends_with('\0'))) return {};
     OldScan scan;

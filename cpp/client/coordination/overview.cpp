@@ -48,11 +48,10 @@ void list_leases(Client& client, const CallOptions& call, const Done<kv::LeasePa
 }
 
 Result<LockStatus> lock_status(Client& client, std::string_view name, std::uint32_t next_max) {
-  const auto queue = first_keys(client, recipes::lock_queue(name), 1 + next_max);
-  if (!queue) return queue.error();
-  if (queue->items.empty()) return LockStatus();
+  ASSIGN_OR_RETURN(queue, first_keys(client, recipes::lock_queue(name), 1 + next_max));
+  if (queue.items.empty()) return LockStatus();
   return LockStatus{
-      queue->items.front(), queue->count - 1, {queue->items.begin() + 1, queue->items.end()}};
+      queue.items.front(), queue.count - 1, {queue.items.begin() + 1, queue.items.end()}};
 }
 
 std::string own_name(const Host& host) {

@@ -222,10 +222,9 @@ Result<Changes> Watch::take(bool whole) {
   Changes taken;
   while (taken.empty()) {
     while (!has_enough(whole)) {
-      auto page = pop();
-      if (!page) return page.error();
-      if (!*page) return taken;
-      last_ = std::move(**page);
+      ASSIGN_OR_RETURN(page, pop());
+      if (!page) return taken;
+      last_ = std::move(*page);
       const auto changes = kv::decode_changes(last_.changes.view());
       if (!changes) {
         discard(changes.error());

@@ -4,6 +4,8 @@
 #include <list>
 #include <thread>
 
+#include "base/try.hpp"
+
 namespace paxledger::client {
 namespace {
 
@@ -89,7 +91,7 @@ class HandlerThreads {
 }  // namespace
 
 Result<void> work(Member& member, const Work& work) {
-  if (const auto joined = member.fetch(0, std::nullopt); !joined) return joined.error();
+  RETURN_IF_ERROR(member.fetch(0, std::nullopt));
   constexpr auto kPause = std::chrono::milliseconds(20);
   HandlerThreads threads(member, work);
   Result<bool> is_needed = true;

@@ -1,9 +1,11 @@
 #include "client/keys/block_reader.hpp"
-#include "client/transport/request.hpp"
 
 #include <algorithm>
 #include <string>
 #include <utility>
+
+#include "base/try.hpp"
+#include "client/transport/request.hpp"
 
 namespace paxledger::client {
 namespace {
@@ -15,24 +17,25 @@ constexpr Height kHeightMax((std::uint64_t{1} << 62) - 1);
 
 Result<Outcomes> outcomes_of(const wire::ChainReply& page, std::size_t index, std::size_t count) {
   if (!page.outcomes || (*page.outcomes)[index].empty()) return Outcomes();
-  auto outcomes = kv::decode_outcomes((*page.outcomes)[index].view());
-  if (!outcomes) return outcomes.error();
-  if (outcomes->size() == count) return Outcomes(std::move(*outcomes));
+  ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes((*page.outcomes)[index].view()));
+  if (outcomes.size() == count) return Outcomes(std::move(outcomes));
   return Error{ErrorCode::damaged, "the node gave outcomes that do not fit block " +
                                        std::to_string(page.first.plus(index).value())};
 }
 
-// The chain of a node that is cut off is worth reading, too. So this leaves time for that.
+// The chain of a node without a majority is worth reading, too. So the linearizable read gets only
+// a part of the deadline.
 void find_chain_source(Client& client, const CallOptions& call,
                        std::function<void(ChainSource)> done) {
   const Duration deadline = call.deadline.value_or(client.options().deadline);
   const Duration wait =
       std::min<Duration>(deadline / 2, std::chrono::seconds(call.endpoint ? 1 : 3));
   const Budget budget(client, call);
-  client.catch_up({wait, call.endpoint}, [call, budget,
-                                          done = std::move(done)](const Outcome& read) {
-    read.ok() ? done({{call.deadline, read.endpoint}, {}}) : done({budget.left(), read.error()});
-  });
+  client.catch_up({wait, call.endpoint},
+                  [call, budget, done = std::move(done)](const Outcome& read) {
+                    if (!read.ok()) return done({budget.left(), read.error()});
+                    done({{call.deadline, read.endpoint}, {}});
+                  });
 }
 
 ChainSource find_chain_source(Client& client, const CallOptions& call) {
@@ -42,24 +45,21 @@ ChainSource find_chain_source(Client& client, const CallOptions& call) {
 Result<void> read_blocks(Client& client, const CallOptions& call, Height first, Height last,
                          const BlockSink& sink) {
   while (first <= last) {
-    const auto page = client.chain(first, call).get();
-    if (!page) return page.error();
-    if (page->first != first || page->blocks.empty()) {
+    ASSIGN_OR_RETURN(page, client.chain(first, call).get());
+    if (page.first != first || page.blocks.empty()) {
       return Error{ErrorCode::bad_request, "the node has no block " +
                                                std::to_string(first.value()) + "; its height is " +
-                                               std::to_string(page->head.value())};
+                                               std::to_string(page.head.value())};
     }
-    for (std::size_t index = 0; index < page->blocks.size(); ++index) {
-      const auto block = ledger::decode_block(page->blocks[index]);
-      if (!block) return block.error();
-      if (block->header.height != first) {
+    for (std::size_t index = 0; index < page.blocks.size(); ++index) {
+      ASSIGN_OR_RETURN(block, ledger::decode_block(page.blocks[index]));
+      if (block.header.height != first) {
         return Error{ErrorCode::damaged, "the node answered block " +
-                                             std::to_string(block->header.height.value()) +
+                                             std::to_string(block.header.height.value()) +
                                              " instead of " + std::to_string(first.value())};
       }
-      const auto outcomes = outcomes_of(*page, index, block->header.op_count);
-      if (!outcomes) return outcomes.error();
-      if (auto taken = sink(*block, *outcomes); !taken) return taken;
+      ASSIGN_OR_RETURN(outcomes, outcomes_of(page, index, block.header.op_count));
+      RETURN_IF_ERROR(sink(block, outcomes));
       first = first.next();
       if (first > last) break;
     }
@@ -68,16 +68,14 @@ Result<void> read_blocks(Client& client, const CallOptions& call, Height first, 
 }
 
 Result<Height> read_first_height(Client& client, const CallOptions& call) {
-  const auto page = client.chain(Height(0), call).get();
-  if (!page) return page.error();
-  return page->first;
+  ASSIGN_OR_RETURN(page, client.chain(Height(0), call).get());
+  return page.first;
 }
 
 Result<Height> read_height(Client& client, const CallOptions& call) {
   // A page above every chain has no blocks, but the height.
-  const auto page = client.chain(kHeightMax, call).get();
-  if (!page) return page.error();
-  return page->head;
+  ASSIGN_OR_RETURN(page, client.chain(kHeightMax, call).get());
+  return page.head;
 }
 
 }  // namespace paxledger::client

@@ -13,19 +13,20 @@
 
 namespace paxledger::client {
 
-// One for each command of a block; nothing if they are unknown.
+// The outcome of each command of a block, or nothing if they are unknown.
 using Outcomes = std::optional<std::vector<kv::Outcome>>;
 using BlockSink = std::function<Result<void>(const ledger::Block&, const Outcomes&)>;
 
-// Those of the block with this index, which has `count` commands. Errors: damaged.
+// Decodes the outcomes of the page's block at `index`, which has `count` commands.
+// Errors: damaged.
 [[nodiscard]] Result<Outcomes> outcomes_of(const wire::ChainReply& page, std::size_t index,
                                            std::size_t count);
 
 // A node to read the chain from.
 struct ChainSource {
   CallOptions call;
-  // Its chain has every write that was acknowledged before. Else no majority could confirm that,
-  // which this error explains.
+  // A success means that the node's chain has every write that was acknowledged before. An error
+  // says why no majority could confirm that.
   Result<void> is_fresh;
 };
 void find_chain_source(Client& client, const CallOptions& call,
@@ -37,10 +38,10 @@ void find_chain_source(Client& client, const CallOptions& call,
 [[nodiscard]] Result<void> read_blocks(Client& client, const CallOptions& call, Height first,
                                        Height last, const BlockSink& sink);
 
-// The height of the node's oldest block that is not pruned. Errors: those of the call.
+// Returns the height of the node's oldest block that is not pruned. Errors: those of the call.
 [[nodiscard]] Result<Height> read_first_height(Client& client, const CallOptions& call);
 
-// The height of the node's chain. Errors: those of the call.
+// Returns the height of the node's chain. Errors: those of the call.
 [[nodiscard]] Result<Height> read_height(Client& client, const CallOptions& call);
 
 }  // namespace paxledger::client

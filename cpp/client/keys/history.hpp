@@ -7,18 +7,19 @@
 
 namespace paxledger::client {
 
-// One page at a time. The deadline is for each.
+// Reads the changes page by page. The deadline applies to each page. A node keeps nothing between
+// two pages: each page says where the next one begins, so any node of the cluster can continue.
 class History : public std::enable_shared_from_this<History> {
  public:
   using Page = std::vector<kv::PastChange>;
 
-  // At most `limit` changes up to `newest` and above `after`.
+  // Selects at most `limit` changes up to `newest` and above `after`.
   History(kv::KeyRange range, std::optional<Revision> newest, Revision after, std::size_t limit)
       : query_{.range = std::move(range), .after = after}, left_(limit) {
     if (newest) query_.from = {*newest, {}};
   }
 
-  // The same for verify_diff(). Precondition: no page was read.
+  // Returns the same selection as a question for verify_diff(). Precondition: no page was read.
   [[nodiscard]] kv::DiffQuery question() const {
     kv::DiffQuery question{query_.range, {query_.after, {}}, {}, {}, true, left_};
     if (query_.from) question.until.revision = query_.from->revision;
@@ -30,7 +31,8 @@ class History : public std::enable_shared_from_this<History> {
     const auto take = [self = shared_from_this(), done](Result<wire::HistoryReply> reply) {
       if (!reply) return done(reply.error());
       auto& [changes, following] = reply->page;
-      self->left_ -= following ? std::min(self->left_, changes.size()) : self->left_;
+      self->left_ -= std::min(self->left_, changes.size());
+      if (!following) self->left_ = 0;
       self->query_.from = std::move(following);
       done(std::move(changes));
     };

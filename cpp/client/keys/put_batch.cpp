@@ -3,12 +3,13 @@
 #include <functional>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/transport/request.hpp"
 
 namespace paxledger::client {
 
 Result<bool> PutBatch::add(std::string_view key, std::string_view value) {
-  if (const auto fits = check_sizes(key, value); !fits) return fits.error();
+  RETURN_IF_ERROR(check_sizes(key, value));
   if (count_ > 0 && (count_ == kPutsMax || puts_.size() + key.size() + value.size() > kBytesMax)) {
     return false;
   }

@@ -15,11 +15,11 @@ namespace paxledger::client {
 // and after an error it is known how far the input was written.
 class PutBatch {
  public:
-  // False if the put must wait for the next batch: this one is full, or has the key. An empty batch
-  // takes any put. Errors: bad_request, too_large.
+  // Returns false if the put must wait for the next batch, because this one is full or has the key.
+  // An empty batch takes any put. Errors: bad_request, too_large.
   [[nodiscard]] Result<bool> add(std::string_view key, std::string_view value);
   [[nodiscard]] std::size_t size() const { return count_; }
-  // Afterwards it is empty. Precondition: it is not.
+  // Sends the batch, which must not be empty, and empties it.
   void send(Client& client, const CallOptions& call, Client::Callback done);
 
  private:
@@ -31,7 +31,7 @@ class PutBatch {
   std::string first_key_;
   std::string first_value_;
   std::size_t count_ = 0;
-  // Of the keys, in an open hash table. Equal ones of different keys only end a batch early.
+  // This open hash table has the hashes of the keys. A collision only ends a batch early.
   std::vector<std::size_t> hashes_ = std::vector<std::size_t>(2 * kPutsMax);
 };
 

@@ -214,8 +214,9 @@ void scan(Client& client, Query query, const CallOptions& call, Done<Scanned> do
     return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
   }
   if (query.verifier && (query.reverse || query.revision)) {
-    return done(Error{ErrorCode::bad_request,
-                      "a verified scan is of the newest state, and not in reverse"});
+    return done(Error{
+        ErrorCode::bad_request,
+        "a verified scan reads the newest state forwards; leave out `revision` and `reverse`"});
   }
   if (query.verifier && ranges_of(query).empty()) {
     return done(Error{ErrorCode::bad_request, "a verified scan needs a range that is not empty"});

@@ -29,20 +29,20 @@ Result<kv::DiffQuery> diff_query_of(const UndoQuery& query) {
   if (query.key && query.prefix) return refuse("name either a key or a prefix");
   if (query.key == "") return refuse("invalid key: must not be empty");
   if (query.prefix == "" && !query.takes_all_keys)
-    return refuse("the prefix is empty; name the keys that are to go back");
+    return refuse("the prefix is empty; name the prefix of the keys to undo");
   if (kv::is_system_key(query.key.value_or(query.prefix.value_or("")))) {
     return refuse("system keys cannot be undone");
   }
   if (query.user == "") return refuse("the name of the user is empty");
   if (query.revision && (query.since || !query.until.is_present())) {
-    return refuse("name either a revision or moments");
+    return refuse("undo takes either `revision`, or `since` and `until`");
   }
   if (query.revision == Revision(0)) return refuse("the first revision is 1");
   if (!query.revision && !query.key && !query.prefix && !query.user) {
     return refuse("name what to undo: a revision, a key, a prefix or a user");
   }
   if (!query.revision && !query.since && (!query.key || query.user)) {
-    return refuse("name the moment since which the changes are to be undone");
+    return refuse("undo needs `since`: a revision, or a time such as '10m ago'");
   }
   kv::DiffQuery diff{query.key ? kv::KeyRange::of_key(*query.key)
                                : kv::KeyRange::of_prefix(query.prefix.value_or("")),

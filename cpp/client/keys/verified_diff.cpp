@@ -223,7 +223,8 @@ Async<Result<VerifiedDiff>> run_verified_diff(std::shared_ptr<Verifier> verifier
 void verify_diff(const std::shared_ptr<Verifier>& verifier, kv::DiffQuery question,
                  std::optional<std::filesystem::path> proof_file, const CallOptions& call,
                  Done<VerifiedDiff> done) {
-  if (call.endpoint) return done(Error{ErrorCode::bad_request, "a verified answer asks all nodes"});
+  if (call.endpoint)
+    return done(Error{ErrorCode::bad_request, "a verified answer asks all nodes; do not name one"});
   spawn(run_verified_diff(verifier, std::move(question), std::move(proof_file), call.tied()),
         std::move(done));
 }

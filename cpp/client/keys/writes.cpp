@@ -9,6 +9,7 @@
 namespace paxledger::client {
 namespace {
 
+// Wraps a transaction into one that runs it only if the guard holds.
 std::string guarded(const Guard& guard, std::string_view transaction) {
   using enum kv::Condition::Target;
   kv::TransactionWriter writer;
@@ -19,7 +20,8 @@ std::string guarded(const Guard& guard, std::string_view transaction) {
   return writer.then({kv::Step::Kind::transaction, {}, transaction}).encode();
 }
 
-// Each guard is a transaction around the next one, and so has one of the first choices.
+// The *choices* of a result say which branch each nested transaction took. Those of the guards come
+// first. This turns a failed guard into its error, and otherwise hides the guards' choices.
 Outcome without_guards(Outcome outcome, const std::vector<Guard>& guards) {
   if (!outcome.ok() || guards.empty()) return outcome;
   ByteReader in(outcome.value.view());

@@ -20,11 +20,11 @@ struct SignedAnswer {
   std::vector<kv::Difference> rows;
   std::string note;
 
-  // The nodes whose signature is valid, if they are a majority. Errors: unverified.
+  // Returns the nodes whose signature is valid, if they are a majority. Errors: unverified.
   [[nodiscard]] Result<std::vector<NodeId>> verify(const ledger::ClusterKeys& keys) const;
 
   [[nodiscard]] std::string encode() const;
-  // Does not verify it. Errors: unverified.
+  // Decodes a proof without verifying it. Errors: unverified.
   [[nodiscard]] static Result<SignedAnswer> decode(const SharedBytes& proof);
 };
 

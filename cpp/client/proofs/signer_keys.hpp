@@ -21,7 +21,7 @@ void fetch_keys(Client& client, const CallOptions& call, Done<ledger::ClusterKey
 // Does the same with nodes that cannot write.
 [[nodiscard]] Result<ledger::ClusterKeys> fetch_keys_without_checkpoint(Client& client);
 
-// The voters that have a placeholder.
+// Returns the voters that have a placeholder.
 [[nodiscard]] std::vector<NodeId> missing_keys(const ledger::ClusterKeys& keys);
 // Replaces placeholders by the keys of `source`, except for keys that two nodes would share.
 void fill_missing_keys(ledger::ClusterKeys& keys, const ledger::ClusterKeys& source);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "client/transport/files.hpp"
 
 namespace paxledger::client {
@@ -10,14 +11,14 @@ namespace {
 
 constexpr std::string_view kTrustTitle = "paxledger/trust/";
 
-// The keys, and the signed note that may follow them, as they were before an editor saved them.
+// Returns the text of the keys, and that of the signed note that may follow. It undoes what an
+// editor may have done to the lines, since the signatures cover the exact bytes.
 Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesystem::path& file) {
-  const auto bytes = net::read_whole_file(file);
-  if (!bytes) return bytes.error();
+  ASSIGN_OR_RETURN(bytes, net::read_whole_file(file));
   std::string keys;
   std::string note;
   bool has_signature = false;
-  for (const std::string& line : text_lines(*bytes)) {
+  for (const std::string& line : text_lines(bytes)) {
     if (line.starts_with('#')) continue;
     if (keys.empty() && line.starts_with(kTrustTitle)) {
       const std::string version = line.substr(kTrustTitle.size());
@@ -27,8 +28,15 @@ Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesy
                        ", and this program reads version 1; use the newer release that wrote it"};
     }
     const bool is_note = !note.empty() || (!keys.empty() && line.starts_with("paxledger/"));
-    if (is_note && line.starts_with("—") && !std::exchange(has_signature, true)) note += '\n';
-    (is_note ? note : keys) += line + '\n';
+    if (!is_note) {
+      keys += line + '\n';
+      continue;
+    }
+    if (line.starts_with("—") && !has_signature) {
+      has_signature = true;
+      note += '\n';  // An empty line comes before the signatures.
+    }
+    note += line + '\n';
   }
   return std::pair(std::move(keys), std::move(note));
 }
@@ -38,11 +46,10 @@ Result<std::pair<std::string, std::string>> read_keys_and_note(const std::filesy
 Result<Trust> read_trust(const std::filesystem::path& file) {
   std::error_code error;
   if (!std::filesystem::exists(file, error) && !error) return Trust{};
-  const auto parts = read_keys_and_note(file);
-  if (!parts) return parts.error();
-  auto keys = ledger::parse_cluster_keys(parts->first);
-  const auto checkpoint = ledger::parse_note(parts->second);
-  if (keys && checkpoint) return Trust{std::move(*keys), *checkpoint, parts->second};
+  ASSIGN_OR_RETURN(parts, read_keys_and_note(file));
+  auto keys = ledger::parse_cluster_keys(parts.first);
+  const auto checkpoint = ledger::parse_note(parts.second);
+  if (keys && checkpoint) return Trust{std::move(*keys), *checkpoint, parts.second};
   return Error{
       ErrorCode::configuration,
       file.string() + " does not hold keys and a checkpoint; restore it, or move it aside"};
@@ -54,27 +61,24 @@ Result<void> write_trust(const std::filesystem::path& file, const Trust& trust) 
 
 Result<void> replace_trusted_keys(const std::filesystem::path& file,
                                   const ledger::ClusterKeys& keys) {
-  const auto held = lock_beside(file, std::chrono::seconds(10));
-  if (!held) return held.error();
-  const auto trust = read_trust(file);
-  if (!trust) return trust.error();
-  if (!trust->keys || trust->keys->cluster != keys.cluster) {
+  ASSIGN_OR_RETURN(held, lock_beside(file, std::chrono::seconds(10)));
+  ASSIGN_OR_RETURN(trust, read_trust(file));
+  if (!trust.keys || trust.keys->cluster != keys.cluster) {
     return Error{ErrorCode::configuration,
                  file.string() +
                      " has no keys of this cluster to replace; the first verified read "
                      "with --keys stores them"};
   }
-  return write_trust(file, {keys, trust->checkpoint, trust->note});
+  return write_trust(file, {keys, trust.checkpoint, trust.note});
 }
 
 Result<ledger::ClusterKeys> read_keys(const std::filesystem::path& file) {
-  const auto parts = read_keys_and_note(file);
-  if (!parts) return parts.error();
-  auto keys = ledger::parse_cluster_keys(parts->first + parts->second);
+  ASSIGN_OR_RETURN(parts, read_keys_and_note(file));
+  auto keys = ledger::parse_cluster_keys(parts.first + parts.second);
   if (keys) return keys;
   return Error{ErrorCode::configuration,
                file.string() + " is not what `paxledger member keys` prints" +
-                   (parts->first.starts_with("paxledger/") ? ": " + keys.error().message : "")};
+                   (parts.first.starts_with("paxledger/") ? ": " + keys.error().message : "")};
 }
 
 }  // namespace paxledger::client

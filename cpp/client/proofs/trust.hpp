@@ -20,7 +20,7 @@ struct Trust {
   std::string note;               // the same with its signatures
 };
 
-// Empty if the file does not exist. Errors: io, configuration.
+// Returns an empty Trust if the file does not exist. Errors: io, configuration.
 [[nodiscard]] Result<Trust> read_trust(const std::filesystem::path& file);
 // Precondition: it has keys and a checkpoint. Errors: io.
 [[nodiscard]] Result<void> write_trust(const std::filesystem::path& file, const Trust& trust);

@@ -120,7 +120,7 @@ void Verifier::publish() {
 
 Result<Height> Verifier::remembered_height() {
   const std::lock_guard lock(mutex_);
-  if (auto loaded = reload(); !loaded) return loaded.error();
+  RETURN_IF_ERROR(reload());
   return trust_.checkpoint.height;
 }
 
@@ -301,7 +301,7 @@ Result<Verifier::Verdict> Verifier::judge(const Call& call, const Proven& proven
 Result<Verifier::Verdict> Verifier::remember(const Call& call, const Proven& proven,
                                              const Result<void>& writable) {
   if (!writable && !tolerates(writable.error())) return writable.error();
-  if (auto loaded = reload(); !loaded) return loaded.error();
+  RETURN_IF_ERROR(reload());
   if (signed_note_.empty()) return Verdict::ask_again;  // the file has other keys now
   // Nothing shows whether given keys are newer than the stored ones: a thief can sign with old
   // keys.
@@ -338,22 +338,21 @@ bool Verifier::tolerates(const Error& error) {
 // Takes what other processes have remembered.
 Result<void> Verifier::reload() {
   if (file_.empty()) return {};
-  auto stored = read_trust(file_);
-  if (!stored) return stored.error();
-  if (trust_.keys && stored->keys && trust_.keys->cluster != stored->keys->cluster) {
+  ASSIGN_OR_RETURN(stored, read_trust(file_));
+  if (trust_.keys && stored.keys && trust_.keys->cluster != stored.keys->cluster) {
     return Error{ErrorCode::unverified,
                  "the remembered checkpoint is from another cluster than the keys. If the cluster "
                  "was created anew or restored, " +
                      how_to_forget()};
   }
-  if (!keys_given_ && stored->keys && stored->keys != stored_keys_) {
-    trust_.keys = stored->keys;
+  if (!keys_given_ && stored.keys && stored.keys != stored_keys_) {
+    trust_.keys = stored.keys;
     signed_note_.clear();
   }
-  stored_keys_ = stored->keys;
-  if (stored->checkpoint.height > trust_.checkpoint.height) {
-    trust_.checkpoint = stored->checkpoint;
-    trust_.note = std::move(stored->note);
+  stored_keys_ = stored.keys;
+  if (stored.checkpoint.height > trust_.checkpoint.height) {
+    trust_.checkpoint = stored.checkpoint;
+    trust_.note = std::move(stored.note);
   }
   publish();
   return {};

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
+
 namespace paxledger::recipes {
 namespace {
 
@@ -47,9 +49,9 @@ Result<Move> Publisher::next(const kv::StepResult& result, Revision revision) {
   const kv::StepResult& last = result.results.back();
   const std::vector<kv::Entry> found = last.decode_entries();
   if (!result.succeeded) {
-    const auto retention = found.empty() ? Retention() : Retention::parse(found.front().value);
-    if (!retention) return retention.error();
-    *known_ = {found.empty() ? Revision(0) : found.front().revision, *retention};
+    ASSIGN_OR_RETURN(retention,
+                     found.empty() ? Retention() : Retention::parse(found.front().value));
+    *known_ = {found.empty() ? Revision(0) : found.front().revision, retention};
     return Move{.transaction = first()};
   }
   if (claim_.message == Revision(0)) {
