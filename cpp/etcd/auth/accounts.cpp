@@ -126,7 +126,7 @@ struct AccountEditor {
   }
 
  private:
-  // Without it, nobody could manage the others.
+  // While authentication is on, the user and the role root must stay, to manage the others.
   [[nodiscard]] bool is_needed(std::string_view name) const {
     return settings.is_enabled() && name == kRoot;
   }
@@ -213,7 +213,7 @@ Async<Result<ResponseHeader>> save_settings(Context& context, const Settings& se
   const kv::Operation configure = kv::ConfigureFronts{owner, bytes};
   const client::Outcome outcome = co_await context.execute(configure);
   if (!outcome.ok()) co_return outcome.error();
-  (void)co_await backend.present();  // so that the next call need not run twice
+  co_await backend.refresh();  // With the new rules, the next call need not run twice.
   co_return backend.header(outcome.revision);
 }
 
@@ -229,19 +229,18 @@ Async<Result<Response>> serve_accounts(Context& context, const Request& request)
 
 Async<Result<AuthenticateResponse>> serve(Context& context, const AuthenticateRequest& request) {
   Backend& backend = context.backend;
-  // Before the slow part, so that it is never repeated. A later change ends the token.
-  const auto present = co_await backend.present();
-  if (!present) co_return present.error();
+  // Load the rules before the slow hashing, so that this is never repeated. If the password changes
+  // meanwhile, the token is invalid.
+  CO_ASSIGN_OR_RETURN(present, co_await backend.present());
   context.begin_attempt();
   context.is_confirmed = true;
   if (!context.settings().is_enabled()) co_return refuse(Refusal::auth_disabled);
   const Settings::User* const user = context.settings().find_user(request.name);
   if (user == nullptr) co_return refuse(Refusal::login_failed);
   if (user->no_password) co_return refuse(Refusal::no_password);
-  const auto verified = co_await context.front.passwords.verify(
-      context.call, request.name, request.password, user->password_hash);
-  if (!verified) co_return verified.error();
-  co_return AuthenticateResponse{backend.header(present->revision),
+  CO_RETURN_IF_ERROR(co_await context.front.passwords.verify(
+      context.call, request.name, request.password, user->password_hash));
+  co_return AuthenticateResponse{backend.header(present.revision),
                                  context.front.tokens.issue(*context.rules, request.name)};
 }
 

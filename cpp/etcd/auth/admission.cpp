@@ -12,7 +12,7 @@ namespace {
 
 using Use = Permission::Type;
 
-// What a request asks for. One that is not named here is for root.
+// Collects the rights that a request needs. A request that is not named here needs root.
 class Demands {
  public:
   explicit Demands(const Context& context) : context_(context), is_root_(context.is_root()) {}
@@ -32,7 +32,8 @@ class Demands {
   }
   void operator()(const RangeRequest& range) { use(Use::read, range.key, range.range_end); }
   void operator()(const PutRequest& put) {
-    writes = grows = true;
+    writes = true;
+    grows = true;
     use(Use::write, put.key, {});
     if (put.prev_kv) use(Use::read, put.key, {});
     use_lease(put.lease);
@@ -42,7 +43,7 @@ class Demands {
     use(Use::write, remove.key, remove.range_end);
     if (remove.prev_kv) use(Use::read, remove.key, remove.range_end);
   }
-  // In all branches, whichever will run.
+  // All branches count, whichever will run.
   void operator()(const TxnRequest& transaction) {
     for (const Compare& each : transaction.compare) use(Use::read, each.key, each.range_end);
     for (const auto* const list : {&transaction.success, &transaction.failure}) {
@@ -52,10 +53,18 @@ class Demands {
       }
     }
   }
-  void operator()(const CompactionRequest& /*request*/) { needs_root = writes = true; }
-  void operator()(const LeaseGrantRequest& /*request*/) { needs_user = writes = grows = true; }
+  void operator()(const CompactionRequest& /*request*/) {
+    needs_root = true;
+    writes = true;
+  }
+  void operator()(const LeaseGrantRequest& /*request*/) {
+    needs_user = true;
+    writes = true;
+    grows = true;
+  }
   void operator()(const LeaseRevokeRequest& revoke) {
-    needs_user = writes = true;
+    needs_user = true;
+    writes = true;
     use_lease(revoke.id);
   }
   void operator()(const AlarmRequest& alarm) {
@@ -136,11 +145,9 @@ Result<std::set<LeaseId>> admit(Context& context, const Request& request) {
 }
 
 Async<Result<void>> admit_now(Context& context, const Request& request) {
-  const auto present = co_await context.backend.present(is_local(request), nullptr, &context.call);
-  if (!present) co_return present.error();
+  CO_RETURN_IF_ERROR(co_await context.backend.present(is_local(request), nullptr, &context.call));
   context.begin_attempt();
-  const auto admitted = admit(context, request);
-  if (!admitted) co_return admitted.error();
+  CO_RETURN_IF_ERROR(admit(context, request));
   co_return {};
 }
 
@@ -154,15 +161,14 @@ Async<Result<std::vector<std::string>>> more_keys_of(Context& context, LeaseId l
 
 Async<Result<void>> check_keys_of(Context& context, const kv::LeaseInfo& lease, Use use) {
   if (context.is_root() || lease.key_count == 0) co_return {};
-  auto checked_to = check_sorted_keys(context, lease.keys, use);
+  CO_ASSIGN_OR_RETURN(checked_to, check_sorted_keys(context, lease.keys, use));
   const bool is_cut = lease.keys.size() < lease.key_count;
-  while (is_cut && checked_to && !checked_to->empty()) {
-    const std::string from = *checked_to;
-    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context, lease.id, from));
+  while (is_cut && !checked_to.empty()) {
+    CO_ASSIGN_OR_RETURN(keys, co_await more_keys_of(context, lease.id, checked_to));
     if (keys.empty()) break;
-    checked_to = check_sorted_keys(context, keys, use);
+    CO_ASSIGN_OR_RETURN(further, check_sorted_keys(context, keys, use));
+    checked_to = std::move(further);
   }
-  if (!checked_to) co_return checked_to.error();
   co_return {};
 }
 
@@ -171,13 +177,12 @@ Async<Result<void>> check_leases(Context& context, const std::set<LeaseId>& leas
     const kv::LeaseQuery query{
         *next, static_cast<std::uint32_t>(std::min(leases.size(), kv::kLeasesPerCommandMax)),
         kv::kLeaseKeysMax};
-    const auto page = co_await context.backend.leases(query);
-    if (!page) co_return page.error();
-    for (const kv::LeaseInfo& lease : page->leases) {
+    CO_ASSIGN_OR_RETURN(page, co_await context.backend.leases(query));
+    for (const kv::LeaseInfo& lease : page.leases) {
       if (!leases.contains(lease.id)) continue;
       CO_RETURN_IF_ERROR(co_await check_keys_of(context, lease, Use::write));
     }
-    next = page->next == kNoLease ? leases.end() : leases.lower_bound(page->next);
+    next = page.next == kNoLease ? leases.end() : leases.lower_bound(page.next);
   }
   co_return {};
 }

@@ -9,10 +9,10 @@ namespace paxledger::etcd {
 
 // Sets the user of the context, and its `via`. Returns the leases for check_leases().
 [[nodiscard]] Result<std::set<LeaseId>> admit(Context& context, const Request& request);
-// The same under the newest rules, for a stream that names no lease.
+// Does the same under the newest rules, for a stream that names no lease.
 Async<Result<void>> admit_now(Context& context, const Request& request);
 
-// Whoever renews, revokes or joins a lease must be allowed to write all its keys.
+// A user who renews, revokes or adds a key to a lease must be allowed to write all its keys.
 Async<Result<void>> check_leases(Context& context, const std::set<LeaseId>& leases);
 // Fails unless the user may use all keys of the lease, also those that `lease` does not list.
 Async<Result<void>> check_keys_of(Context& context, const kv::LeaseInfo& lease,

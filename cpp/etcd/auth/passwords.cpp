@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/try.hpp"
 #include "etcd/service/errors.hpp"
 
 namespace paxledger::etcd {
@@ -43,7 +44,14 @@ void Passwords::note_failure() {
   failed_at_ = loop_->now();
 }
 
+void Passwords::check_invariants() const {
+  invariant(queues_.empty() == (waiting_ == 0), "the calls that wait for bcrypt are counted");
+  invariant(waiting_ <= kWaitersMax, "a bounded number of calls waits for bcrypt");
+  invariant(is_busy_ || waiting_ == 0, "calls wait for bcrypt only while one has the turn");
+}
+
 void Passwords::pass_turn() {
+  check_invariants();
   is_busy_ = !queues_.empty();
   if (!is_busy_) return;
   auto queue = queues_.upper_bound(last_queue_);
@@ -56,7 +64,7 @@ void Passwords::pass_turn() {
   next.wakeup.wake();
 }
 
-// The last one of the longest queue.
+// Refuses the last call of the longest queue.
 void Passwords::drop_one() {
   const auto queue =
       std::ranges::max_element(queues_, {}, [](const auto& each) { return each.second.size(); });
@@ -73,6 +81,7 @@ Async<Result<std::string>> Passwords::compute(Call& call, std::string_view user,
     Waiter waiter{Wakeup(*loop_)};
     queues_[(call.peer().host + ' ').append(user)].emplace(call.peer().failed_logins, &waiter);
     ++waiting_;
+    check_invariants();
     co_await waiter.wakeup.wait();
     if (!waiter.has_turn) co_return refuse(Refusal::too_many_requests);
   }
@@ -98,13 +107,12 @@ Async<Result<std::string>> Passwords::hash(Call& call, const std::string& passwo
 
 Async<Result<void>> Passwords::verify(Call& call, const std::string& user,
                                       const std::string& password, const std::string& hash) {
-  // A long one would hold the memory of other requests while it waits.
+  // A long password would hold the memory of other requests while it waits.
   if (password.size() > CRYPT_MAX_PASSPHRASE_SIZE) co_return refuse(Refusal::login_failed);
   ++call.peer().failed_logins;
-  const auto found = co_await compute(call, user, password, hash);
-  if (!found) co_return found.error();
-  if (found->empty() || found->size() != hash.size() ||
-      CRYPTO_memcmp(found->data(), hash.data(), hash.size()) != 0) {
+  CO_ASSIGN_OR_RETURN(found, co_await compute(call, user, password, hash));
+  if (found.empty() || found.size() != hash.size() ||
+      CRYPTO_memcmp(found.data(), hash.data(), hash.size()) != 0) {
     note_failure();
     co_return refuse(Refusal::login_failed);
   }

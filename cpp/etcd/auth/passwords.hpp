@@ -33,13 +33,14 @@ class Passwords {
     bool has_turn = false;
   };
 
-  // `setting`: a hash, or the beginning of one. Empty if that is invalid.
+  // `setting` is a hash, or the beginning of one. The result is empty if that is invalid.
   Async<Result<std::string>> compute(Call& call, std::string_view user, const std::string& password,
                                      const std::string& setting);
   [[nodiscard]] bool is_flooded() const;
   void note_failure();
   void pass_turn();
   void drop_one();
+  void check_invariants() const;
 
   Loop* loop_;
   unsigned cost_;
@@ -47,7 +48,8 @@ class Passwords {
   std::string last_queue_;                                             // that had a turn
   std::size_t waiting_ = 0;
   bool is_busy_ = false;
-  std::size_t failures_ = 0;  // of logins, with short pauses and no success between them
+  // This many logins have failed, with short pauses and no success between them.
+  std::size_t failures_ = 0;
   Instant failed_at_;
   client::FileThread thread_{"passwords"};
   client::FileThread flood_thread_{"password flood"};

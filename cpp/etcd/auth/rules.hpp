@@ -13,7 +13,7 @@ namespace paxledger::etcd {
 
 class Rules {
  public:
-  // Those of a cluster below version 3, which allow everything.
+  // Makes the rules of a cluster below version 3, which allow everything.
   Rules() = default;
   Rules(std::string key, std::uint64_t generation, Settings settings, std::string restore)
       : key_(std::move(key)),
@@ -21,26 +21,27 @@ class Rules {
         settings_(std::move(settings)),
         restore_(std::move(restore)) {}
 
-  // By the cluster, under key().
+  // Returns whether the cluster stores rules, under key(). It does so from version 3 on.
   [[nodiscard]] bool are_kept() const { return !key_.empty(); }
   [[nodiscard]] const std::string& key() const { return key_; }
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
-  [[nodiscard]] bool follow(const Rules& other) const {
+  [[nodiscard]] bool are_newer_than(const Rules& other) const {
     return are_kept() && (!other.are_kept() || generation_ > other.generation_);
   }
   [[nodiscard]] const Settings& settings() const { return settings_; }
   // Tells a restored cluster from the one that it has replaced. It is empty in other clusters.
   [[nodiscard]] const std::string& restore() const { return restore_; }
 
-  // Whether the roles of the user together cover these keys, to read or to write them. It knows
-  // nothing of the role root.
+  // Returns whether the roles of the user together cover these keys, to read or to write them. It
+  // knows nothing of the role root.
   [[nodiscard]] bool allow(std::string_view user, Permission::Type use, const kv::Keys& keys) const;
   // Returns the widest range around `key` that these roles cover, or null.
   [[nodiscard]] const kv::KeyRange* allowed_range(std::string_view user, Permission::Type use,
                                                   std::string_view key) const;
 
  private:
-  // To read and to write. Each list rises, and has gaps between its ranges.
+  // The first list has the readable ranges, and the second the writable ones. Each is sorted, and
+  // has gaps between its ranges.
   using Ranges = std::array<std::vector<kv::KeyRange>, 2>;
   [[nodiscard]] const Ranges& ranges_of(const Settings::User& user) const;
 
@@ -48,7 +49,7 @@ class Rules {
   std::uint64_t generation_ = 0;
   Settings settings_;
   std::string restore_;
-  mutable std::map<const Settings::User*, Ranges> ranges_;  // of those that have asked
+  mutable std::map<const Settings::User*, Ranges> ranges_;  // This is filled on demand.
 };
 
 }  // namespace paxledger::etcd

@@ -18,7 +18,8 @@ std::int64_t unix_seconds() {
   return std::chrono::system_clock::now().time_since_epoch() / std::chrono::seconds(1);
 }
 
-// What a token claims. If it is malformed, no valid one claims the same.
+// Returns the user and the time that a token claims. A malformed token needs no error here, because
+// it differs from the valid token for these claims.
 std::pair<std::string, std::int64_t> claims_of(std::string_view token) {
   std::pair<std::string, std::int64_t> claims;
   const std::string_view issued = token.substr(token.find('.') + 1);

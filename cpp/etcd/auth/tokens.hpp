@@ -22,7 +22,8 @@ class Tokens {
   Tokens(std::string secret, Duration ttl) : secret_(std::move(secret)), ttl_(ttl) {}
 
   [[nodiscard]] std::string issue(const Rules& rules, std::string_view user) const;
-  // Nothing if it is invalid. `may_be_old`: a stream has begun with it.
+  // Returns nothing if the token is invalid. With `may_be_old` it may have expired, which is for a
+  // stream that began while it was valid.
   [[nodiscard]] std::optional<std::string> user_of(const Rules& rules, std::string_view token,
                                                    Instant now, bool may_be_old);
 
@@ -33,7 +34,7 @@ class Tokens {
     Instant used_at;
   };
 
-  // Empty for a user without a password.
+  // Returns an empty token for a user without a password.
   [[nodiscard]] std::string token_of(const Rules& rules, std::string_view user,
                                      std::int64_t issued) const;
   void remember(std::string_view token, Seen seen);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "etcd/auth/accounts.hpp"
 #include "etcd/service/parts.hpp"
 #include "ledger/sha256.hpp"
@@ -14,12 +15,14 @@ Member member_at(const std::string& url, std::uint64_t id) {
   return {.id = id, .name = url.substr(url.rfind('/') + 1), .client_urls = {url}};
 }
 
-// As the client has reached it, if `authority` is an address.
+// Returns the URL by which the client has reached the front, or `own_url` if that is unknown.
 std::string url_as_used(const std::string& own_url, std::string_view authority) {
   const std::size_t host_at = own_url.rfind('/') + 1;
   const auto own = net::parse_address(own_url.substr(host_at));
-  const auto used = own ? net::parse_address(authority, own->port) : own;
-  return used ? own_url.substr(0, host_at) + used->text() : own_url;
+  if (!own) return own_url;
+  const auto used = net::parse_address(authority, own->port);
+  if (!used) return own_url;
+  return own_url.substr(0, host_at) + used->text();
 }
 
 }  // namespace
@@ -54,10 +57,9 @@ std::string name_of(AlarmType alarm) {
 Async<Result<StatusResponse>> serve(Context& context, const StatusRequest& /*request*/) {
   Backend& backend = context.backend;
   co_await context.front.monitor.refresh();
-  const auto present = co_await backend.present(true);
-  if (!present) co_return present.error();
+  CO_ASSIGN_OR_RETURN(present, co_await backend.present(true));
   const Monitor::Facts& facts = context.front.monitor.facts();
-  StatusResponse response{.header = backend.header(present->revision),
+  StatusResponse response{.header = backend.header(present.revision),
                           .version = std::string(kEtcdVersion),
                           .db_size = facts.data_bytes,
                           .leader = leading_member(context.front),
@@ -95,9 +97,8 @@ Async<Result<AlarmResponse>> serve(Context& context, const AlarmRequest& request
   } else if (monitor.facts().is_full && request.alarm != AlarmType::corrupt) {
     co_return refuse(Refusal::alarm_raised);
   }
-  const auto header = co_await save_settings(context, settings);
-  if (!header) co_return header.error();
-  response.header = *header;
+  CO_ASSIGN_OR_RETURN(header, co_await save_settings(context, settings));
+  response.header = header;
   co_return response;
 }
 

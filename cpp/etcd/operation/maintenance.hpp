@@ -9,11 +9,11 @@ namespace paxledger::etcd {
 inline constexpr std::string_view kEtcdVersion = "3.7.0";
 
 [[nodiscard]] std::uint64_t member_id_of(std::string_view url);
-// The member that clients are told leads, or 0. Every front is as good as another.
+// Returns the member that is reported as the leader, or 0. Any front serves as well as another.
 [[nodiscard]] std::uint64_t leading_member(const Parts& front);
-// Those that were set, and NOSPACE while the nodes have no room.
+// Returns the alarms that were set, and NOSPACE while the nodes have no room.
 [[nodiscard]] std::vector<AlarmMember> active_alarms(const Parts& front);
-// "NOSPACE"
+// Returns etcd's name of an alarm, such as "NOSPACE".
 [[nodiscard]] std::string name_of(AlarmType alarm);
 
 Async<Result<StatusResponse>> serve(Context& context, const StatusRequest& request);

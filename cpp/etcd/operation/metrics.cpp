@@ -20,8 +20,10 @@ struct MetricFamily {
   }
   void add_histogram(const std::string& labels, const Histogram& times) {
     std::uint64_t below = 0;
-    for (const auto& [bound, count] : times.buckets)
-      add(fmt::format(R"({},le="{:g}")", labels, bound), below += count, "_bucket");
+    for (const auto& [bound, count] : times.buckets) {
+      below += count;
+      add(fmt::format(R"({},le="{:g}")", labels, bound), below, "_bucket");
+    }
     add(labels + R"(,le="+Inf")", times.count, "_bucket");
     add(labels, times.seconds, "_sum");
     add(labels, times.count, "_count");
@@ -58,7 +60,7 @@ std::string Metrics::calls_text() const {
     const Calls& calls = calls_.at(method);
     const std::string labels = labels_of(static_cast<Method>(method));
     started.add(labels, calls.started);
-    // Zeros too, or rate() would miss the first failures.
+    // List zeros too, or rate() would miss the first failures.
     for (std::size_t code = 0; code < kCodeNames.size(); ++code) {
       ended.add(fmt::format(R"(grpc_code="{}",{})", kCodeNames.at(code), labels),
                 calls.ended.at(code));

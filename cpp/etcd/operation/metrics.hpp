@@ -14,11 +14,11 @@ class Metrics {
  public:
   void count_start(Method method) { ++of(method).started; }
   void count_end(const CallReport& report);
-  // In the text format of Prometheus. Asks no node.
+  // Returns the metrics in the text format of Prometheus. It asks no node.
   [[nodiscard]] std::string page(const Parts& front) const;
 
  private:
-  // In seconds.
+  // These are the upper bounds of the buckets, in seconds.
   static constexpr std::array kBounds = {.005, .01, .025, .05, .1, .25, .5, 1., 2.5, 5., 10.};
   struct Calls {
     std::uint64_t started = 0;

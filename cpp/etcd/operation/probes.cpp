@@ -20,7 +20,7 @@ class ProbeTarget {
   explicit ProbeTarget(std::string_view target) : path(target.substr(0, target.find('?'))) {
     query_.append(target.substr(std::min(path.size() + 1, target.size()))).append("&");
   }
-  // "verbose", or "exclude=NOSPACE"
+  // Returns whether the query has a parameter such as "verbose" or "exclude=NOSPACE".
   [[nodiscard]] bool has(const std::string& parameter) const {
     return query_.find('&' + parameter + '&') != std::string::npos ||
            query_.find('&' + parameter + '=') != std::string::npos;
@@ -61,7 +61,7 @@ Async<Page> health_page(Parts& front, const ProbeTarget& target) {
   co_return Page{problem.empty() ? 200 : 503, body + '}', true};
 }
 
-// Nothing if the path is unknown.
+// Returns nothing if the path is unknown.
 std::optional<std::vector<std::string>> checks_of(const ProbeTarget& target) {
   const std::string root = target.path.starts_with("/livez") ? "/livez" : "/readyz";
   std::vector<std::string> names;

@@ -6,7 +6,7 @@
 
 namespace paxledger::etcd {
 
-// `text`: a path with its query. Any other path than those gets the status 404.
+// Answers an HTTP probe. `text` is a path with its query. An unknown path gets the status 404.
 Async<Page> probe(Parts& front, std::string_view text);
 
 Async<Result<HealthCheckResponse>> serve(Context& context, const HealthCheckRequest& request);

@@ -15,12 +15,11 @@
 namespace paxledger::etcd {
 namespace {
 
-// `reads`: of the cluster version, the settings and the origin.
+// Decodes the results of the three reads in load_rules(): cluster version, settings and origin.
 Result<Rules> rules_in(std::string_view reads, std::string_view results) {
-  const auto found = kv::decode_results(reads, results);
-  if (!found) return found.error();
+  ASSIGN_OR_RETURN(found, kv::decode_results(reads, results));
   const auto entry = [&found](std::size_t step) {
-    const std::vector<kv::Entry> entries = found->results.at(step).decode_entries();
+    const std::vector<kv::Entry> entries = found.results.at(step).decode_entries();
     return entries.empty() ? kv::Entry() : entries.front();
   };
   if (ByteReader(entry(0).value).id<Version>() < kv::Via::need().version) return Rules();
@@ -28,8 +27,8 @@ Result<Rules> rules_in(std::string_view reads, std::string_view results) {
   if (!settings) return Error{ErrorCode::damaged, "the users and roles of etcd are malformed"};
   const kv::Origin origin = kv::Origin::parse(entry(2).value);
   const bool is_restored = origin.revision > Revision(1) && !origin.has_older_keys;
-  return Rules(std::string(found->results[1].step.keys.from), entry(1).version,
-               std::move(*settings), std::string(is_restored ? entry(2).value : ""));
+  return Rules(std::string(found.results[1].step.keys.from), entry(1).version, std::move(*settings),
+               std::string(is_restored ? entry(2).value : ""));
 }
 
 // Such a node may show a user neither the cluster version nor settings.
@@ -70,7 +69,10 @@ ResponseHeader Backend::header(Revision revision) const {
 client::Client& Backend::gathering() {
   if (std::exchange(is_gathering_, true)) return *client_;
   client_->set_gathering(true);
-  loop_->at_flush([this] { client_->set_gathering(is_gathering_ = false); });
+  loop_->at_flush([this] {
+    is_gathering_ = false;
+    client_->set_gathering(false);
+  });
   return *client_;
 }
 
@@ -94,8 +96,7 @@ Async<bool> Backend::off_loop(const std::function<bool()>& work) {
 }
 
 Async<Result<void>> Backend::begin(bool is_local) {
-  const auto found = co_await present(is_local);
-  if (!found) co_return found.error();
+  CO_RETURN_IF_ERROR(co_await present(is_local));
   if (newest_ == Revision(0)) {
     const kv::Operation raise = kv::RaiseRevision{Revision(1)};
     const client::Outcome raised = co_await execute(raise);
@@ -127,11 +128,12 @@ Async<Result<void>> Backend::load_rules(bool is_local) {
     outcome = co_await view(reads, options);
     if (outcome.reason == Reason::front_locked) co_return outcome.error();
     if (outcome.code == ErrorCode::unauthorized) continue;
-    auto rules = outcome.ok() ? rules_in(reads.view(), outcome.value.view()) : outcome.error();
-    if (!rules) co_return rules.error();
+    if (!outcome.ok()) co_return outcome.error();
+    CO_ASSIGN_OR_RETURN(rules, rules_in(reads.view(), outcome.value.view()));
     // Only a majority can tell that the cluster is too old to have rules.
-    if (is_local && !rules->are_kept()) co_return co_await load_rules(false);
-    if (!rules_ || rules->follow(*rules_)) rules_ = std::make_shared<Rules>(std::move(*rules));
+    if (is_local && !rules.are_kept()) co_return co_await load_rules(false);
+    if (!rules_ || rules.are_newer_than(*rules_))
+      rules_ = std::make_shared<Rules>(std::move(rules));
     co_return {};
   }
   const client::Outcome node = co_await status(std::nullopt);
@@ -230,11 +232,10 @@ Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys,
   const ViewOptions options{.is_local = is_local, .caller = caller};
   const client::Outcome outcome = co_await view(transaction, options);
   if (!outcome.ok()) co_return outcome.error();
-  const auto marks = kv::decode_results(transaction.view(), outcome.value.view());
-  if (!marks) co_return marks.error();
+  CO_ASSIGN_OR_RETURN(marks, kv::decode_results(transaction.view(), outcome.value.view()));
   Present found{outcome.revision};
   bool has_new_rules = false;
-  for (const kv::StepResult& mark : marks->results) {
+  for (const kv::StepResult& mark : marks.results) {
     for (const kv::Entry& entry : mark.decode_entries()) {
       found.compacted = std::max(found.compacted, kv::parse_compaction(entry.value));
       has_new_rules |=
@@ -242,19 +243,22 @@ Async<Result<Present>> Backend::present(bool is_local, const kv::KeyRange* keys,
     }
   }
   if (!has_new_rules) co_return found;
-  const auto loaded = co_await load_rules(is_local);
-  if (!loaded) co_return loaded.error();
+  CO_RETURN_IF_ERROR(co_await load_rules(is_local));
   co_return found;
+}
+
+Async<bool> Backend::refresh() {
+  const Result<Present> found = co_await present();
+  co_return found.ok();
 }
 
 Async<Result<kv::ChangePage>> Backend::changes(const kv::ChangeQuery& query, Duration wait) {
   Callback<Result<wire::ChangesReply>> answer(*loop_);
   gathering().changes(query, wait, tied_, answer.function());
-  auto reply = co_await answer.result();
-  if (!reply) co_return reply.error();
-  const kv::PastPlace& next = reply->page.next;
+  CO_ASSIGN_OR_RETURN(reply, co_await answer.result());
+  const kv::PastPlace& next = reply.page.next;
   newest_ = std::max(newest_, Revision(next.revision.value() - (next.key.empty() ? 1 : 0)));
-  co_return std::move(reply->page);
+  co_return std::move(reply.page);
 }
 
 Async<Result<kv::LeasePage>> Backend::leases(const kv::LeaseQuery& query, Call* caller) {

@@ -1,4 +1,10 @@
 // The cluster behind the front, as calls that a coroutine can await.
+//
+// Each call goes to the Paxledger client, and its answer is posted back to the front's loop. The
+// backend remembers the highest revision of any answer, and repeats a local read that a lagging
+// node has answered from an older state. It also caches the *rules*: etcd's users, roles and
+// alarms, which the cluster stores. context.hpp explains how a call makes sure that they are
+// current.
 #pragma once
 
 #include <atomic>
@@ -22,13 +28,13 @@ struct ViewOptions {
   bool is_local = false;
   std::optional<Revision> revision;
   bool is_page = false;
-  // Of a range without a revision: it fails with Reason::fronts_changed if there are newer ones.
+  // A read of the newest state fails with Reason::fronts_changed if the cluster has newer rules.
   const Rules* rules = nullptr;
   // The read is cancelled when this call closes.
   Call* caller = nullptr;
 };
 
-// Of the node that gave this answer to `status`.
+// Returns the name of the cluster from a node's answer to `status`.
 [[nodiscard]] Result<std::string> cluster_name_in(const client::Outcome& status);
 
 // The state of the cluster at one moment.
@@ -36,7 +42,7 @@ struct Present {
   Revision revision;
   Revision compacted;  // kv/commands/compaction.hpp
 
-  // Whether a client may read at this revision.
+  // Fails with etcd's error if the revision is compacted or in the future.
   [[nodiscard]] Result<void> check(Revision wanted) const;
 };
 
@@ -58,7 +64,7 @@ class Backend {
   // rules. It fails with Reason::front_locked while the front may serve nobody.
   Async<Result<void>> begin(bool is_local = false);
   [[nodiscard]] bool has_begun() const { return rules_ && newest_ != Revision(0); }
-  // At least as new as the state of the last present(). Precondition: has_begun().
+  // The rules are at least as new as the state of the last present(). Precondition: has_begun().
   [[nodiscard]] const std::shared_ptr<const Rules>& rules() const { return rules_; }
 
   // Fails if the front requires authentication, and these settings turn it off.
@@ -74,17 +80,20 @@ class Backend {
   Async<client::Outcome> execute(const kv::Operation& operation, std::string_view via = {});
   Async<client::Outcome> commit(std::string_view transaction, std::string_view via);
   Async<client::Outcome> view(const SharedBytes& transaction, const ViewOptions& options);
-  // Fails also if the user may not read `keys`.
+  // Reads the newest and the compacted revision, and reloads the rules if they have changed. It
+  // also fails if the front's user may not read `keys`.
   Async<Result<Present>> present(bool is_local = false, const kv::KeyRange* keys = nullptr,
                                  Call* caller = nullptr);
+  // Calls present() only to notice new rules or a replaced cluster. Returns whether it succeeded.
+  Async<bool> refresh();
   Async<Result<kv::ChangePage>> changes(const kv::ChangeQuery& query, Duration wait);
   Async<Result<kv::LeasePage>> leases(const kv::LeaseQuery& query, Call* caller = nullptr);
-  // The JSON of this node, or of any.
+  // Asks this node, or any node, for its status as JSON.
   Async<client::Outcome> status(std::optional<std::size_t> endpoint);
   [[nodiscard]] std::size_t endpoints() const { return client_->options().endpoints.size(); }
   void prefer(std::size_t endpoint) { client_->prefer(endpoint); }
 
-  // The highest revision of any reply so far.
+  // Returns the highest revision of any reply so far.
   [[nodiscard]] Revision newest() const { return newest_; }
   [[nodiscard]] ResponseHeader header(Revision revision) const;
   ResponseHeader identity;  // all but the revision
@@ -94,7 +103,7 @@ class Backend {
   std::uint64_t failed_writes = 0;
 
  private:
-  // The client, which sends the requests of this turn of the loop together.
+  // Returns the client, and lets it send the requests of this turn of the loop together.
   client::Client& gathering();
   Async<Result<void>> load_rules(bool is_local);
   void end_write(const client::Outcome& outcome);

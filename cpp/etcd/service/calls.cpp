@@ -1,5 +1,6 @@
 #include "etcd/service/calls.hpp"
 
+#include "base/try.hpp"
 #include "etcd/auth/accounts.hpp"
 #include "etcd/auth/admission.hpp"
 #include "etcd/operation/maintenance.hpp"
@@ -16,9 +17,8 @@ namespace {
 
 template <class Kind>
 Async<Result<Response>> serve_as(Context& context, Kind& request) {
-  auto response = co_await serve(context, request);
-  if (!response) co_return response.error();
-  co_return Response(std::move(*response));
+  CO_ASSIGN_OR_RETURN(response, co_await serve(context, request));
+  co_return Response(std::move(response));
 }
 
 Async<Result<Response>> serve_any(Context& context, Request& request) {
@@ -39,8 +39,7 @@ Async<Result<Response>> fail_with(Error error) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the coroutine owns it
 Async<Result<Response>> serve_with_leases(Context& context, Request& request,
                                           std::set<LeaseId> ids) {
-  const auto allowed = co_await check_leases(context, ids);
-  if (!allowed) co_return allowed.error();
+  CO_RETURN_IF_ERROR(co_await check_leases(context, ids));
   co_return co_await serve_any(context, request);
 }
 
@@ -76,7 +75,7 @@ bool is_local(const Request& request) {
 Async<Result<Response>> run_request(Context& context, Request& request) {
   if (auto checked = check_request(request, context.front.options.operations_max); !checked)
     return fail_with(checked.error());
-  // All but the last make other requests, which are checked.
+  // A health check is open to all. The others make further requests, whose rights are checked.
   const auto needs_no_rights = []<class Kind>(const Kind&) {
     return kIsAnyOf<Kind, UnlockRequest, ProclaimRequest, ResignRequest, LeaderRequest,
                     HealthCheckRequest>;

@@ -9,7 +9,7 @@ namespace paxledger::etcd {
 template <class Kind, class... Kinds>
 inline constexpr bool kIsAnyOf = (std::is_same_v<Kind, Kinds> || ...);
 
-// Whether etcd answers it without a majority.
+// Returns whether etcd answers such a request without a majority.
 [[nodiscard]] bool is_local(const Request& request);
 
 // Checks a unary request and the rights for it, and runs it.

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/try.hpp"
 #include "etcd/service/keys.hpp"
 #include "kv/changes/change_page.hpp"
 
@@ -14,14 +15,13 @@ class Change : public kv::WatchedChange {
  public:
   explicit Change(const kv::WatchedChange& change) : kv::WatchedChange(change) {}
 
-  // They are views into the page. Errors: bad_request.
+  // Decodes the changes of a page. They point into its bytes. Errors: bad_request.
   static Result<std::vector<Change>> all_of(const kv::ChangePage& page) {
-    const auto changes = kv::decode_changes(page.changes.view());
-    if (!changes) return changes.error();
-    return std::vector<Change>(changes->begin(), changes->end());
+    ASSIGN_OR_RETURN(changes, kv::decode_changes(page.changes.view()));
+    return std::vector<Change>(changes.begin(), changes.end());
   }
 
-  // Encodes it for the first watch that asks.
+  // Returns the change as an event of etcd. It is encoded once, for all watches.
   [[nodiscard]] const EncodedEvent& event(bool with_previous) const {
     with_previous = with_previous && previous;
     std::optional<EncodedEvent>& encoded = events_[with_previous ? 1 : 0];

@@ -1,9 +1,15 @@
 // What a call works with, and how it makes sure that its rights were current.
+//
+// The front checks rights against its cached rules, which another front may have changed meanwhile.
+// So a request names the generation of the rules that admitted it, and the nodes refuse it with
+// Reason::fronts_changed if they have a newer one. The call then reloads the rules and makes
+// another *attempt*. If an attempt sends no such request, a read confirms its rules afterwards.
 #pragma once
 
 #include <memory>
 #include <string>
 
+#include "base/try.hpp"
 #include "etcd/service/backend.hpp"
 #include "etcd/service/errors.hpp"
 
@@ -17,14 +23,14 @@ struct Context {
   Call& call;
   Memory::Share share{backend.memory(), call};
 
-  // Of this attempt.
+  // Each attempt sets these anew.
   std::shared_ptr<const Rules> rules;
-  std::string user;  // of etcd; empty if the call names none
-  std::string via;   // for its commands (kv::Via)
+  std::string user;  // This is the user of etcd, or empty if the call names none.
+  std::string via;   // Its commands carry this encoded kv::Via.
   // Nodes check the rules together with its request. Such an attempt may have had an effect.
   bool is_confirmed = false;
 
-  bool has_shown_token = false;  // a valid one, in any attempt
+  bool has_shown_token = false;  // Some attempt has had a valid token.
 
   void begin_attempt() {
     rules = backend.rules();
@@ -32,7 +38,7 @@ struct Context {
     share.shrink_to(0);
   }
   [[nodiscard]] const Settings& settings() const { return rules->settings(); }
-  // Without authentication, everybody is.
+  // Without authentication, everybody has the rights of root.
   [[nodiscard]] bool is_root() const {
     return !settings().is_enabled() || settings().has_role(user, Settings::kRoot);
   }
@@ -41,7 +47,7 @@ struct Context {
     is_confirmed = true;
     return backend.execute(operation, via);
   }
-  // Precondition: it has a write.
+  // Precondition: the transaction has a write.
   Async<client::Outcome> commit(std::string_view transaction) {
     is_confirmed = true;
     return backend.commit(transaction, via);
@@ -61,8 +67,7 @@ std::invoke_result_t<Attempt> under_rules(Context& context, bool is_local, Attem
     const bool is_stale = !result && result.error().reason == Reason::fronts_changed;
     const bool needs_no_rules = result ? !context.rules->are_kept() : is_outage(result.error());
     if (!is_stale && (context.is_confirmed || needs_no_rules)) co_return result;
-    const auto renewed = co_await backend.begin(is_local);
-    if (!renewed) co_return renewed.error();
+    CO_RETURN_IF_ERROR(co_await backend.begin(is_local));
     if (!is_stale && context.rules == backend.rules()) co_return result;
     if (!is_first && backend.loop().now() >= until) co_return refuse(Refusal::too_many_requests);
   }

@@ -50,7 +50,7 @@ enum class Refusal : std::uint8_t {
   not_elected,
   leader_not_given,
   unknown_service,
-  // Of the front alone.
+  // Only the front has the following errors.
   stream_sorted,
   stream_filtered,
   alarm_raised,
@@ -58,9 +58,9 @@ enum class Refusal : std::uint8_t {
 };
 
 [[nodiscard]] Error refuse(Refusal refusal);
-// Whether it says nothing about the request, which may succeed later.
+// Returns whether the error comes from the cluster's condition, so that a retry may succeed.
 [[nodiscard]] bool is_outage(const Error& error);
-// Of an error of refuse(), or of the client.
+// Converts an error of refuse() or of the client into the status that etcd would send.
 [[nodiscard]] Status status_of(const Error& error);
 
 }  // namespace paxledger::etcd

@@ -3,12 +3,13 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/try.hpp"
 #include "client/coordination/watch.hpp"
 
 namespace paxledger::etcd {
 namespace {
 
-// The longest beginning of `prefix` that all keys of the range have.
+// Returns the longest beginning of `prefix` that all keys of the range have.
 std::string_view shared_prefix(std::string_view prefix, const kv::KeyRange& range) {
   while (!prefix.empty() && !range.is_within(prefix)) prefix.remove_suffix(1);
 
@@ -31,11 +32,13 @@ Feed::Handle Feed::join(Follower& follower, const kv::KeyRange& range, const kv:
 }
 
 void Feed::leave(Handle handle) {
+  invariant(members_.at(handle).follower != nullptr, "a follower leaves the feed once");
+  check_invariants();
   index_.erase(handle);
   members_[handle].follower = nullptr;
 }
 
-// A poll cannot be withdrawn. So it goes on without followers until it is answered, and watches
+// A poll cannot be withdrawn. So it continues without followers until it is answered, and watches
 // that come and go do not pile up polls.
 Detached Feed::poll(std::uint64_t generation) {
   while (generation == generation_ && !index_.empty()) {
@@ -85,14 +88,18 @@ Async<Result<Revision>> Feed::find_oldest(const kv::ChangeQuery& pruned, const P
 Async<Result<void>> Feed::ask(Duration wait) {
   const std::uint64_t generation = generation_;
   const kv::ChangeQuery query{kv::KeyRange::of_prefix(prefix_), place_, true};
-  const auto page = co_await backend_->changes(query, wait);
-  if (!page) co_return page.error();
-  if (generation != generation_ || !(*place_ < page->next)) co_return {};
-  const auto changes = Change::all_of(*page);
-  if (!changes) co_return changes.error();
-  hand_out(*changes, page->next);
-  place_ = page->next;
+  CO_ASSIGN_OR_RETURN(page, co_await backend_->changes(query, wait));
+  if (generation != generation_ || !(*place_ < page.next)) co_return {};
+  CO_ASSIGN_OR_RETURN(changes, Change::all_of(page));
+  hand_out(changes, page.next);
+  place_ = page.next;
+  check_invariants();
   co_return {};
+}
+
+void Feed::check_invariants() const {
+  invariant(index_.empty() || place_.has_value(), "a feed with followers has a place");
+  invariant(due_.size() <= members_.size(), "a follower is due at most once");
 }
 
 void Feed::mark_due(Handle handle) {

@@ -1,4 +1,9 @@
 // One poll at the cluster for all watches that keep up.
+//
+// A poll for each of thousands of watches would overload the nodes. So the feed has one place in
+// the history, asks for the changes from there on, and hands each change to the *followers* whose
+// ranges have its key. The feed never waits for a follower. A watch that is too slow leaves, reads
+// its own pages (watches.cpp), and joins again when it has caught up.
 #pragma once
 
 #include <cstdint>
@@ -33,9 +38,10 @@ class Feed {
   // Its functions may call leave() for itself, and nothing else of the feed.
   class Follower {
    public:
-    // Its changes from place() up to `next`. If that is within a revision, a call follows.
+    // Takes the follower's changes from place() up to `next`. If `next` lies within a revision,
+    // another call follows.
     virtual void take(Changes changes, const kv::PastPlace& next) = 0;
-    // The feed cannot go on. It must leave, and ask for itself.
+    // Says that the feed cannot continue. The follower must leave, and read its changes itself.
     virtual void fall_behind() = 0;
 
    protected:
@@ -44,10 +50,10 @@ class Feed {
 
   explicit Feed(Backend& backend) : backend_(&backend) {}
 
-  // Nothing while nobody follows.
+  // Returns where the next changes begin, or nothing while the feed does not poll.
   [[nodiscard]] const std::optional<kv::PastPlace>& place() const { return place_; }
 
-  // It gets the changes from place() on. If there is none, `from` becomes that.
+  // The follower gets the changes from place() on. A feed without a place begins at `from`.
   Handle join(Follower& follower, const kv::KeyRange& range, const kv::PastPlace& from);
   void leave(Handle handle);
   // Moves place() to the present, or by one page. Changes outside of the prefix end no poll.
@@ -64,6 +70,7 @@ class Feed {
 
   Detached poll(std::uint64_t generation);
   Async<Result<void>> ask(Duration wait);
+  void check_invariants() const;
   void mark_due(Handle handle);
   void hand_out(const std::vector<Change>& changes, const kv::PastPlace& next);
 

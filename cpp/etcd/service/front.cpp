@@ -1,5 +1,6 @@
 #include "etcd/service/front.hpp"
 
+#include "base/try.hpp"
 #include "etcd/operation/maintenance.hpp"
 #include "etcd/operation/probes.hpp"
 #include "etcd/service/calls.hpp"
@@ -93,13 +94,19 @@ void Front::on_call(std::shared_ptr<Call> call, Request request, std::size_t req
 Detached Front::answer_stream(std::shared_ptr<Stream> stream) {  // NOLINT: the coroutine owns it
   Call& call = stream->call();
   if (call.requires_leader()) need_leader_.insert(&call);
-  Result<void> served;
-  if (!parts_.backend.has_begun() && call.method() != Method::health_watch)
-    served = co_await parts_.backend.begin(!parts_.monitor.has_leader());
-  Context context{parts_, parts_.backend, call};
-  if (served) served = co_await run_stream(context, stream);
+  const Result<void> served = co_await serve_stream(stream);
   need_leader_.erase(&call);
-  served ? call.finish() : fail(call, served.error());
+  if (!served) co_return fail(call, served.error());
+  call.finish();
+}
+
+Async<Result<void>> Front::serve_stream(const std::shared_ptr<Stream>& stream) {
+  Call& call = stream->call();
+  if (!parts_.backend.has_begun() && call.method() != Method::health_watch) {
+    CO_RETURN_IF_ERROR(co_await parts_.backend.begin(!parts_.monitor.has_leader()));
+  }
+  Context context{parts_, parts_.backend, call};
+  co_return co_await run_stream(context, stream);
 }
 
 std::unique_ptr<StreamHandler> Front::on_stream(std::shared_ptr<Call> call) {

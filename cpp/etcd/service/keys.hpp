@@ -11,13 +11,13 @@
 
 namespace paxledger::etcd {
 
-// Errors: an empty key, a long one, or one of the system.
+// Refuses a key that is empty, too long, or reserved for the system.
 [[nodiscard]] Result<void> check_keys(std::string_view key, std::string_view range_end);
-// Views of the arguments.
+// Converts etcd's form of a key or a range. The result points into the arguments.
 [[nodiscard]] kv::Keys keys_of(std::string_view key, std::string_view range_end);
 
 [[nodiscard]] KeyValue key_value_of(const kv::Entry& entry);
-// What it takes in memory.
+// Estimates the memory of an entry in a reply.
 [[nodiscard]] inline std::size_t bytes_of(const KeyValue& entry) {
   return 2 * sizeof(KeyValue) + entry.key.size() + entry.value.size();
 }

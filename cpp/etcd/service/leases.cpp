@@ -17,10 +17,8 @@ constexpr std::int64_t kTtlAskedMax = 9'000'000'000;
 
 Async<Result<Renewals::Ttls>> renew(Context& context, const std::set<LeaseId>& ids) {
   const Request kind = LeaseKeepAliveRequest{};
-  auto admitted = admit(context, kind);
-  if (!admitted) co_return admitted.error();
-  const auto allowed = co_await check_leases(context, ids);
-  if (!allowed) co_return allowed.error();
+  CO_RETURN_IF_ERROR(admit(context, kind));
+  CO_RETURN_IF_ERROR(co_await check_leases(context, ids));
   context.is_confirmed = true;
   co_return co_await context.front.renewals.renew(ids, context.via);
 }
@@ -67,13 +65,12 @@ Async<Result<LeaseTimeToLiveResponse>> serve(Context& context,
                                              const LeaseTimeToLiveRequest& request) {
   const kv::LeaseQuery query{lease_of(request.id), 1,
                              request.keys ? std::uint32_t{kv::kLeaseKeysMax} : 0};
-  auto page = co_await context.backend.leases(query, &context.call);
-  if (!page) co_return page.error();
-  LeaseTimeToLiveResponse response{context.backend.header(page->revision), request.id, -1};
-  if (page->leases.empty() || page->leases[0].id != query.first ||
-      !is_usable(context.backend, page->leases[0]))
+  CO_ASSIGN_OR_RETURN(page, co_await context.backend.leases(query, &context.call));
+  LeaseTimeToLiveResponse response{context.backend.header(page.revision), request.id, -1};
+  if (page.leases.empty() || page.leases[0].id != query.first ||
+      !is_usable(context.backend, page.leases[0]))
     co_return response;
-  kv::LeaseInfo& lease = page->leases[0];
+  kv::LeaseInfo& lease = page.leases[0];
   if (request.keys) {
     CO_RETURN_IF_ERROR(co_await list_all_keys(context, lease));
     CO_RETURN_IF_ERROR(co_await check_keys_of(context, lease, Permission::Type::read));
@@ -89,16 +86,15 @@ Async<Result<LeaseLeasesResponse>> serve(Context& context, const LeaseLeasesRequ
   kv::LeaseQuery query{kNoLease, kv::kLeasesPerCommandMax,
                        context.is_root() ? 0 : std::uint32_t{kv::kLeaseKeysMax}};
   do {
-    const auto page = co_await context.backend.leases(query, &context.call);
-    if (!page) co_return page.error();
-    if (!context.share.grow(2 * sizeof(LeaseStatus) * page->leases.size()))
+    CO_ASSIGN_OR_RETURN(page, co_await context.backend.leases(query, &context.call));
+    if (!context.share.grow(2 * sizeof(LeaseStatus) * page.leases.size()))
       co_return refuse(Refusal::no_memory);
-    for (const kv::LeaseInfo& lease : page->leases) {
+    for (const kv::LeaseInfo& lease : page.leases) {
       CO_RETURN_IF_ERROR(co_await check_keys_of(context, lease, Permission::Type::read));
       response.leases.push_back({signed_of(lease.id)});
     }
-    response.header = context.backend.header(page->revision);
-    query.first = page->next;
+    response.header = context.backend.header(page.revision);
+    query.first = page.next;
   } while (query.first != kNoLease && context.call.is_open());
   co_return response;
 }
@@ -114,11 +110,10 @@ Async<Result<void>> serve_keep_alives(Context& context, Stream& stream) {
     }
     const std::set<LeaseId> distinct(ids.begin(), ids.end());
     const auto attempt = [&context, &distinct] { return renew(context, distinct); };
-    auto ttls = co_await under_rules(context, false, attempt);
-    if (!ttls) co_return ttls.error();
+    CO_ASSIGN_OR_RETURN(ttls, co_await under_rules(context, false, attempt));
     for (const LeaseId id : ids) {
       stream.call().send(
-          LeaseKeepAliveResponse{backend.header(backend.newest()), signed_of(id), (*ttls)[id]});
+          LeaseKeepAliveResponse{backend.header(backend.newest()), signed_of(id), ttls[id]});
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "base/invariant.hpp"
 #include "etcd/server/call.hpp"
 
 namespace paxledger::etcd {
@@ -11,7 +12,7 @@ namespace paxledger::etcd {
 class Memory {
  public:
   static constexpr std::size_t kBytes = std::size_t{512} << 20;
-  // So that one client leaves room for others.
+  // This limit makes sure that one client leaves room for others.
   static constexpr std::size_t kConnectionBytesMax = kBytes / 2;
 
   // What one call or watch holds. The call must outlive it.
@@ -33,9 +34,11 @@ class Memory {
       bytes_ += bytes;
       *connection_ += bytes;
       memory_->used_ += bytes;
+      check_invariants();
       return true;
     }
     void shrink_to(std::size_t bytes) {
+      check_invariants();
       const std::size_t freed = bytes_ - std::min(bytes, bytes_);
       bytes_ -= freed;
       *connection_ -= freed;
@@ -43,6 +46,12 @@ class Memory {
     }
 
    private:
+    void check_invariants() const {
+      invariant(bytes_ <= *connection_ && *connection_ <= memory_->used_,
+                "a share counts for its connection, and that for the total");
+      invariant(memory_->used_ <= kBytes, "replies stay within the memory of the front");
+    }
+
     Memory* memory_;
     std::size_t* connection_;
     std::size_t bytes_ = 0;

@@ -10,7 +10,7 @@
 
 namespace paxledger::etcd {
 
-// Of durations.
+// A histogram of durations.
 struct Histogram {
   std::vector<std::pair<double, std::uint64_t>> buckets;  // upper bounds in seconds, and counts
   std::uint64_t count = 0;
@@ -28,7 +28,7 @@ class Monitor {
     std::uint64_t keys = 0;
   };
 
-  // `on_failure`: after each check that failed for as long as a request may take.
+  // Calls `on_failure` after each check that failed for as long as a request may take.
   Monitor(Backend& backend, std::function<void(const Error&)> on_failure);
 
   [[nodiscard]] bool has_leader() const { return has_leader_; }
@@ -38,7 +38,7 @@ class Monitor {
   // How long each node took to sync its log.
   [[nodiscard]] const std::map<std::uint32_t, Histogram>& syncs() const { return syncs_; }
   [[nodiscard]] std::uint64_t leader_changes() const { return leader_changes_; }
-  // Renews them, and the term in the backend's headers, if a node answers.
+  // Updates the facts, and the term in the backend's headers, if a node answers.
   Async<bool> refresh() { return ask(std::nullopt); }
 
  private:

@@ -17,10 +17,10 @@ namespace paxledger::etcd {
 struct FrontOptions {
   std::string own_key;  // the public key of the client, or empty
   std::string own_url;  // one of the advertised ones, or else where it listens
-  // For MemberList. If empty, the one member has the address that the client has used.
+  // MemberList names these. Without any, the one member has the address that the client has used.
   std::vector<std::string> advertised_urls;
   Duration progress_interval = std::chrono::minutes(10);
-  // As etcd's flags.
+  // These mean the same as etcd's flags.
   std::size_t operations_max = 128;
   std::size_t request_bytes_max = std::size_t{3} << 19;
   Duration token_ttl = std::chrono::minutes(5);
@@ -32,12 +32,12 @@ struct FrontOptions {
   // Whether a new front would serve another cluster than this client. It is asked on another
   // thread, while the cluster does not serve.
   std::function<bool(const client::Options& client)> is_replaced;
-  // From then on, this front serves nothing.
+  // This is called when the cluster has been replaced. From then on, this front serves nothing.
   std::function<void()> on_replaced;
 };
 
 struct Parts {
-  // `on_failure`: as for the Monitor.
+  // `on_failure` is passed to the Monitor.
   Parts(Loop& loop, client::Client& client, FrontOptions its_options,
         std::function<void(const Error&)> on_failure)
       : options(std::move(its_options)),
@@ -53,7 +53,7 @@ struct Parts {
   Passwords passwords{backend.loop(), options.bcrypt_cost};
   Turns account_changes{backend.loop()};
   client::FileThread snapshot_thread{"snapshots"};
-  std::size_t snapshots = 0;  // under way
+  std::size_t snapshots = 0;  // This many snapshots are under way.
 };
 
 }  // namespace paxledger::etcd

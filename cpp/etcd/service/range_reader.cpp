@@ -1,5 +1,6 @@
 #include "etcd/service/range_reader.hpp"
 
+#include "base/try.hpp"
 #include "etcd/service/keys.hpp"
 #include "kv/transactions/transaction_results.hpp"
 
@@ -31,13 +32,13 @@ SharedBytes RangeReader::next_request() const {
 }
 
 Async<Result<std::vector<KeyValue>>> RangeReader::next() {
+  invariant(!has_ended_, "a range is not read beyond its end");
   const SharedBytes request = next_request();
   const client::Outcome outcome = co_await backend_->view(request, scanned_);
   if (!outcome.ok()) co_return outcome.error();
-  const auto results = kv::decode_results(request.view(), outcome.value.view());
-  if (!results) co_return results.error();
-  if (!results->succeeded) co_return kv::Refusal{Reason::fronts_changed}.error();
-  const kv::StepResult& found = results->results.front();
+  CO_ASSIGN_OR_RETURN(results, kv::decode_results(request.view(), outcome.value.view()));
+  if (!results.succeeded) co_return kv::Refusal{Reason::fronts_changed}.error();
+  const kv::StepResult& found = results.results.front();
   scanned_.revision = outcome.revision;
   if (!count_) count_ = found.count;
   const std::vector<kv::Entry> entries = found.decode_entries();

@@ -13,10 +13,11 @@ namespace paxledger::etcd {
 
 class RangeReader {
  public:
-  // `get`: a step that counts. `options.revision` must not be in the future.
+  // `get` says which keys to read, and how. `options.revision` must not be in the future.
   RangeReader(Backend& backend, const kv::Step& get, const ViewOptions& options);
 
-  // Perhaps none. Precondition: !has_ended().
+  // Reads the next page, which may be empty. The first page fixes the revision of the others.
+  // Precondition: !has_ended().
   Async<Result<std::vector<KeyValue>>> next();
 
   [[nodiscard]] bool has_ended() const { return has_ended_; }

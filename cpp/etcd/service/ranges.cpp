@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
@@ -13,7 +14,7 @@ namespace {
 using SortOrder = RangeRequest::SortOrder;
 using SortTarget = RangeRequest::SortTarget;
 
-// A bound of 0 is none.
+// A bound of 0 means that there is no bound.
 bool is_between(std::int64_t least, std::int64_t number, std::int64_t most) {
   return (least == 0 || number >= least) && (most == 0 || number <= most);
 }
@@ -46,12 +47,10 @@ Async<Result<Moment>> find_moment(Context& context, const RangeRequest& request)
   moment.options.revision = revision_of(request.revision);
   // The revision may come from another front.
   const bool is_local = request.serializable && *moment.options.revision <= backend.newest();
-  const auto present = co_await backend.present(is_local, nullptr, &context.call);
-  if (!present) co_return present.error();
-  if (const auto exists = present->check(*moment.options.revision); !exists)
-    co_return exists.error();
+  CO_ASSIGN_OR_RETURN(present, co_await backend.present(is_local, nullptr, &context.call));
+  CO_RETURN_IF_ERROR(present.check(*moment.options.revision));
   moment.options.is_local = true;  // an old state is the same at every node
-  moment.present = present->revision;
+  moment.present = present.revision;
   co_return moment;
 }
 
@@ -97,13 +96,18 @@ void Selection::sort_and_cut() {
       return precedes(descends_ ? b : a, descends_ ? a : b, request_->sort_target);
     });
   }
-  for (; limit_ != 0 && entries_.size() > limit_; entries_.pop_back())
+  while (limit_ != 0 && entries_.size() > limit_) {
     bytes_ -= bytes_of(entries_.back());
+    entries_.pop_back();
+  }
 }
 
 void Selection::shorten(std::size_t bytes_max) {
-  for (; bytes_ > bytes_max && entries_.size() > 1; entries_.pop_back())
+  invariant(is_page(), "only a reply that the client can continue is shortened");
+  while (bytes_ > bytes_max && entries_.size() > 1) {
     bytes_ -= bytes_of(entries_.back());
+    entries_.pop_back();
+  }
 }
 
 RangeResponse Selection::finish(std::uint64_t count) {
@@ -117,7 +121,7 @@ RangeResponse Selection::finish(std::uint64_t count) {
 }
 
 Result<void> check(const RangeRequest& request) {
-  if (auto keys = check_keys(request.key, request.range_end); !keys) return keys;
+  RETURN_IF_ERROR(check_keys(request.key, request.range_end));
   if (request.sort_order < SortOrder::none || request.sort_order > SortOrder::descend ||
       request.sort_target < SortTarget::key || request.sort_target > SortTarget::value) {
     return refuse(Refusal::invalid_sort);
@@ -133,15 +137,14 @@ Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& re
     // A call for a lock reads once more after it has closed, to leave the line.
     if (!context.call.is_open() && !lasts(context.call.method()))
       co_return refuse(Refusal::timed_out);
-    auto page = co_await reader.next();
-    if (!page) co_return page.error();
-    for (KeyValue& entry : *page) selection.add(std::move(entry));
+    CO_ASSIGN_OR_RETURN(page, co_await reader.next());
+    for (KeyValue& entry : page) selection.add(std::move(entry));
     if (selection.bytes() <= held) continue;
     if (context.share.grow(selection.bytes() - held)) {
       held = selection.bytes();
       continue;
     }
-    // With all that fits, the reply would leave other calls no room until it is read.
+    // Keep only half: a reply with all that fits would leave other calls no room until it is read.
     if (selection.is_page()) selection.shorten(held / 2);
     if (selection.bytes() <= held || context.share.grow(selection.bytes() - held)) break;
     co_return refuse(Refusal::no_memory);
@@ -152,12 +155,11 @@ Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& re
 }
 
 Async<Result<RangeResponse>> serve(Context& context, const RangeRequest& request) {
-  auto moment = co_await find_moment(context, request);
-  if (!moment) co_return moment.error();
-  moment->options.rules = context.rules.get();
-  context.is_confirmed = !moment->present || context.rules == context.backend.rules();
-  auto response = co_await read_range(context, request, moment->options);
-  if (response && moment->present) response->header.revision = signed_of(*moment->present);
+  CO_ASSIGN_OR_RETURN(moment, co_await find_moment(context, request));
+  moment.options.rules = context.rules.get();
+  context.is_confirmed = !moment.present || context.rules == context.backend.rules();
+  auto response = co_await read_range(context, request, moment.options);
+  if (response && moment.present) response->header.revision = signed_of(*moment.present);
   co_return response;
 }
 
@@ -166,29 +168,26 @@ Async<Result<void>> serve_range_stream(Context& context, Stream& stream) {
   const bool is_asked = co_await stream.await_request();
   if (!is_asked) co_return refuse(Refusal::empty_key);
   const auto request = stream.take<RangeRequest>();
-  if (auto checked = check(request); !checked) co_return checked;
+  CO_RETURN_IF_ERROR(check(request));
   const Selection selection(request);
   if (!selection.is_by_rising_keys()) co_return refuse(Refusal::stream_sorted);
   if (selection.filters()) co_return refuse(Refusal::stream_filtered);
   const Request asked = request;
-  const auto admitted = co_await admit_now(context, asked);
-  if (!admitted) co_return admitted;
-  const auto moment = co_await find_moment(context, request);
-  if (!moment) co_return moment.error();
+  CO_RETURN_IF_ERROR(co_await admit_now(context, asked));
+  CO_ASSIGN_OR_RETURN(moment, co_await find_moment(context, request));
 
   const kv::Step get = selection.step();
-  RangeReader reader(backend, get, moment->options);
+  RangeReader reader(backend, get, moment.options);
   for (std::uint64_t sent = 0; !reader.has_ended();) {
     const bool is_open = co_await stream.await_room();
     if (!is_open) break;
-    auto page = co_await reader.next();
-    if (!page) co_return page.error();
-    RangeResponse chunk{.kvs = std::move(*page)};
+    CO_ASSIGN_OR_RETURN(page, co_await reader.next());
+    RangeResponse chunk{.kvs = std::move(page)};
     chunk.kvs.resize(std::min<std::uint64_t>(chunk.kvs.size(), get.limit - sent));
     if (request.keys_only) keep_only_keys(chunk.kvs, request.sort_target);
     sent += chunk.kvs.size();
     if (reader.has_ended()) {
-      chunk.header = backend.header(moment->present.value_or(reader.revision()));
+      chunk.header = backend.header(moment.present.value_or(reader.revision()));
       chunk.more = !request.count_only && sent < reader.count();
       chunk.count = static_cast<std::int64_t>(reader.count());
     }

@@ -1,4 +1,8 @@
-// Range and RangeStream.
+// The calls Range and RangeStream.
+//
+// A node answers with one page at a time, but Range has a single reply. So the front reads pages of
+// one revision (range_reader.hpp), and collects them within its memory limit (memory.hpp).
+// RangeStream sends each page as it arrives.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +20,17 @@ class Selection {
  public:
   explicit Selection(const RangeRequest& request);
 
-  // What to ask the nodes for.
+  // Returns what to ask the nodes for.
   [[nodiscard]] kv::Step step() const;
   // Takes entries in the order of that step.
   void add(KeyValue entry);
   [[nodiscard]] bool is_complete() const { return !sorts_ && limit_ != 0 && passed_ > limit_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  // Whether the client reads page by page, and can continue after any key.
+  // Returns whether the client reads page by page, and can continue after any key.
   [[nodiscard]] bool is_page() const { return limit_ != 0 && !sorts_; }
   // Drops the last entries, but keeps one. Precondition: is_page().
   void shorten(std::size_t bytes_max);
-  // `count`: of all keys in the range. Leaves out the header.
+  // Builds the response, without its header. `count` is the number of all keys in the range.
   [[nodiscard]] RangeResponse finish(std::uint64_t count);
 
   [[nodiscard]] bool filters() const { return filters_; }
@@ -42,12 +46,12 @@ class Selection {
   bool descends_;
   std::vector<KeyValue> entries_;
   std::size_t bytes_ = 0;
-  std::size_t passed_ = 0;  // the filters
+  std::size_t passed_ = 0;  // This many entries have passed the filters.
 };
 
 [[nodiscard]] Result<void> check(const RangeRequest& request);
 
-// Of the state that `options` names, whichever the request names.
+// Reads the state that `options` names, and ignores the revision in the request.
 Async<Result<RangeResponse>> read_range(Context& context, const RangeRequest& request,
                                         const ViewOptions& options);
 Async<Result<RangeResponse>> serve(Context& context, const RangeRequest& request);

@@ -61,13 +61,13 @@ Async<Result<Ttls>> renew_now(Backend& backend, std::vector<LeaseId>& ids, std::
     if (outcome.reason == Reason::front_locked) co_return outcome.error();
     if (!outcome.ok() && (!is_first || outcome.code != ErrorCode::unauthorized))
       co_return outcome.error();
-    // In the order of the command.
+    // The missing leases come in the order of the command, so they are sorted.
     const auto missing = kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "");
     std::erase_if(ids, [&missing](LeaseId id) { return std::ranges::binary_search(missing, id); });
     TtlSearch search(backend);
     auto ttls = co_await search.run(ids);
     if (!ttls || outcome.ok()) co_return ttls;
-    // Another user has the id of one.
+    // The command was refused because some lease belongs to another user. Try again without those.
     std::erase_if(ids, [&ttls](LeaseId id) { return !ttls->contains(id); });
   }
   co_return Ttls();
@@ -78,7 +78,8 @@ Async<Result<Ttls>> renew_now(Backend& backend, std::vector<LeaseId>& ids, std::
 Async<Result<Ttls>> Renewals::renew(const std::set<LeaseId>& ids, const std::string& via) {
   std::shared_ptr<Batch> batch = open_[via];
   if (!batch || batch->ids.size() + ids.size() > kv::kLeasesPerCommandMax) {
-    batch = open_[via] = std::make_shared<Batch>(backend_->loop());
+    batch = std::make_shared<Batch>(backend_->loop());
+    open_[via] = batch;
     backend_->loop().defer([this, batch, via] { send(batch, via); });
   }
   batch->ids.insert(ids.begin(), ids.end());

@@ -12,12 +12,12 @@
 
 namespace paxledger::etcd {
 
-// A time to live of 0 would say that the lease has ended.
+// Returns whole seconds, but at least 1: a time to live of 0 would say that the lease has ended.
 [[nodiscard]] inline std::int64_t ttl_of(const kv::LeaseInfo& lease) {
   return static_cast<std::int64_t>(std::max<std::uint64_t>(lease.ttl_ms / 1000, 1));
 }
 
-// Nodes tell a user only the times of another user's lease.
+// Returns whether the front's user may use the lease. Nodes hide the owner of any other lease.
 [[nodiscard]] inline bool is_usable(const Backend& backend, const kv::LeaseInfo& lease) {
   return !backend.has_keys() || !lease.owner.empty();
 }

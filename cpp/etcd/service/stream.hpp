@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "etcd/server/call.hpp"
 #include "etcd/service/async.hpp"
 
@@ -13,13 +14,14 @@ namespace paxledger::etcd {
 
 class Stream {
  public:
-  // It takes no more requests while `waiting_max` wait.
+  // The call delivers no further requests while `waiting_max` are queued here.
   Stream(Loop& loop, std::shared_ptr<Call> call, std::size_t waiting_max)
       : call_(std::move(call)), changed_(loop), waiting_max_(waiting_max) {}
 
   [[nodiscard]] Call& call() const { return *call_; }
 
-  // Each returns false if the call is closed instead; the first, also if its requests have ended.
+  // Each returns false if the call closes first. await_request() also does so after the last
+  // request.
   Async<bool> await_request() {
     while (call_->is_open() && requests_.empty() && !has_ended_) co_await changed_.wait();
     co_return call_->is_open() && !requests_.empty();
@@ -28,7 +30,7 @@ class Stream {
     while (call_->is_open() && !call_->has_room()) co_await changed_.wait();
     co_return call_->is_open();
   }
-  // Whoever sets the flag calls wake().
+  // The code that sets the flag must call wake().
   Async<bool> await_flag(const bool& flag) {
     while (call_->is_open() && !flag) co_await changed_.wait();
     co_return call_->is_open();
@@ -42,13 +44,14 @@ class Stream {
   // Precondition: has_request(), and the method has requests of this kind.
   template <class Kind>
   Kind take() {
+    invariant(has_request(), "a request is taken only after it has arrived");
     Kind request = std::get<Kind>(std::move(requests_.front()));
     requests_.pop_front();
     if (requests_.size() + 1 == waiting_max_) call_->pause_requests(false);
     return request;
   }
 
-  // For the handler of the call.
+  // The handler of the call uses these.
   void add(Request request) {
     requests_.push_back(std::move(request));
     if (requests_.size() == waiting_max_) call_->pause_requests(true);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "etcd/service/ranges.hpp"
@@ -22,14 +23,14 @@ Result<void> check_compare(const Compare& compare) {
   return check_keys(compare.key, compare.range_end);
 }
 
-// `ranges`: how many it has found so far.
+// `ranges` counts the operations on ranges in the whole request.
 Result<void> check_parts(const TxnRequest& request, std::size_t operations_max,
                          std::size_t& ranges) {
   const std::size_t longest =
       std::max({request.compare.size(), request.success.size(), request.failure.size()});
   if (longest > operations_max) return refuse(Refusal::too_many_operations);
   for (const Compare& compare : request.compare) {
-    if (auto checked = check_compare(compare); !checked) return checked;
+    RETURN_IF_ERROR(check_compare(compare));
   }
   const auto check_operation = [&]<class Kind>([[maybe_unused]] const Kind& each) -> Result<void> {
     if constexpr (std::is_same_v<Kind, std::monostate>) {
@@ -44,7 +45,7 @@ Result<void> check_parts(const TxnRequest& request, std::size_t operations_max,
   };
   for (const auto* const list : {&request.success, &request.failure}) {
     for (const RequestOp& operation : *list) {
-      if (auto checked = std::visit(check_operation, operation.request); !checked) return checked;
+      RETURN_IF_ERROR(std::visit(check_operation, operation.request));
     }
   }
   return {};
@@ -66,8 +67,9 @@ struct ListedWrites {
     }
   }
 
-  // Whether one operation puts a key that another one puts or deletes. As in etcd, this passes a
-  // delete without an end, and a nested delete after a nested put. Nodes refuse those if both run.
+  // Returns whether one operation puts a key that another one puts or deletes. As in etcd, this
+  // passes a delete without an end, and a nested delete after a nested put. Nodes refuse those if
+  // both run.
   [[nodiscard]] bool collide(const std::vector<RequestOp>& list) {
     const auto is_nested = [&list](std::size_t index) {
       return std::holds_alternative<TxnRequest>(list[index].request);
@@ -103,7 +105,7 @@ bool writes_twice(const std::vector<RequestOp>& list) {
 }  // namespace
 
 Result<void> check(const PutRequest& request) {
-  if (auto key = check_keys(request.key, {}); !key) return key;
+  RETURN_IF_ERROR(check_keys(request.key, {}));
   if (request.ignore_value && !request.value.empty()) return refuse(Refusal::value_provided);
   if (request.ignore_lease && request.lease != 0) return refuse(Refusal::lease_provided);
   return {};
@@ -115,7 +117,7 @@ Result<void> check(const DeleteRangeRequest& request) {
 
 Result<void> check(const TxnRequest& request, std::size_t operations_max) {
   std::size_t ranges = 0;
-  if (auto parts = check_parts(request, operations_max, ranges); !parts) return parts;
+  RETURN_IF_ERROR(check_parts(request, operations_max, ranges));
   if (writes_twice(request.success) || writes_twice(request.failure)) {
     return refuse(Refusal::duplicate_key);
   }

@@ -8,8 +8,8 @@ namespace paxledger::etcd {
 
 [[nodiscard]] Result<void> check(const PutRequest& request);
 [[nodiscard]] Result<void> check(const DeleteRangeRequest& request);
-// In all branches, whichever will run. `operations_max`: of its longest list; what that leaves is
-// for each transaction that is nested in it.
+// Checks all branches, whichever will run. `operations_max` limits the longest list. As in etcd,
+// what remains of that number is the limit of each nested transaction.
 [[nodiscard]] Result<void> check(const TxnRequest& request, std::size_t operations_max);
 
 }  // namespace paxledger::etcd

@@ -9,12 +9,12 @@
 namespace paxledger::etcd {
 namespace {
 
-bool changed_something(const Ran& ran) {
+bool changed_something(const ExecutedOperation& ran) {
   const kv::Step::Kind kind = ran.result->step.kind;
   return kind == kv::Step::Kind::put || (kind == kv::Step::Kind::remove && ran.result->count > 0);
 }
 
-ResponseOp response_of(const Ran& ran) {
+ResponseOp response_of(const ExecutedOperation& ran) {
   std::vector<KeyValue> entries;
   for (const kv::Entry& entry : ran.result->decode_entries())
     entries.push_back(key_value_of(entry));
@@ -49,7 +49,7 @@ kv::Condition condition_of(const Compare& compare) {
                           keys_of(compare.key, compare.range_end),
                           static_cast<std::uint64_t>(numbers.at(target)), compare.value};
   if (numbers.at(target) >= 0 || condition.target == Target::lease) return condition;
-  // Every revision and version is greater than that.
+  // The number is negative, so every revision and version is greater, and the result is constant.
   const bool holds =
       condition.relation == Relation::greater || condition.relation == Relation::unequal;
   return {Target::count, holds ? Relation::at_least : Relation::less, condition.keys, 0};
@@ -87,29 +87,33 @@ std::string encode_txn(const TxnRequest& request,
       const kv::Step each = nested == nullptr
                                 ? step(operation)
                                 : kv::Step{.kind = kv::Step::Kind::transaction, .value = bytes};
-      list == &request.success ? writer.then(each) : writer.otherwise(each);
+      if (list == &request.success) {
+        writer.then(each);
+      } else {
+        writer.otherwise(each);
+      }
     }
   }
   return writer.encode();
 }
 
 void follow(const TxnRequest& request, const kv::StepResult& result, TxnResponse& response,
-            Way& way) {
-  way.choices.emplace_back(&request, result.succeeded);
+            BranchPath& path) {
+  path.choices.emplace_back(&request, result.succeeded);
   response.succeeded = result.succeeded;
   const std::vector<RequestOp>& list = result.succeeded ? request.success : request.failure;
   response.responses.resize(list.size());
   for (std::size_t i = 0; i < list.size(); ++i) {
     ResponseOp& place = response.responses[i];
     if (const auto* const nested = std::get_if<TxnRequest>(&list[i].request)) {
-      follow(*nested, result.results.at(i), place.response.emplace<TxnResponse>(), way);
+      follow(*nested, result.results.at(i), place.response.emplace<TxnResponse>(), path);
     } else {
-      way.operations.push_back({&list[i], &place, &result.results.at(i)});
+      path.operations.push_back({&list[i], &place, &result.results.at(i)});
     }
   }
 }
 
-void fill_responses(const std::vector<Ran>& operations, Revision revision) {
+void fill_responses(const std::vector<ExecutedOperation>& operations, Revision revision) {
   const auto first_change = std::ranges::find_if(operations, changed_something);
   for (auto ran = operations.begin(); ran != operations.end(); ++ran) {
     if (ran->response->response.index() == 0) *ran->response = response_of(*ran);

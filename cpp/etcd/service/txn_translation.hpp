@@ -1,4 +1,5 @@
-// etcd's transactions as those of kv/transactions/transaction.hpp, and their results back.
+// Translates etcd's transactions into those of kv/transactions/transaction.hpp, and their results
+// back. Both nest in the same way, so each compare becomes a condition, and each operation a step.
 #pragma once
 
 #include <functional>
@@ -10,33 +11,34 @@
 
 namespace paxledger::etcd {
 
-// Views of the argument, which must have passed check().
+// The result points into the argument, which must have passed check().
 [[nodiscard]] kv::Condition condition_of(const Compare& compare);
-// Of an operation that is no transaction. It leaves out `ignore_value`, `ignore_lease` and the
-// revision of a range.
+// Translates a put, a delete or a range. It ignores `ignore_value`, `ignore_lease` and the revision
+// of a range, which writes.cpp handles.
 [[nodiscard]] kv::Step step_of(const RequestOp& operation);
-// It does nothing, and has a place among the results.
+// Returns a step that does nothing, but has a place among the results.
 [[nodiscard]] kv::Step empty_step();
 
 [[nodiscard]] std::string encode_txn(const TxnRequest& request,
                                      const std::function<kv::Step(const RequestOp&)>& step);
 
-// An operation that ran, and is no transaction.
-struct Ran {
+// A put, a delete or a range that has run.
+struct ExecutedOperation {
   const RequestOp* request;
   ResponseOp* response;
   const kv::StepResult* result;
 };
-// The way that a transaction took through its branches.
-struct Way {
+// The path that a transaction took through its branches.
+struct BranchPath {
   std::vector<std::pair<const TxnRequest*, bool>> choices;
-  std::vector<Ran> operations;
+  std::vector<ExecutedOperation> operations;
 };
 // Gives `response` its nested transactions, and a place for each other operation.
 void follow(const TxnRequest& request, const kv::StepResult& result, TxnResponse& response,
-            Way& way);
+            BranchPath& path);
 
-// Fills the places that are still empty, and sets the headers of all. `revision`: after it.
-void fill_responses(const std::vector<Ran>& operations, Revision revision);
+// Fills the responses that are still empty, and sets the headers of all. `revision` is that of the
+// cluster after the transaction.
+void fill_responses(const std::vector<ExecutedOperation>& operations, Revision revision);
 
 }  // namespace paxledger::etcd

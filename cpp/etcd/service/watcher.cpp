@@ -41,6 +41,7 @@ bool Watcher::try_to_follow(Revision known) {
   const kv::PastPlace earliest = place.value_or(kv::PastPlace{known.next(), {}});
   if (has_overflowed_ || next_ < earliest || !next_.key.empty()) return false;
   handle_ = home_->feed.join(*this, range_, earliest);
+  check_invariants();
   return true;
 }
 
@@ -54,6 +55,14 @@ void Watcher::take(Feed::Changes changes, const kv::PastPlace& next) {
   if (!home_->call.has_room()) return fall_behind();
   take_own(changes, next);
   if (has_overflowed_) fall_behind();
+  check_invariants();
+}
+
+void Watcher::check_invariants() const {
+  invariant(!is_following() || home_->feed.place().has_value(),
+            "a watch follows a feed that polls");
+  invariant(!has_overflowed_ || (!is_following() && unsent_.empty()),
+            "a watch that has overflowed collects no events");
 }
 
 void Watcher::take_own(Feed::Changes changes, const kv::PastPlace& next) {

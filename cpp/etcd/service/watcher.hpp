@@ -11,7 +11,8 @@
 
 namespace paxledger::etcd {
 
-// It follows the feed, or is behind: then it is only a place, and its stream asks for its changes.
+// A watcher either follows the feed, or is *behind*. Then it only keeps its place, and its stream
+// reads its changes page by page. It falls behind when its client reads too slowly.
 class Watcher final : public Feed::Follower {
  public:
   // What it needs of its stream.
@@ -23,7 +24,7 @@ class Watcher final : public Feed::Follower {
     std::size_t fragment_bytes;
   };
 
-  // `present`: when it was created.
+  // `present` is the state of the cluster when the watch was created.
   Watcher(const Home& home, std::int64_t id, const WatchCreateRequest& request, kv::KeyRange range,
           const Present& present);
   Watcher(const Watcher&) = delete;
@@ -32,16 +33,17 @@ class Watcher final : public Feed::Follower {
 
   [[nodiscard]] kv::ChangeQuery query() const { return {range_, next_, prev_kv_}; }
   [[nodiscard]] bool is_following() const { return handle_.has_value(); }
-  // A revision had more changes than fit into memory. It can only be cancelled.
+  // Returns whether a revision had more changes than fit into memory. The watch must then end.
   [[nodiscard]] bool has_overflowed() const { return has_overflowed_; }
 
   // Joins the feed, unless it would miss changes. `known`: a revision of the recent past.
   [[nodiscard]] bool try_to_follow(Revision known);
-  // An answer to query().
+  // Takes the answer to query().
   void take_own(Feed::Changes changes, const kv::PastPlace& next);
-  // The revision up to which it has sent all, if that may be told as its progress.
+  // Returns the revision up to which it has sent all events, or nothing if it must not report
+  // progress.
   [[nodiscard]] std::optional<Revision> progress() const;
-  // Whether it wants progress notifications and has sent nothing since the last call.
+  // Returns whether it wants progress notifications and has sent nothing since the last call.
   [[nodiscard]] bool take_silence() { return std::exchange(is_silent_, true) && notifies_; }
 
   void take(Feed::Changes changes, const kv::PastPlace& next) override;
@@ -53,6 +55,7 @@ class Watcher final : public Feed::Follower {
     EncodedEvent event;
   };
   void send(Revision through);
+  void check_invariants() const;
 
   const Home* home_;
   std::int64_t id_;
@@ -65,10 +68,12 @@ class Watcher final : public Feed::Follower {
   bool fragments_;
   bool notifies_;
 
-  kv::PastPlace next_;  // while it follows, the feed's place if that is later
+  // Its next change is here. While it follows, the feed's place counts if that is later.
+  kv::PastPlace next_;
   std::optional<Feed::Handle> handle_;
+  // These events wait for the rest of their revision.
   std::vector<Unsent> unsent_;
-  Memory::Share share_;  // for those
+  Memory::Share share_;  // This counts the memory of `unsent_`.
   bool has_overflowed_ = false;
   bool is_silent_ = true;
 };

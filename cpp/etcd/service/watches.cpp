@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 
+#include "base/try.hpp"
 #include "client/transport/background.hpp"
 #include "etcd/auth/admission.hpp"
 #include "etcd/service/errors.hpp"
@@ -25,15 +26,14 @@ class Watches : public std::enable_shared_from_this<Watches> {
               front.options.request_bytes_max},
         progress_interval_(front.options.progress_interval) {}
 
-  // One after the other: clients match `created` to their requests by order.
+  // Serves one request after the other, since clients match `created` to their requests by order.
   Async<Result<void>> serve_requests(Context& context) {
     for (;;) {
       const bool is_asked = co_await stream_->await_request();
       if (!is_asked) break;
       auto request = stream_->take<WatchRequest>().request;
       if (auto* const creation = std::get_if<WatchCreateRequest>(&request)) {
-        const auto created = co_await create(context, *creation);
-        if (!created) co_return created;
+        CO_RETURN_IF_ERROR(co_await create(context, *creation));
       } else if (const auto* const cancellation = std::get_if<WatchCancelRequest>(&request)) {
         cancel(response(cancellation->watch_id));
       } else if (std::holds_alternative<WatchProgressRequest>(request) && !watches_.empty()) {
@@ -80,7 +80,8 @@ class Watches : public std::enable_shared_from_this<Watches> {
 
   void refuse_creation(std::string reason) {
     WatchResponse refusal = response(kNoWatch);
-    refusal.created = refusal.canceled = true;
+    refusal.created = true;
+    refusal.canceled = true;
     refusal.cancel_reason = std::move(reason);
     home_.call.send(refusal);
   }
@@ -90,9 +91,9 @@ class Watches : public std::enable_shared_from_this<Watches> {
     if (watches_.erase(last.watch_id) != 0) home_.call.send(last);
   }
 
-  // Why not; empty if the request is valid.
-  [[nodiscard]] std::string flaw_of(const WatchCreateRequest& request,
-                                    const kv::KeyRange& range) const {
+  // Returns why the request is refused, or an empty text if it is valid.
+  [[nodiscard]] std::string validate(const WatchCreateRequest& request,
+                                     const kv::KeyRange& range) const {
     if (request.start_revision < 0) return refuse(Refusal::compacted).message;
     if (const auto keys = check_keys(request.key, request.range_end); !keys)
       return reason_of(keys.error());
@@ -108,12 +109,12 @@ class Watches : public std::enable_shared_from_this<Watches> {
     if (request.key.empty()) request.key.assign(1, '\0');
     const kv::KeyRange range = keys_of(request.key, request.range_end).range();
     const std::size_t bytes = kWatchBytes + 3 * (range.from.size() + range.to.size());
-    std::string flaw = flaw_of(request, range);
-    if (flaw.empty() && !home_.call.keep_bytes(bytes)) {
-      flaw = "paxledger: too many watches";
+    std::string problem = validate(request, range);
+    if (problem.empty() && !home_.call.keep_bytes(bytes)) {
+      problem = "paxledger: too many watches";
     }
-    if (!flaw.empty()) {
-      refuse_creation(std::move(flaw));
+    if (!problem.empty()) {
+      refuse_creation(std::move(problem));
       co_return {};
     }
     const auto watch = std::make_shared<Watch>(home_.call, bytes);
@@ -128,7 +129,11 @@ class Watches : public std::enable_shared_from_this<Watches> {
     context.begin_attempt();
     const auto admitted = admit(context, RangeRequest{request.key, request.range_end});
     if (!admitted) present = admitted.error();
-    present ? begin(request, range, watch, *present) : refuse_creation(reason_of(present.error()));
+    if (present) {
+      begin(request, range, watch, *present);
+    } else {
+      refuse_creation(reason_of(present.error()));
+    }
     co_return {};
   }
 
@@ -159,7 +164,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
     home_.backend.loop().defer([self = shared_from_this()] { catch_up(self); });
   }
 
-  // They take turns, a page each, while the client reads.
+  // The watches that are behind take turns, a page each, for as long as the client reads.
   static Detached catch_up(std::shared_ptr<Watches> self) {  // NOLINT: the coroutine owns it
     while (!self->behind_.empty()) {
       const bool is_open = co_await self->stream_->await_room();
@@ -186,9 +191,12 @@ class Watches : public std::enable_shared_from_this<Watches> {
     const auto page = co_await backend.changes(query, Duration::zero());
     if (!page && page.error().code == ErrorCode::pruned && query.from)
       co_return co_await cancel_as_pruned(id, weak, query);
-    const auto changes = page ? Change::all_of(*page) : page.error();
-    // The cluster may have been replaced, which a read finds out.
-    if (!page && !client::is_retryable(page.error().code)) (void)co_await backend.present();
+    if (!page) {
+      // The cluster may have been replaced, which a read finds out.
+      if (!client::is_retryable(page.error().code)) co_await backend.refresh();
+      co_return co_await retry_or_give_up(id, weak, page.error());
+    }
+    const auto changes = Change::all_of(*page);
     if (weak.expired()) co_return false;
     if (!changes) co_return co_await retry_or_give_up(id, weak, changes.error());
     std::vector<const Change*> all;

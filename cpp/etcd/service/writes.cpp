@@ -1,12 +1,13 @@
 // Most transactions are one command. Those that keep a value or a lease, read an old state or read
-// very much are planned: a read finds their way through the branches, and the command that follows
-// writes only if that way and what it keeps are still the same.
+// very much are planned: a read finds their path through the branches, and the command that follows
+// writes only if that path and what it keeps are still the same.
 #include "etcd/service/writes.hpp"
 
 #include <algorithm>
 #include <ranges>
 
 #include "base/prng.hpp"
+#include "base/try.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
 #include "etcd/service/txn_translation.hpp"
@@ -42,10 +43,10 @@ kv::Step planning_step(const RequestOp& operation) {
   return {.keys = {put.key}, .keys_only = !put.ignore_value};
 }
 
-// The operations of a way as one list, inside of one transaction for each of its choices.
-Result<std::string> encode_way(const Way& way) {
+// Encodes the operations of a path as one list, inside of one transaction for each of its choices.
+Result<std::string> encode_path(const BranchPath& path) {
   kv::TransactionWriter steps;
-  for (const Ran& ran : way.operations) {
+  for (const ExecutedOperation& ran : path.operations) {
     kv::Step step = reads_old_state(*ran.request) ? empty_step() : step_of(*ran.request);
     if (keeps_something(*ran.request)) {
       const auto& put = std::get<PutRequest>(ran.request->request);
@@ -58,7 +59,7 @@ Result<std::string> encode_way(const Way& way) {
     steps.then(step);
   }
   std::string bytes = steps.encode();
-  for (const auto& [request, succeeded] : std::views::reverse(way.choices)) {
+  for (const auto& [request, succeeded] : std::views::reverse(path.choices)) {
     if (request->compare.empty()) continue;
     kv::TransactionWriter choice;
     for (const Compare& compare : request->compare) choice.when(condition_of(compare));
@@ -68,10 +69,10 @@ Result<std::string> encode_way(const Way& way) {
   return bytes;
 }
 
-// The results of the list of encode_way(); null if it did not run.
-const kv::StepResult* results_of_way(const Way& way, const kv::StepResult& outermost) {
+// Returns the results of the list that encode_path() made, or null if it did not run.
+const kv::StepResult* results_of_path(const BranchPath& path, const kv::StepResult& outermost) {
   const kv::StepResult* result = &outermost;
-  for (const auto& [request, succeeded] : way.choices) {
+  for (const auto& [request, succeeded] : path.choices) {
     if (request->compare.empty()) continue;
     if (result->succeeded != succeeded) return nullptr;
     result = &result->results.at(0);
@@ -79,11 +80,11 @@ const kv::StepResult* results_of_way(const Way& way, const kv::StepResult& outer
   return result->succeeded ? result : nullptr;
 }
 
-// Reads the old states of a way; with `reads_all`, also the one at `planned`.
-Async<Result<void>> read_ranges(Context& context, const Way& way, Revision planned,
+// Reads the old states of a path; with `reads_all`, also the one at `planned`.
+Async<Result<void>> read_ranges(Context& context, const BranchPath& path, Revision planned,
                                 bool reads_all) {
   std::optional<Present> present;
-  for (const Ran& ran : way.operations) {
+  for (const ExecutedOperation& ran : path.operations) {
     const bool is_old = reads_old_state(*ran.request);
     if (!is_old && !reads_all) continue;
     const auto& range = std::get<RangeRequest>(ran.request->request);
@@ -91,50 +92,45 @@ Async<Result<void>> read_ranges(Context& context, const Way& way, Revision plann
                               .revision = is_old ? revision_of(range.revision) : planned,
                               .caller = &context.call};
     if (is_old && !present) {
-      const auto found = co_await context.backend.present(false, nullptr, &context.call);
-      if (!found) co_return found.error();
-      present = Present{planned, found->compacted};
+      CO_ASSIGN_OR_RETURN(found, co_await context.backend.present(false, nullptr, &context.call));
+      present = Present{planned, found.compacted};
     }
     if (is_old && !present->check(*options.revision)) co_return present->check(*options.revision);
-    auto response = co_await read_range(context, range, options);
-    if (!response) co_return response.error();
-    ran.response->response = std::move(*response);
+    CO_ASSIGN_OR_RETURN(response, co_await read_range(context, range, options));
+    ran.response->response = std::move(response);
   }
   co_return {};
 }
 
-// Nothing if the state changed between the plan and the command.
+// Returns nothing if the state changed between the plan and the command.
 Async<Result<std::optional<TxnResponse>>> try_planned(Context& context, const TxnRequest& request) {
   Backend& backend = context.backend;
   const SharedBytes question(encode_txn(request, planning_step));
   const ViewOptions newest{.caller = &context.call};
   const client::Outcome answer = co_await backend.view(question, newest);
   if (!answer.ok()) co_return answer.error();
-  const auto plan = kv::decode_results(question.view(), answer.value.view());
-  if (!plan) co_return plan.error();
+  CO_ASSIGN_OR_RETURN(plan, kv::decode_results(question.view(), answer.value.view()));
   std::optional<TxnResponse> response(std::in_place);
-  Way way;
-  follow(request, *plan, *response, way);
+  BranchPath path;
+  follow(request, plan, *response, path);
 
-  const bool writes =
-      std::ranges::any_of(way.operations, [](const Ran& ran) { return is_write(*ran.request); });
-  const auto command = writes ? encode_way(way) : std::string();
-  if (!command) co_return command.error();
-  const auto read = co_await read_ranges(context, way, answer.revision, !writes);
-  if (!read) co_return read.error();
+  const bool writes = std::ranges::any_of(
+      path.operations, [](const ExecutedOperation& ran) { return is_write(*ran.request); });
+  CO_ASSIGN_OR_RETURN(command, writes ? encode_path(path) : std::string());
+  CO_RETURN_IF_ERROR(co_await read_ranges(context, path, answer.revision, !writes));
   Revision revision = answer.revision;
   if (writes) {
-    const client::Outcome outcome = co_await context.commit(*command);
+    const client::Outcome outcome = co_await context.commit(command);
     if (!outcome.ok()) co_return outcome.error();
-    const auto results = kv::decode_results(*command, outcome.value.view());
-    if (!results) co_return results.error();
-    const kv::StepResult* const list = results_of_way(way, *results);
+    CO_ASSIGN_OR_RETURN(results, kv::decode_results(command, outcome.value.view()));
+    const kv::StepResult* const list = results_of_path(path, results);
     if (list == nullptr) co_return std::optional<TxnResponse>();
-    for (std::size_t i = 0; i < way.operations.size(); ++i)
-      way.operations[i].result = &list->results.at(i);
-    fill_responses(way.operations, revision = outcome.revision);
+    for (std::size_t i = 0; i < path.operations.size(); ++i)
+      path.operations[i].result = &list->results.at(i);
+    revision = outcome.revision;
+    fill_responses(path.operations, revision);
   } else {
-    fill_responses(way.operations, revision);
+    fill_responses(path.operations, revision);
   }
   response->header = backend.header(revision);
   co_return response;
@@ -145,9 +141,8 @@ Async<Result<TxnResponse>> run_planned(Context& context, const TxnRequest& reque
   const Instant until = loop.now() + std::chrono::seconds(7);
   Prng chance(Seed{reinterpret_cast<std::uintptr_t>(&context)});
   for (std::uint64_t attempts = 1; context.call.is_open() && loop.now() < until; ++attempts) {
-    auto response = co_await try_planned(context, request);
-    if (!response) co_return response.error();
-    if (*response) co_return std::move(**response);
+    CO_ASSIGN_OR_RETURN(response, co_await try_planned(context, request));
+    if (response) co_return std::move(*response);
     context.share.shrink_to(0);
     const Duration wait =
         std::chrono::milliseconds(chance.below(std::min<std::uint64_t>(2 * attempts, 50)));
@@ -171,12 +166,11 @@ Async<Result<TxnResponse>> run_txn(Context& context, const TxnRequest& request) 
     co_return co_await run_planned(context, request);
   }
   if (!outcome.ok()) co_return outcome.error();
-  const auto results = kv::decode_results(command, outcome.value.view());
-  if (!results) co_return results.error();
+  CO_ASSIGN_OR_RETURN(results, kv::decode_results(command, outcome.value.view()));
   TxnResponse response{context.backend.header(outcome.revision)};
-  Way way;
-  follow(request, *results, response, way);
-  fill_responses(way.operations, outcome.revision);
+  BranchPath path;
+  follow(request, results, response, path);
+  fill_responses(path.operations, outcome.revision);
   co_return response;
 }
 

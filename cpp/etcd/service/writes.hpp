@@ -5,9 +5,9 @@
 
 namespace paxledger::etcd {
 
-// Whether some branch has a put or a delete.
+// Returns whether some branch has a put or a delete.
 [[nodiscard]] bool may_write(const TxnRequest& request);
-// Whether any node may answer it alone.
+// Returns whether any node may answer it alone.
 [[nodiscard]] bool is_serializable(const TxnRequest& request);
 
 // These two borrow the bytes of their requests.
