@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "base/try.hpp"
 #include "etcd/program/flags.hpp"
 #include "etcd/program/setup.hpp"
 #include "etcd/server/server.hpp"
@@ -41,7 +42,8 @@ bool is_replaced(const terminal::CommonOptions& common, const client::Options& u
   any.cluster.reset();
   any.deadline = std::chrono::seconds(1);
   const auto client = client::Client::connect(any);
-  const auto name = client ? cluster_name_in((*client)->admin("status").get()) : client.error();
+  if (!client) return false;
+  const auto name = cluster_name_in((*client)->admin("status").get());
   return name && *name != used.cluster_name;
 }
 
@@ -67,19 +69,17 @@ int block_end_signals() {
 
 // Returns only an error.
 Error run_front(Flags& flags, char** arguments) {
-  if (const auto settled = settle(flags); !settled) return settled.error();
-  auto named = terminal::find_cluster(flags.common);
-  if (!named) return named.error();
-  client::Options& cluster = named->options;
+  RETURN_IF_ERROR(settle(flags));
+  ASSIGN_OR_RETURN(named, terminal::find_cluster(flags.common));
+  client::Options& cluster = named.options;
   if (flags.common.timeout == Duration::zero()) cluster.deadline = kRequestTime;
   // The server limits the calls, and is fair about it.
   const ServerLimits& limits = flags.server.limits;
   cluster.outstanding_max = 2 * (limits.calls + 2 * limits.lasting_calls +
                                  3 * limits.connections * limits.reserved_calls);
-  const auto keys =
-      cluster.secret_key.empty() ? net::KeyPair() : net::key_pair_of(cluster.secret_key);
-  if (!keys) return keys.error();
-  flags.front.own_key = keys->public_key;
+  ASSIGN_OR_RETURN(
+      keys, cluster.secret_key.empty() ? net::KeyPair() : net::key_pair_of(cluster.secret_key));
+  flags.front.own_key = keys.public_key;
 
   const int signals = block_end_signals();
   if (signals < 0) return {ErrorCode::io, "cannot wait for signals: no descriptor is free"};
@@ -94,12 +94,10 @@ Error run_front(Flags& flags, char** arguments) {
     log_line("the cluster or the user was replaced; restarting");
     loop.post(stop);
   };
-  const auto client = client::Client::connect(cluster);
-  if (!client) return client.error();
-  Front front(loop, **client, flags.front);
-  const auto server = Server::listen(loop, front, flags.server);
-  if (!server) return server.error();
-  listening = server->get();
+  ASSIGN_OR_RETURN(client, client::Client::connect(cluster));
+  Front front(loop, *client, flags.front);
+  ASSIGN_OR_RETURN(server, Server::listen(loop, front, flags.server));
+  listening = server.get();
   for (const Listener& each : flags.server.listeners)
     log_line((each.is_for_metrics ? "serves metrics at " : "serves ") + each.url());
 
@@ -129,7 +127,8 @@ int main(int argc, char** argv) {
   if (const auto exit_code = etcd::parse_flags(flags, {argv + 1, argv + argc})) return *exit_code;
   if (flags.checks) {
     const auto checked = etcd::print_check(flags);
-    return checked ? 0 : static_cast<int>(terminal::report(flags.common, checked.error()));
+    if (checked) return 0;
+    return static_cast<int>(terminal::report(flags.common, checked.error()));
   }
   if (flags.describes) return std::fputs(etcd::describe_api().c_str(), stdout) < 0 ? 1 : 0;
   if (flags.parent != 0) {

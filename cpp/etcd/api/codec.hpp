@@ -32,11 +32,11 @@ struct Decoded {
 void append_protobuf(std::string& out, const Request& request);
 void append_protobuf(std::string& out, const Response& response);
 
-// On one line.
+// The JSON is on one line.
 void append_json(std::string& out, const Request& request);
 void append_json(std::string& out, const Response& response);
 
-// The error for a request beyond kElementsMax or kDepthMax.
+// Returns the error for a request beyond kElementsMax or kDepthMax.
 [[nodiscard]] inline Status too_complex(const Request& request) {
   return {Code::invalid_argument, std::holds_alternative<TxnRequest>(request)
                                       ? "etcdserver: too many operations in txn request"

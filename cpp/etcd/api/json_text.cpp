@@ -145,7 +145,9 @@ std::optional<std::string> from_any_base64(std::string_view text) {
       ++padding;
       continue;
     }
-    const char digit = c == '-' ? '+' : c == '_' ? '/' : c;
+    char digit = c;
+    if (c == '-') digit = '+';
+    if (c == '_') digit = '/';
     const bool is_digit = (digit >= 'A' && digit <= 'Z') || (digit >= 'a' && digit <= 'z') ||
                           (digit >= '/' && digit <= '9') || digit == '+';
     if (!is_digit || padding > 0) return std::nullopt;

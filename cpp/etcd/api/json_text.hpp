@@ -28,10 +28,10 @@ struct ParsedJson {
 [[nodiscard]] ParsedJson parse_json(std::string_view text, std::size_t values_max,
                                     std::size_t depth_max);
 
-// In quotes. Bytes that are not UTF-8 become U+FFFD.
+// Appends the text in quotes. Bytes that are not UTF-8 become U+FFFD.
 void append_json_string(std::string& out, std::string_view text);
 
-// In quotes, with the standard alphabet and padding.
+// Appends the bytes in quotes, with the standard alphabet and padding.
 void append_base64_string(std::string& out, std::string_view bytes);
 
 // Takes both alphabets, with or without padding and line breaks.

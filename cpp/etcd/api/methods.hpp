@@ -66,7 +66,7 @@ inline constexpr std::size_t kMethodCount = static_cast<std::size_t>(Method::hea
   return streams_requests(method) || method == Method::range_stream || method == Method::snapshot ||
          method == Method::observe || method == Method::health_watch;
 }
-// Whether a call may stay open for as long as its client likes.
+// Returns whether a call may stay open for as long as its client likes.
 [[nodiscard]] constexpr bool lasts(Method method) {
   return streams_requests(method) || method == Method::lock || method == Method::campaign ||
          method == Method::observe || method == Method::health_watch;
@@ -77,10 +77,10 @@ inline constexpr std::size_t kMethodCount = static_cast<std::size_t>(Method::hea
   return method == Method::lock || method == Method::campaign;
 }
 
-// "/etcdserverpb.KV/Range"
+// Returns a path such as "/etcdserverpb.KV/Range".
 [[nodiscard]] std::string_view grpc_path(Method method);
 
-// The method's request, with all fields at their defaults.
+// Returns the method's request, with all fields at their defaults.
 [[nodiscard]] Request empty_request(Method method);
 
 // The tables of the codecs as text, to compare them with etcd's descriptors:

@@ -46,7 +46,7 @@ class ProtobufDecoder {
     return !is_too_complex;
   }
 
-  // False if the value is left unread.
+  // Returns false if the value is left unread.
   template <class T>
   bool read(protozero::pbf_reader& in, const Field& field, T& member) {
     if constexpr (IsNumber<T>) {

@@ -47,7 +47,7 @@ class Account {
   void drop_call(Method method) { drop(calls_of(method), 1); }
   void drop_request_bytes(std::size_t count) { drop(&Usage::request_bytes, count); }
 
-  // Also after the connection.
+  // The peer stays valid after the connection has closed.
   [[nodiscard]] Peer& peer() { return peer_; }
 
   // Replaces the amount `charged` by `wanted`.

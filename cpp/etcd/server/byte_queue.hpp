@@ -14,7 +14,7 @@ class ByteQueue {
   [[nodiscard]] bool empty() const { return bytes_.empty(); }
   [[nodiscard]] std::size_t held_bytes() const { return bytes_.size(); }
 
-  // To append to.
+  // Returns the string to which new bytes are appended.
   [[nodiscard]] std::string& back() { return bytes_; }
 
   void take(std::size_t count) {

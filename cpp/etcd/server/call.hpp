@@ -19,12 +19,12 @@ namespace paxledger::etcd {
 struct Peer {
   std::string host;
   std::string common_name;  // of its certificate, which was verified
-  // For the service.
+  // The service keeps these two counts.
   std::size_t collected_bytes = 0;  // of replies that are being made
   std::size_t failed_logins = 0;    // since the last good one, with those that wait
 };
 
-// What a call came to.
+// How a call has ended, for the metrics.
 struct CallReport {
   Method method;
   Code code = Code::cancelled;
@@ -49,11 +49,11 @@ class Call {
   virtual ~Call() = default;
 
   [[nodiscard]] virtual Method method() const = 0;
-  // Whether the client sent `hasleader: true`.
+  // Returns whether the client sent `hasleader: true`.
   [[nodiscard]] virtual bool requires_leader() const = 0;
-  // The header `Host` or `:authority`.
+  // Returns the header `Host` or `:authority`.
   [[nodiscard]] virtual std::string_view authority() const = 0;
-  // The header `token` or `authorization`.
+  // Returns the header `token` or `authorization`.
   [[nodiscard]] virtual std::string_view token() const = 0;
   [[nodiscard]] virtual bool is_grpc() const = 0;
   [[nodiscard]] virtual bool is_open() const = 0;
@@ -65,8 +65,8 @@ class Call {
   // Ends the call. A unary call is answered by send() and finish(), or by finish() with an error.
   virtual void finish(Status status = {}) = 0;
 
-  // False while the call, its connection or the server has too many unread bytes; on_room() follows
-  // each time. False for a closed call.
+  // Returns false while the call, its connection or the server has too many unread bytes; on_room()
+  // follows each time. False for a closed call.
   [[nodiscard]] virtual bool has_room() const = 0;
   // Holds back on_request() and on_requests_end(). They also wait while there is no room.
   virtual void pause_requests(bool paused) = 0;
@@ -96,13 +96,13 @@ class Service {
  public:
   virtual ~Service() = default;
 
-  // A unary call. `request_bytes` is the size of the request in protobuf form.
+  // Serves a unary call. `request_bytes` is the size of the request in protobuf form.
   virtual void on_call(std::shared_ptr<Call> call, Request request, std::size_t request_bytes) = 0;
-  // A call that streams or lasts. May finish the call at once, and then return null.
+  // Serves a call that streams or lasts. May finish the call at once, and then return null.
   virtual std::unique_ptr<StreamHandler> on_stream(std::shared_ptr<Call> call) = 0;
-  // Any other path, with its query.
+  // Serves any other path, with its query.
   virtual void on_page(std::string target, std::function<void(const Page&)> done) = 0;
-  // For counting, once for each call. They must do nothing else.
+  // Each is called once per call, for the metrics. They must only count.
   virtual void on_opened(Method /*method*/) {}
   virtual void on_closed(const CallReport& /*report*/) {}
 };

@@ -87,7 +87,7 @@ std::string Channel::peer() const {
   return is_known ? address.address().text() : "a client";
 }
 
-// Of several, the last one counts, as in etcd.
+// If the certificate has several common names, the last one counts, as in etcd.
 std::string Channel::common_name() const {
   return common_name_of(tls_ == nullptr ? nullptr : SSL_get0_peer_certificate(tls_));
 }

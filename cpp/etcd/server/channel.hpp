@@ -27,14 +27,15 @@ class Channel {
   // What is not written must be the start of the next write.
   [[nodiscard]] std::optional<std::size_t> write(std::string_view bytes);
 
-  // Whether TLS has taken input from the socket that read() has yet to give.
+  // Returns whether TLS has taken input from the socket that read() has yet to give.
   [[nodiscard]] bool has_buffered_input() const;
-  // Whether read() must be repeated when the socket can be written.
+  // Returns whether read() must be repeated when the socket can be written.
   [[nodiscard]] bool read_waits_to_write() const { return read_waits_to_write_; }
-  // Why TLS failed; empty if the client merely left.
+  // Returns why TLS has failed, or an empty text if the client merely left.
   [[nodiscard]] const std::string& tls_error() const { return tls_error_; }
   [[nodiscard]] std::string peer() const;
-  // Of the client's certificate; empty without one. Known once bytes were read.
+  // Returns the name in the client's certificate, or an empty text. It is known after the first
+  // read.
   [[nodiscard]] std::string common_name() const;
 
   // Tells the client that nothing follows. From then on, read() gives bytes undecrypted.

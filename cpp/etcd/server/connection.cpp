@@ -9,7 +9,7 @@ namespace {
 
 constexpr int kWritesPerTurn = 16;
 constexpr Duration kLingerTime = std::chrono::seconds(2);
-// Of HTTP/2's preface. No method of HTTP/1.1 begins so.
+// HTTP/2's preface begins with this, and no method of HTTP/1.1 does.
 constexpr std::string_view kPrefaceStart = "PRI ";
 
 }  // namespace

@@ -28,16 +28,16 @@ class Connection final : public Loop::Watcher {
   [[nodiscard]] const std::shared_ptr<Account>& account() const { return account_; }
   [[nodiscard]] bool is_closed() const { return state_ == State::closed; }
 
-  // For the protocol.
+  // The protocol calls these.
   Exchange& open(const RequestHead& head);
   void release(Exchange& exchange);
   void note_established() { is_established_ = true; }
 
-  // For exchanges. Both take effect in the next flush.
+  // Exchanges call these. Both take effect in the next flush.
   void wake(Exchange& exchange);
   void note_waiter() { has_waiters_ = true; }
 
-  // For the pool.
+  // The pool calls these.
   void start();
   void flush();
   // Enforces the limits of time.
@@ -50,12 +50,14 @@ class Connection final : public Loop::Watcher {
   void drop(const std::string& reason);
   // Anybody may reach the port for metrics, so its connections always make room for others.
   [[nodiscard]] bool is_established() const { return is_established_ && !listener_.is_for_metrics; }
-  // Since when there is no exchange; never() if there is one.
+  // Returns since when it has had no exchange, or never() if it has one.
   [[nodiscard]] Instant idle_since() const;
 
   void on_ready(std::uint32_t events) override;
 
  private:
+  // A lingering connection has ended its output, and discards input for a moment. Closing it at
+  // once would reset what the client has not read yet.
   enum class State : std::uint8_t { serving, lingering, closed };
 
   [[nodiscard]] bool wants_input() const;

@@ -34,7 +34,7 @@ void ConnectionPool::adopt(int descriptor, ssl_ctx_st* tls, const Listener& list
   if (!sweep_.is_pending()) sweep_later();
 }
 
-// Those that have not even finished their handshake go first, so that strangers displace no client.
+// Connections without a finished handshake are closed first, so that strangers displace no client.
 bool ConnectionPool::close_idle() {
   const auto rank = [](const Connection* each) {
     return std::pair(each->is_established(), each->idle_since());
@@ -89,8 +89,9 @@ void ConnectionPool::limit_unread_bytes() {
   }
 }
 
-// Of those with a real part in the total, the one that has lagged longest. The largest may merely
-// have been given a large reply just now, and the oldest may hold next to nothing.
+// Returns the connection that has lagged longest, among those with at least half the average of
+// unread bytes. The largest may just have got a large reply, and the oldest may hold next to
+// nothing.
 Connection* ConnectionPool::worst_reader() const {
   std::size_t count = 0;
   std::size_t bytes = 0;

@@ -34,7 +34,7 @@ class ConnectionPool {
   // Logs the line, unless one was logged within a second.
   void note(const std::string& line);
 
-  // For connections and exchanges.
+  // Connections and exchanges call these.
   [[nodiscard]] Loop& loop() const { return loop_; }
   [[nodiscard]] Service& service() const { return service_; }
   [[nodiscard]] const ServerOptions& options() const { return options_; }

@@ -140,7 +140,14 @@ void Exchange::end_request() {
   if (expects_requests_) deliver_requests();
 }
 
+void Exchange::check_invariants() const {
+  invariant(!is_open_ || is_attached(), "an open exchange has a connection");
+  invariant(is_open_ || (!handler_ && !expects_requests_), "a closed exchange delivers nothing");
+  invariant(is_attached() || charged_unread_bytes_ == 0, "a detached exchange has no unread bytes");
+}
+
 void Exchange::resume() {
+  check_invariants();
   if (is_holding()) deliver_requests();
   if (wants_room_ && has_room()) {
     wants_room_ = false;

@@ -1,4 +1,9 @@
 // One request with its reply, whichever version of HTTP carries them.
+//
+// The protocol passes in the bytes of the body. The exchange cuts them into messages, decodes
+// these, and gives them to the service, which sees it as a Call. Responses wait in the reply until
+// the protocol takes them. While too many bytes are unread, the exchange holds further requests
+// back, and flow control then stops the client.
 #pragma once
 
 #include <memory>
@@ -23,7 +28,7 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   Exchange(Connection& connection, const RequestHead& head, const Route& route);
   ~Exchange() override;
 
-  // For the service.
+  // The service calls these.
   [[nodiscard]] Method method() const override { return method_; }
   [[nodiscard]] bool requires_leader() const override { return requires_leader_; }
   [[nodiscard]] std::string_view authority() const override { return authority_; }
@@ -41,27 +46,27 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   void drop_bytes(std::size_t count) override { account_->drop_kept_bytes(count); }
   [[nodiscard]] Peer& peer() override { return account_->peer(); }
 
-  // For the protocol.
+  // The protocol calls these.
   void receive(std::string_view bytes);
   void end_request();
-  // Whether the client should send no more for now.
+  // Returns whether the client should send no more for now.
   [[nodiscard]] bool is_holding() const { return is_holding_ && is_open_; }
-  // Whether it was admitted as a call that has no end of its own.
+  // Returns whether it was admitted as a call that has no end of its own.
   [[nodiscard]] bool is_lasting() const { return is_counted_ && lasts(method_); }
   [[nodiscard]] const Reply& reply() const { return reply_; }
   void take_reply(std::size_t count);
 
-  // For the connection.
+  // The connection calls these.
   void start(Route route, const RequestHead& head);
   // Delivers what waited for room or for the end of a pause.
   void resume();
   [[nodiscard]] bool waits_for_room() const { return wants_room_ && is_open_; }
-  // Since when a message is incomplete.
+  // Returns since when a message has been incomplete, or never().
   [[nodiscard]] Instant incomplete_since() const { return incomplete_since_; }
   [[nodiscard]] bool is_attached() const { return connection_ != nullptr; }
   void detach();
 
-  // Kept here for the connection and the protocol.
+  // The connection and the protocol keep their data about the exchange here.
   struct Slot {
     std::size_t index = 0;
     std::size_t uncredited_bytes = 0;  // received, and not yet given back to the window
@@ -78,6 +83,7 @@ class Exchange final : public Call, public std::enable_shared_from_this<Exchange
   bool charge_requests();
   void charge_reply();
   void close(Code code = Code::cancelled);
+  void check_invariants() const;
 
   Connection* connection_;
   std::shared_ptr<Account> account_;

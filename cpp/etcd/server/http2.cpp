@@ -237,7 +237,7 @@ void Http2::submit_head(Exchange& exchange) {
                           exchange.slot.omits_body ? nullptr : &body);
 }
 
-// As trailers; or, if there was no message, with the headers.
+// Sends gRPC's status as trailers, or with the headers if there was no message.
 void Http2::submit_status(Exchange& exchange) {
   const Reply& reply = exchange.reply();
   const std::string code = std::to_string(static_cast<int>(reply.status.code));

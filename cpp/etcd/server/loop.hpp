@@ -26,7 +26,7 @@ class Timer {
   ~Timer() { cancel(); }
 
   void cancel();
-  // Whether the function is still to run.
+  // Returns whether the function is still to run.
   [[nodiscard]] bool is_pending() const;
 
  private:
@@ -68,10 +68,10 @@ class Loop {
   void defer(Task task) { deferred_.push_back(std::move(task)); }
   // Runs the task after the deferred ones. For writing to sockets.
   void at_flush(Task task) { flushes_.push_back(std::move(task)); }
-  // Accurate to a millisecond, and never early.
+  // Runs the task after the delay. It is accurate to a millisecond, and never early.
   [[nodiscard]] Timer after(Duration delay, Task task);
 
-  // The monotonic time at which this turn began.
+  // Returns the monotonic time at which this turn began.
   [[nodiscard]] Instant now() const { return now_; }
 
   // `events` are those of epoll, level-triggered. False if the system refuses. A watcher must live

@@ -26,13 +26,13 @@ class Protocol {
 
   virtual ~Protocol() = default;
 
-  // False if the connection must be closed at once.
+  // Returns false if the connection must be closed at once.
   [[nodiscard]] virtual bool receive(std::string_view bytes) = 0;
   [[nodiscard]] virtual bool wants_input() const = 0;
   // The exchange may have more of its reply, or take more of its request.
   virtual void update(Exchange& exchange) = 0;
   [[nodiscard]] virtual Then produce(std::string& out) = 0;
-  // Memory of output that belongs to no exchange.
+  // Returns the memory of output that belongs to no exchange.
   [[nodiscard]] virtual std::size_t queued_bytes() const = 0;
   // Takes no new requests, and ends after the open ones.
   virtual void drain() = 0;

@@ -31,11 +31,11 @@ struct Reply {
   // `size` is the message's protobuf_size().
   void add(const Response& response, std::size_t size);
   void end(Status outcome);
-  // The whole reply.
+  // Sets the whole reply.
   void set(int code, std::string_view type, std::string_view bytes);
 };
 
-// The value of the trailer `grpc-message`.
+// Encodes the value of the trailer `grpc-message`.
 [[nodiscard]] std::string percent_encoded(std::string_view message);
 
 }  // namespace paxledger::etcd

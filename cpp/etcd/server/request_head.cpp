@@ -10,7 +10,7 @@
 namespace paxledger::etcd {
 namespace {
 
-// Up to eight digits and a unit ("gRPC over HTTP2", Requests).
+// A timeout has up to eight digits and a unit ("gRPC over HTTP2", Requests).
 std::optional<Duration> parse_grpc_timeout(std::string_view text) {
   using namespace std::chrono_literals;
   constexpr std::string_view kUnitNames = "numSMH";

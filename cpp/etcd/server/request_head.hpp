@@ -29,7 +29,7 @@ struct RequestHead {
   void clear();
 };
 
-// Whether a web page could have pointed this name at the loopback address (DNS rebinding).
+// Returns whether a web page could have pointed this name at the loopback address (DNS rebinding).
 [[nodiscard]] bool is_foreign_host(std::string_view authority, std::string_view own_host);
 
 }  // namespace paxledger::etcd

@@ -21,7 +21,7 @@ namespace {
 
 constexpr int kAcceptsPerTurn = 32;
 constexpr Duration kAcceptPause = std::chrono::milliseconds(50);
-// For the connections to the cluster, and for files.
+// These descriptors are kept for the connections to the cluster, and for files.
 constexpr int kSpareDescriptors = 96;
 
 void set_socket_option(int descriptor, int level, int name, int value) {
@@ -172,17 +172,16 @@ Result<void> Server::check(const ServerOptions& options) {
 
 Result<std::unique_ptr<Server>> Server::listen(Loop& loop, Service& service,
                                                ServerOptions options) {
-  Result<TlsContext> tls = TlsContext::load(options);
-  if (!tls) return tls.error();
+  ASSIGN_OR_RETURN(tls, TlsContext::load(options));
   (void)net::raise_descriptor_limit();  // a low limit only means fewer connections
   const auto available =
       static_cast<std::size_t>(std::max(net::descriptor_limit() - kSpareDescriptors, 16));
   options.limits.connections = std::min(options.limits.connections, available);
 
   std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL
-  auto server = std::make_unique<Acceptors>(loop, service, options, *std::move(tls));
+  auto server = std::make_unique<Acceptors>(loop, service, options, std::move(tls));
   for (const Listener& listener : options.listeners) {
-    if (const auto added = server->add(listener); !added) return added.error();
+    RETURN_IF_ERROR(server->add(listener));
   }
   return std::unique_ptr<Server>(std::move(server));
 }

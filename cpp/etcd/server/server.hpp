@@ -1,4 +1,8 @@
 // Serves etcd's API, on each of its ports as gRPC, and JSON over HTTP/1.1 or HTTP/2.
+//
+// Everything runs on one Loop. An accepted socket becomes a Connection of the ConnectionPool. Its
+// bytes pass through a Channel (TLS) and a Protocol (HTTP) to one Exchange for each request, which
+// calls the Service (call.hpp). An Account counts what each connection uses of the limits.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +29,7 @@ class Server {
   [[nodiscard]] static Result<void> check(const ServerOptions& options);
   virtual ~Server() = default;
 
-  // Of the first listener.
+  // Returns the port of the first listener.
   [[nodiscard]] virtual std::uint16_t port() const = 0;
 
   // Stops accepting, ends lasting calls with Unavailable, and lets other calls

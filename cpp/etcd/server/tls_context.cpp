@@ -9,6 +9,8 @@
 #include <string_view>
 #include <system_error>
 
+#include "base/try.hpp"
+
 namespace paxledger::etcd {
 namespace {
 
@@ -237,9 +239,8 @@ Result<TlsContext> TlsContext::load(const ServerOptions& options) {
   tls.files_ = std::make_unique<TlsOptions>(options.tls);
   tls.log_ = options.log;
   tls.stamp_ = stamp_of(*tls.files_);
-  Result<std::shared_ptr<SSL_CTX>> context = read_context(*tls.files_);
-  if (!context) return context.error();
-  tls.context_ = *std::move(context);
+  ASSIGN_OR_RETURN(context, read_context(*tls.files_));
+  tls.context_ = std::move(context);
   return tls;
 }
 

@@ -17,8 +17,8 @@ class TlsContext {
   // Without TLS options, current() is null. Errors: configuration.
   [[nodiscard]] static Result<TlsContext> load(const ServerOptions& options);
 
-  // For a new connection. Reads the files again if one has changed. If they cannot be used, logs
-  // that once and keeps what it had.
+  // Returns the context for a new connection. Reads the files again if one has changed. If they
+  // cannot be used, logs that once and keeps what it had.
   [[nodiscard]] ssl_ctx_st* current();
 
  private:
@@ -31,7 +31,7 @@ class TlsContext {
 // Returns an empty text if there is no certificate, or if it has no such name.
 [[nodiscard]] std::string common_name_of(const x509_st* certificate);
 
-// The reason for OpenSSL's first error on this thread. Forgets all errors.
+// Returns the reason for OpenSSL's first error on this thread. Forgets all errors.
 [[nodiscard]] std::string take_tls_error();
 
 }  // namespace paxledger::etcd

@@ -1,11 +1,10 @@
 // The file format of bbolt, in which etcd keeps its data: a B+ tree of buckets, each a B+ tree of
 // rows. Numbers are little-endian.
 //
-//   file   := page* [ SHA-256 of those ]               a snapshot has the digest, a member's file
-//   not page   := id:u64 kind:u16 count:u16 further_pages:u32 ( meta | { branch }* | { leaf }* )
+//   file   := page* [ SHA-256 of those ]               only a snapshot has the digest
+//   page   := id:u64 kind:u16 count:u16 further_pages:u32 ( meta | { branch }* | { leaf }* )
 //   meta   := magic:u32 2:u32 page_bytes:u32 0:u32 bucket free_list:u64 pages:u64 transaction:u64
-//             FNV-1a:u64                               in pages 0 and 1; the later transaction
-//             counts
+//             FNV-1a:u64                               in pages 0 and 1; the later one counts
 //   branch := offset:u32 key_bytes:u32 page:u64        the offset counts from this element
 //   leaf   := is_bucket:u32 offset:u32 key_bytes:u32 value_bytes:u32
 //   bucket := root_page:u64 sequence:u64 [ page ]      a page follows if the root is 0

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "etcd/store/bolt.hpp"
 
 namespace paxledger::etcd {
@@ -32,13 +33,12 @@ bool BoltReader::is_bolt(std::string_view start) {
 
 Result<BoltReader::Meta> BoltReader::read_meta(std::uint64_t offset) const {
   if (offset + kSectorBytes > file_.size) return invalid_snapshot("the file is truncated");
-  const auto page = file_.read(offset, kSectorBytes);
-  if (!page) return page.error();
-  const std::string_view bytes = std::string_view(*page).substr(bolt::kHeadBytes);
+  ASSIGN_OR_RETURN(page, file_.read(offset, kSectorBytes));
+  const std::string_view bytes = std::string_view(page).substr(bolt::kHeadBytes);
   Meta meta{read_le<std::uint32_t>(bytes, 8), read_le<std::uint64_t>(bytes, 16),
             read_le<std::uint64_t>(bytes, 40), read_le<std::uint64_t>(bytes, 48),
-            page->substr(bolt::kRemarkAt, bolt::kRemarkBytes)};
-  if (is_bolt(*page) && read_le<std::uint32_t>(bytes, 4) == bolt::kVersion &&
+            page.substr(bolt::kRemarkAt, bolt::kRemarkBytes)};
+  if (is_bolt(page) && read_le<std::uint32_t>(bytes, 4) == bolt::kVersion &&
       read_le<std::uint64_t>(bytes, bolt::kSummedBytes) == bolt::checksum_of(bytes) &&
       std::has_single_bit(meta.page_bytes) && meta.page_bytes >= kSectorBytes &&
       meta.page_bytes <= kPageSizeMax) {
@@ -47,30 +47,29 @@ Result<BoltReader::Meta> BoltReader::read_meta(std::uint64_t offset) const {
   return damaged_page(offset == 0 ? 0 : 1);
 }
 
-// bbolt would fall back to the other one, and so lose a transaction without a word.
+// Both meta pages must be intact. bbolt would use the other one, and silently lose a transaction.
 Result<BoltReader::Meta> BoltReader::newest_meta() const {
-  const auto first = read_meta(0);
-  const auto second = first ? read_meta(first->page_bytes) : first;
-  return second && first->transaction >= second->transaction ? first : second;
+  ASSIGN_OR_RETURN(first, read_meta(0));
+  ASSIGN_OR_RETURN(second, read_meta(first.page_bytes));
+  return first.transaction >= second.transaction ? first : second;
 }
 
 Result<BoltReader> BoltReader::open(File file) {
   BoltReader reader;
   reader.file_ = std::move(file);
-  const auto meta = reader.newest_meta();
-  if (!meta) return meta.error();
-  reader.meta_ = *meta;
+  ASSIGN_OR_RETURN(meta, reader.newest_meta());
+  reader.meta_ = meta;
   const std::uint64_t size = reader.file_.size;
-  if (meta->pages > size / meta->page_bytes || (size % kSectorBytes != 0 && !reader.has_digest())) {
+  if (meta.pages > size / meta.page_bytes || (size % kSectorBytes != 0 && !reader.has_digest())) {
     return invalid_snapshot("the file is truncated");
   }
-  reader.is_visited_.resize(meta->pages);
-  const auto listed = reader.visit_tree(meta->root, 0, [&](const Row& row) -> Result<void> {
+  reader.is_visited_.resize(meta.pages);
+  const auto add_bucket = [&](const Row& row) -> Result<void> {
     reader.buckets_[std::string(row.key)] = {row.value_at, row.value.size()};
     if (row.value.size() >= bolt::kHeadBytes && reader.buckets_.size() <= kBucketsMax) return {};
-    return damaged_page(meta->root);
-  });
-  if (!listed) return listed.error();
+    return damaged_page(meta.root);
+  };
+  RETURN_IF_ERROR(reader.visit_tree(meta.root, 0, add_bucket));
   return reader;
 }
 
@@ -84,13 +83,11 @@ Result<void> BoltReader::check_digest() const {
   const std::uint64_t end = file_.size - sizeof(Digest);
   bolt::FileDigest digest;
   for (std::uint64_t at = 0; at < end; at += kStepBytes) {
-    const auto bytes = file_.read(at, std::min(kStepBytes, end - at));
-    if (!bytes) return bytes.error();
-    digest.add(*bytes);
+    ASSIGN_OR_RETURN(bytes, file_.read(at, std::min(kStepBytes, end - at)));
+    digest.add(bytes);
   }
-  const auto stated = file_.read(end, sizeof(Digest));
-  if (!stated) return stated.error();
-  if (Digest::from(*stated) == digest.finish()) return {};
+  ASSIGN_OR_RETURN(stated, file_.read(end, sizeof(Digest)));
+  if (Digest::from(stated) == digest.finish()) return {};
   return invalid_snapshot("the hash at its end is wrong, so the file is damaged");
 }
 
@@ -103,22 +100,20 @@ Result<void> BoltReader::check_unchanged() const {
 Result<void> BoltReader::visit(const std::string& bucket, const Visitor& visit) {
   if (!has_bucket(bucket)) return {};
   const auto [at, size] = buckets_.at(bucket);
-  const auto value = file_.read(at, size);
-  if (!value) return value.error();
+  ASSIGN_OR_RETURN(value, file_.read(at, size));
   last_key_.clear();
-  const auto root = read_le<std::uint64_t>(*value, 0);
+  const auto root = read_le<std::uint64_t>(value, 0);
   if (root != 0) return visit_tree(root, 0, visit);
-  return visit_page(std::string_view(*value).substr(bolt::kHeadBytes), at + bolt::kHeadBytes, 0,
+  return visit_page(std::string_view(value).substr(bolt::kHeadBytes), at + bolt::kHeadBytes, 0,
                     visit);
 }
 
 Result<void> BoltReader::visit_tree(std::uint64_t id, int depth, const Visitor& visit) {
   if (id >= meta_.pages) return invalid_snapshot("it lacks page " + std::to_string(id));
   const std::uint64_t at = id * meta_.page_bytes;
-  const auto head = file_.read(at, bolt::kHeadBytes);
-  if (!head) return head.error();
-  const std::uint64_t count = std::uint64_t{1} + read_le<std::uint32_t>(*head, 12);
-  if (read_le<std::uint64_t>(*head, 0) != id || id + count > meta_.pages ||
+  ASSIGN_OR_RETURN(head, file_.read(at, bolt::kHeadBytes));
+  const std::uint64_t count = std::uint64_t{1} + read_le<std::uint32_t>(head, 12);
+  if (read_le<std::uint64_t>(head, 0) != id || id + count > meta_.pages ||
       count * meta_.page_bytes > kRunBytesMax || depth > kLevelsMax) {
     return damaged_page(id);
   }
@@ -128,8 +123,8 @@ Result<void> BoltReader::visit_tree(std::uint64_t id, int depth, const Visitor& 
     }
     is_visited_[each] = true;
   }
-  const auto page = file_.read(at, count * meta_.page_bytes);
-  return page ? visit_page(*page, at, depth, visit) : page.error();
+  ASSIGN_OR_RETURN(page, file_.read(at, count * meta_.page_bytes));
+  return visit_page(page, at, depth, visit);
 }
 
 Result<void> BoltReader::visit_page(std::string_view page, std::uint64_t at, int depth,
@@ -142,8 +137,7 @@ Result<void> BoltReader::visit_page(std::string_view page, std::uint64_t at, int
   std::size_t used = end;
   for (std::size_t element = bolt::kHeadBytes; element < end; element += bolt::kHeadBytes) {
     if (kind == bolt::kBranch) {
-      auto visited = visit_tree(read_le<std::uint64_t>(page, element + 8), depth + 1, visit);
-      if (!visited) return visited;
+      RETURN_IF_ERROR(visit_tree(read_le<std::uint64_t>(page, element + 8), depth + 1, visit));
       continue;
     }
     const std::size_t key_at = element + read_le<std::uint32_t>(page, element + 4);
@@ -154,7 +148,7 @@ Result<void> BoltReader::visit_page(std::string_view page, std::uint64_t at, int
                   page.substr(value_at, value_end - value_at), at + value_at};
     if (row.key <= last_key_) return damaged_page(id);
     last_key_ = row.key;
-    if (auto visited = visit(row); !visited) return visited;
+    RETURN_IF_ERROR(visit(row));
   }
   return {};
 }

@@ -11,7 +11,7 @@
 
 namespace paxledger::etcd {
 
-// unverified.
+// Returns an error with the code `unverified`.
 [[nodiscard]] Error invalid_snapshot(const std::string& problem);
 
 // Errors of all functions: unverified, those of the file.
@@ -31,12 +31,12 @@ class BoltReader {
   };
   using Visitor = std::function<Result<void>(const Row&)>;
 
-  // By the first bytes of a file.
+  // Returns whether a file with these first bytes is a bbolt file.
   [[nodiscard]] static bool is_bolt(std::string_view start);
   [[nodiscard]] static Result<BoltReader> open(File file);
 
   [[nodiscard]] bool has_digest() const;
-  // Reads the whole file, if it has one. May run beside visit().
+  // Reads the whole file, if it has a digest. Another thread may run visit() meanwhile.
   [[nodiscard]] Result<void> check_digest() const;
   // Fails if a transaction has changed the file since open().
   [[nodiscard]] Result<void> check_unchanged() const;
@@ -44,7 +44,7 @@ class BoltReader {
   [[nodiscard]] const File& file() const { return file_; }
 
   [[nodiscard]] bool has_bucket(const std::string& name) const { return buckets_.contains(name); }
-  // By rising keys; once for each bucket. One that is missing has no rows.
+  // Visits the rows in the order of their keys. Call it once per bucket. A missing one has no rows.
   [[nodiscard]] Result<void> visit(const std::string& bucket, const Visitor& visit);
 
  private:

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bytes.hpp"
+#include "base/try.hpp"
 #include "net/input_file.hpp"
 
 namespace paxledger::etcd {
@@ -118,7 +119,11 @@ Result<void> BoltWriter::append_page(std::string& out, const Page& page) const {
     if (!is_branch) append_le(out, page.has_buckets ? 1U : 0U);
     append_le(out, static_cast<std::uint32_t>(offset));
     append_le(out, row.key_bytes);
-    is_branch ? append_le(out, row.child) : append_le(out, row.value_bytes);
+    if (is_branch) {
+      append_le(out, row.child);
+    } else {
+      append_le(out, row.value_bytes);
+    }
     offset = offset + row.key_bytes + row.value_bytes - bolt::kHeadBytes;
   }
   std::size_t at = out.size();
@@ -135,7 +140,7 @@ Result<std::string> BoltWriter::next() {
   if (!status_) return status_.error();
   std::string bytes = std::exchange(metas_, {});
   for (; !pages_.empty() && bytes.size() < kPieceBytes; pages_.pop_front()) {
-    if (const auto added = append_page(bytes, pages_.front()); !added) return added.error();
+    RETURN_IF_ERROR(append_page(bytes, pages_.front()));
   }
   digest_.add(bytes);
   bytes_left_ -= bytes.size();

@@ -25,16 +25,16 @@ class BoltWriter {
   // Precondition: keys rise with `order`, and for an equal one from call to call.
   void add(const std::string& bucket, std::string_view key, std::string_view value,
            std::uint64_t order = 0);
-  // Of all calls so far.
+  // Returns the first error of all calls so far.
   [[nodiscard]] const Result<void>& status() const { return status_; }
 
-  // After the last row. `remark`: see bolt::kRemarkAt.
+  // Lays out the pages. Call it after the last row. bolt::kRemarkAt explains the remark.
   void finish(std::string_view remark);
-  // Without the digest.
+  // Returns how many bytes next() has yet to give. The digest does not count.
   [[nodiscard]] std::uint64_t bytes_left() const { return bytes_left_; }
-  // The next pages. Precondition: there are bytes left.
+  // Returns the next pages. Precondition: there are bytes left.
   [[nodiscard]] Result<std::string> next();
-  // After the last page.
+  // Call this after the last page.
   [[nodiscard]] Digest digest() { return digest_.finish(); }
 
  private:

@@ -33,11 +33,11 @@ struct Settings {
 
   [[nodiscard]] bool is_enabled() const { return enabled_at != 0; }
   [[nodiscard]] bool has_alarm(AlarmType type) const;
-  // Null if there is none.
+  // Returns null if there is no such user.
   [[nodiscard]] const User* find_user(std::string_view name) const;
   [[nodiscard]] bool has_role(std::string_view user, std::string_view role) const;
 
-  // Nothing, or false, if the bytes are malformed.
+  // These return nothing, or false, if the bytes are malformed.
   [[nodiscard]] static std::optional<Settings> parse(std::string_view bytes);
   [[nodiscard]] bool add_user(std::string_view record);
   [[nodiscard]] bool add_role(std::string_view record);

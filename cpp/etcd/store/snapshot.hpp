@@ -17,10 +17,10 @@ namespace paxledger::etcd {
 
 // The remark of a file that a front wrote begins so. A kv::Origin follows.
 inline constexpr std::string_view kSnapshotMark = "paxledger/snapshot/1\n";
-// Of the record of a lease, for kv::Lease::is_of_one_key. etcd ignores it.
+// This field in the record of a lease stands for kv::Lease::is_of_one_key. etcd ignores it.
 inline constexpr std::uint64_t kOfOneKeyField = 1000;
 
-// All but the keys.
+// Everything in a snapshot except its keys.
 struct SnapshotHead {
   Revision revision{1};
   std::map<LeaseId, kv::Lease> leases;  // without deadlines and owners
@@ -35,10 +35,10 @@ class SnapshotReader {
   [[nodiscard]] static Result<SnapshotReader> open(BoltReader::File file);
 
   [[nodiscard]] const SnapshotHead& head() const { return head_; }
-  // False for the file of a member.
+  // Returns false for the database file of a member, which has no digest.
   [[nodiscard]] bool has_digest() const { return bolt_.has_digest(); }
   [[nodiscard]] std::size_t key_count() const { return keys_.size(); }
-  // As the data limit counts them.
+  // Returns the size of the keys and leases, as the data limit counts it.
   [[nodiscard]] std::uint64_t memory_bytes() const { return memory_bytes_; }
 
   // Reads the keys whose revisions are above `after`: by revisions, and then by keys.
@@ -56,6 +56,7 @@ class SnapshotReader {
   using Living = std::map<std::string, Place, std::less<>>;
 
   explicit SnapshotReader(BoltReader bolt) : bolt_(std::move(bolt)) {}
+  Result<void> read_buckets();
   Result<void> read_meta();
   Result<void> read_leases();
   Result<void> read_settings();
@@ -71,7 +72,7 @@ class SnapshotReader {
 // Every etcd from 3.5 on takes the result. It has no history.
 class SnapshotWriter {
  public:
-  // In any order.
+  // The keys may come in any order.
   void add(const kv::Entry& entry);
   // Precondition: it has an origin, and the lease of each key.
   void finish(const SnapshotHead& head);
@@ -80,7 +81,7 @@ class SnapshotWriter {
 
  private:
   std::uint64_t keys_ = 0;
-  Revision newest_;  // of those
+  Revision newest_;  // This is the highest revision of the keys.
 };
 
 }  // namespace paxledger::etcd

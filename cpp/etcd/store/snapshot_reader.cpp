@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <future>
 
+#include "base/try.hpp"
 #include "etcd/store/records.hpp"
 #include "etcd/store/snapshot.hpp"
 #include "kv/commands/operation.hpp"
@@ -44,23 +45,26 @@ std::optional<kv::Entry> parse_key_value(std::string_view record) {
 }  // namespace
 
 Result<SnapshotReader> SnapshotReader::open(BoltReader::File file) {
-  auto bolt = BoltReader::open(std::move(file));
-  if (!bolt) return bolt.error();
-  if (!bolt->has_bucket("key") || !bolt->has_bucket("meta")) {
+  ASSIGN_OR_RETURN(bolt, BoltReader::open(std::move(file)));
+  if (!bolt.has_bucket("key") || !bolt.has_bucket("meta")) {
     return invalid_snapshot("it is a bbolt database of another program");
   }
-  SnapshotReader reader(std::move(*bolt));
+  SnapshotReader reader(std::move(bolt));
   auto digest = std::async(reader.has_digest() ? std::launch::async : std::launch::deferred,
                            [&reader] { return reader.bolt_.check_digest(); });
-  auto done = reader.read_meta();
-  if (done) done = reader.read_leases();
-  if (done) done = reader.read_settings();
-  if (done) done = reader.read_keys();
-  // The first two would be the cause of the third.
-  for (const Result<void>& each : {digest.get(), reader.bolt_.check_unchanged(), done}) {
-    if (!each) return each.error();
-  }
+  const Result<void> read = reader.read_buckets();
+  // A damaged or changed file would be the cause of any other error, so report that first.
+  RETURN_IF_ERROR(digest.get());
+  RETURN_IF_ERROR(reader.bolt_.check_unchanged());
+  if (!read) return read.error();
   return reader;
+}
+
+Result<void> SnapshotReader::read_buckets() {
+  RETURN_IF_ERROR(read_meta());
+  RETURN_IF_ERROR(read_leases());
+  RETURN_IF_ERROR(read_settings());
+  return read_keys();
 }
 
 Result<void> SnapshotReader::read_meta() {
@@ -109,19 +113,21 @@ Result<void> SnapshotReader::read_settings() {
       return unless_damaged((settings.*add)(row.value), "the record of " + printable(row.key));
     });
   };
-  auto done = bolt_.visit("auth", [&](const Row& row) {
+  const auto read_auth = [&](const Row& row) {
     if (row.key == "authEnabled" && row.value == "\1") settings.enabled_at = 1;
     if (row.key == "authRevision")
       settings.revision = std::clamp<std::uint64_t>(kv::number_of(row.value), 1, INT64_MAX);
     return Result<void>();
-  });
-  if (done) done = add_all("authUsers", &Settings::add_user);
-  return done ? add_all("authRoles", &Settings::add_role) : done;
+  };
+  RETURN_IF_ERROR(bolt_.visit("auth", read_auth));
+  RETURN_IF_ERROR(add_all("authUsers", &Settings::add_user));
+  return add_all("authRoles", &Settings::add_role);
 }
 
 Result<void> SnapshotReader::read_keys() {
   Living living;
-  auto done = bolt_.visit("key", [&](const Row& row) -> Result<void> {
+  // The rows are etcd's history, in the order of the revisions. A final 't' marks a delete.
+  const auto replay = [&](const Row& row) -> Result<void> {
     const Revision revision = revision_in(row.key);
     head_.revision = std::max(head_.revision, revision);
     // `etcdutl snapshot restore --bump-revision` leaves such a row.
@@ -140,9 +146,9 @@ Result<void> SnapshotReader::read_keys() {
     living[std::string(entry->key)] = {revision, lease, row.value_at, row.value.size(),
                                        entry->value.size()};
     return {};
-  });
-  if (done) done = check_limits(living);
-  if (!done) return done;
+  };
+  RETURN_IF_ERROR(bolt_.visit("key", replay));
+  RETURN_IF_ERROR(check_limits(living));
   keys_.reserve(living.size());
   for (const auto& [key, place] : living) keys_.push_back(place);
   std::ranges::stable_sort(keys_, {}, &Place::revision);
@@ -181,14 +187,13 @@ Result<void> SnapshotReader::visit(
     Revision after, const std::function<Result<void>(const kv::Entry&)>& each) const {
   const auto first = std::ranges::upper_bound(keys_, after, {}, &Place::revision);
   for (const Place& place : std::span(first, keys_.end())) {
-    const auto record = bolt_.file().read(place.at, place.record_bytes);
-    if (!record) return record.error();
-    auto entry = parse_key_value(*record);
+    ASSIGN_OR_RETURN(record, bolt_.file().read(place.at, place.record_bytes));
+    auto entry = parse_key_value(record);
     if (!entry || entry->revision != place.revision) {
       return invalid_snapshot("the file has changed meanwhile");
     }
     entry->lease = place.lease;
-    if (auto visited = each(*entry); !visited) return visited;
+    RETURN_IF_ERROR(each(*entry));
   }
   return bolt_.check_unchanged();
 }
