@@ -74,7 +74,8 @@ OpenClient& ClientState::usable() {
     auto own = std::make_unique<OpenClient>();
     own->client = value_or_throw(client::Client::connect(found->client->options()));
     own->verifier = found->verifier->successor(*own->client);
-    // Another thread may be faster. That of the parent is given up.
+    // Another thread may have connected first. The parent's connection is leaked: a fork must not
+    // free it.
     if (open.compare_exchange_strong(found, own.get())) found = own.release();
   }
   if (is_closed) throw ClosedError("the client is closed");

@@ -61,7 +61,7 @@ struct WriteOptions {
   // Only if the key has this revision. For put, 0 means: only if it does not exist.
   std::optional<std::uint64_t> if_revision{};
   std::optional<std::chrono::duration<double>> timeout{};
-  // Of a put: delete the key when this lease ends; or after this time, unless it is written again.
+  // The key of a put is deleted when this lease ends, or after `ttl` unless it is written again.
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
   // Only while these locks are held; else LockLost.
@@ -129,7 +129,7 @@ class Transaction {
   std::vector<std::optional<std::string>> get_many(const std::vector<std::string>& keys);
   // E.g. scan(op::prefix("jobs/"), {.reverse = true, .limit = 1}).
   std::vector<Entry> scan(const op::Keys& keys, const op::Options& options = {});
-  // Of the options it takes `lease` and `ttl`.
+  // Only the options `lease` and `ttl` apply.
   void put(std::string_view key, std::string_view value, const op::Options& options = {});
   void remove(std::string_view key);
   void remove_prefix(std::string_view prefix);
@@ -196,7 +196,7 @@ class Past {
  public:
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
-  // As those of Client.
+  // These work like the functions of Client with the same names.
   [[nodiscard]] std::optional<std::string> get(std::string_view key,
                                                const ReadOptions& options = {}) const;
   [[nodiscard]] std::vector<std::optional<std::string>> get_many(
@@ -329,7 +329,7 @@ class Client {
   void renew(std::uint64_t lease, const CallOptions& options = {});
   // Deletes its keys, and returns whether it existed.
   bool revoke(std::uint64_t lease, const CallOptions& options = {});
-  // Those of this user; for an administrator, all.
+  // Lists the leases of this user. An administrator gets the leases of all users.
   std::vector<LeaseStatus> leases(const CallOptions& options = {});
 
   // Waits for the lock. Clients get it in the order in which they ask. Throws Timeout.
@@ -338,7 +338,7 @@ class Client {
   [[nodiscard]] std::optional<Lock> try_lock(std::string_view name, LockOptions options = {});
   Election election(std::string_view name);
   Topic topic(std::string_view name);
-  // Those whose names begin with the prefix.
+  // Lists the topics whose names begin with the prefix.
   std::map<std::string, TopicStatus> topics(std::string_view prefix = {});
 
   Futures futures() { return Futures(state()); }

@@ -37,7 +37,7 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   [[nodiscard]] OpenClient& usable();
   [[nodiscard]] client::Client& core() { return *usable().client; }
 
-  // The call with the `timeout` and the `node` of some options.
+  // Converts the `timeout` and the `node` of the library's options.
   [[nodiscard]] client::CallOptions call_to(std::optional<Seconds> timeout,
                                             std::optional<std::uint32_t> node) const;
   [[nodiscard]] client::WriteTerms terms(const std::vector<const Lock*>& guard,
@@ -46,10 +46,10 @@ struct ClientState : std::enable_shared_from_this<ClientState> {
   // These may look into the types of coordination.hpp.
   [[nodiscard]] Watch watch(client::WatchQuery query, const client::CallOptions& call,
                             bool whole = false);
-  // What `start` gets into a hold; nothing if its time is up first.
+  // hold() waits for the lease or lock that `start` asks for. It returns nothing after a timeout.
   using StartHold = std::function<void(client::Hold&, const client::Client::Callback&)>;
   [[nodiscard]] std::optional<Lock> hold(const std::string& context, const StartHold& start);
-  // `releases`: when it is destroyed.
+  // With `releases`, the destructor of the result releases the lock.
   [[nodiscard]] Lock lock_of(const std::shared_ptr<client::Hold>& held, bool releases);
   [[nodiscard]] static Lease lease_of(Lock lock) { return Lease(std::move(lock.state_)); }
   [[nodiscard]] static client::Hold& hold_of(const Lease& lease);
@@ -68,7 +68,7 @@ struct Topic::State {
 
 // --- errors -------------------------------------------------------------------------------------
 
-// What a message begins with, such as "put 'alice': ".
+// Returns what a message begins with, such as "put 'alice': ".
 [[nodiscard]] std::string context_of(std::string_view call, std::string_view key);
 // Both throw unless it is ok. The verifier has the evidence of a changed history.
 void check(const client::Outcome& outcome, const std::string& context,
@@ -97,7 +97,7 @@ Value fetch(const std::string& context, const Start& start) {
 // --- conversions. They throw BadRequest ---------------------------------------------------------
 
 [[nodiscard]] std::optional<Duration> duration_of(std::optional<Seconds> timeout);
-// Of a call that takes neither guard nor receipt.
+// Converts the options of a call that takes neither guard nor receipt.
 [[nodiscard]] client::CallOptions call_of(const CallOptions& options);
 [[nodiscard]] kv::Consistency mode_of(Consistency consistency, bool verify);
 [[nodiscard]] std::uint64_t milliseconds_of(Seconds ttl);

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "config/configuration.hpp"
 #include "ledger/block.hpp"
 #include "members/client_options.hpp"
@@ -22,10 +23,9 @@ bool names_a_file(const std::string& address) {
 
 Result<client::Options> connection_of_file(const std::string& file,
                                            std::vector<std::uint32_t>& nodes) {
-  const auto configuration = config::read_configuration(file);
-  if (!configuration) return configuration.error();
-  for (const auto& node : configuration->nodes) nodes.push_back(node.id.value());
-  return members::client_options(*configuration);
+  ASSIGN_OR_RETURN(configuration, config::read_configuration(file));
+  for (const auto& node : configuration.nodes) nodes.push_back(node.id.value());
+  return members::client_options(configuration);
 }
 
 std::string endpoint_of(std::string_view typed) {

@@ -1,4 +1,4 @@
-// Between the types of the library and those of the client.
+// Converts between the types of the library and those of the client.
 #include <cmath>
 #include <cstdio>
 
@@ -101,7 +101,11 @@ std::string encode(const op::Branches& branches) {
     for (const auto& [kind, keys, value, options, nested] : *steps) {
       const std::string inner = kind == op::Operation::Kind::commit ? encode(nested) : "";
       const kv::Step step = step_of(kind, keys_of(keys), inner.empty() ? value : inner, options);
-      steps == &branches.then ? writer.then(step) : writer.otherwise(step);
+      if (steps == &branches.then) {
+        writer.then(step);
+      } else {
+        writer.otherwise(step);
+      }
     }
   }
   return writer.encode();

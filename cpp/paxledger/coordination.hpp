@@ -57,7 +57,7 @@ class Watch {
   // The next change; nothing if none comes in time. Throws Pruned, Unauthorized, or ClosedError
   // once the watch or its client is closed.
   std::optional<Change> next(std::optional<std::chrono::duration<double>> timeout = {});
-  // The same for all changes of the next revision, or for all present keys.
+  // Does the same for all changes of the next revision, or for all present keys.
   std::vector<Change> next_batch(std::optional<std::chrono::duration<double>> timeout = {});
   // A watch after this revision goes on where this one stands. Within a revision, it repeats that.
   // Nothing while present keys are left.

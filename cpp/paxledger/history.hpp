@@ -35,7 +35,7 @@ struct Difference {
   std::string key;
   std::optional<std::string> before;  // nothing: absent
   std::optional<std::string> after;
-  // Of its last change.
+  // The following fields describe the key's last change.
   std::uint64_t revision = 0;
   std::chrono::system_clock::time_point time;
   std::string user;

@@ -63,7 +63,7 @@ void Message::extend(std::optional<Seconds> time) {
   if (!extended) check(client::Outcome::of(extended.error()), "extend: ");
 }
 
-// With a watch, or in a group.
+// A subscription reads through a watch, or as the member of a group.
 struct Subscription::State {
   std::shared_ptr<ClientState> owner;
   std::optional<Watch> watch;

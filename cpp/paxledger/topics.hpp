@@ -67,7 +67,7 @@ struct SubscribeOptions {
   std::optional<std::chrono::duration<double>> ack_within{};  // else the attempt has failed
 };
 
-// As SubscribeOptions, with safe defaults.
+// These options mean the same as SubscribeOptions, but have safe defaults.
 struct WorkOptions {
   std::string group;
   std::uint32_t concurrency = 1;  // threads
@@ -140,7 +140,7 @@ class Topic {
   [[nodiscard]] std::map<std::string, GroupStatus> groups() const;
 
   [[nodiscard]] std::vector<DeadMessage> dead(std::string_view group) const;
-  // Of one dead message, or of all. Both return their number.
+  // Both apply to one dead letter or to all, and return how many they have changed.
   std::uint64_t retry_dead(std::string_view group,
                            std::optional<std::uint64_t> revision = {}) const;
   std::uint64_t drop_dead(std::string_view group, std::optional<std::uint64_t> revision = {}) const;

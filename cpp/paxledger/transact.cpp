@@ -4,7 +4,8 @@
 namespace paxledger {
 
 struct Transaction::Attempt {
-  // Leaves the function, which runs again. It is no std::exception, so that few handlers take it.
+  // This is thrown to leave the user's function, which then runs again. It does not derive from
+  // std::exception, so that few handlers catch it.
   struct Outdated {
     const Attempt* of;
   };

@@ -49,7 +49,7 @@ inline Keys all() {
   return {std::string(1, '\0'), ""};  // no key is empty
 }
 
-// Of a range, it must hold for each key. Without a key, numbers are 0 and no value compares.
+// For a range, it must hold for each key. Without a key, numbers are 0 and no value compares.
 struct Condition {
   enum class Target : std::uint8_t { value = 1, revision, created, version, count, lease };
   enum class Relation : std::uint8_t { equal = 1, unequal, less, at_most, greater, at_least };
@@ -132,12 +132,12 @@ using Branches = BranchesOf<Operation>;
 
 struct Options {
   bool previous = false;  // of a put or a remove: return the entries that it replaces
-  // Of a get.
+  // These apply to a get.
   bool reverse = false;
   bool keys_only = false;
   bool count = false;  // count all keys of the range, also beyond the limit
   std::optional<std::uint32_t> limit{};
-  // Of a put, as in WriteOptions.
+  // These apply to a put, as in WriteOptions.
   std::uint64_t lease = 0;
   std::optional<std::chrono::duration<double>> ttl{};
   bool numbered = false;  // append the revision to the key, in 20 digits
@@ -170,7 +170,7 @@ struct Result {
   std::vector<Entry> entries;  // found, or replaced
   std::uint64_t count = 0;     // keys that were found or removed
   bool more = false;           // the range has further keys
-  // Of a nested transaction.
+  // These are set for a nested transaction.
   bool succeeded = false;
   std::vector<Result> results;
 };
