@@ -3,7 +3,7 @@
 namespace paxledger::client {
 
 void Background::after(Duration delay, std::function<void()> task) {
-  if (!timers_) timers_ = std::make_unique<FileThread>("client timers");
+  if (!timers_) timers_ = host_->start_tasks("client timers");
   timers_->post(
       [this, task = std::move(task)] {
         const auto held = lock();

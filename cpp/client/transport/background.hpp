@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
-#include "client/transport/file_thread.hpp"
 #include "client/transport/renewals.hpp"
 
 namespace paxledger::client {
@@ -57,7 +56,7 @@ class Background : public std::enable_shared_from_this<Background> {
   std::recursive_mutex mutex_;
   Client* client_;
   Renewals renewals_{*this};
-  std::unique_ptr<FileThread> timers_;  // a thread of their own, which no file can hold up
+  std::unique_ptr<TaskQueue> timers_;  // a thread of their own, which no file can hold up
 };
 
 [[nodiscard]] inline Error client_was_closed() {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/transport/background.hpp"
-#include "client/transport/file_thread.hpp"
 #include "client/transport/io_loop.hpp"
 #include "client/transport/request.hpp"
 #include "kv/commands/command.hpp"
@@ -118,16 +118,16 @@ std::uint64_t protocol_version() {
 }
 
 Result<std::unique_ptr<Client>> Client::connect(Options options) {
-  if (const auto checked = check(options); !checked) return checked.error();
-  auto loop = IoLoop::start(options);
-  if (!loop) return loop.error();
-  return std::unique_ptr<Client>(new Client(std::move(options), std::move(*loop)));
+  RETURN_IF_ERROR(check(options));
+  ASSIGN_OR_RETURN(loop, IoLoop::start(options));
+  return std::make_unique<Client>(std::move(options), Host::real(), std::move(loop));
 }
 
-Client::Client(Options options, std::unique_ptr<IoLoop> loop)
+Client::Client(Options options, Host& host, std::unique_ptr<Driver> driver)
     : options_(std::move(options)),
-      loop_(std::move(loop)),
-      files_(std::make_unique<FileThread>()),
+      host_(&host),
+      driver_(std::move(driver)),
+      files_(host.start_tasks("client files")),
       background_(std::make_shared<Background>(*this)) {}
 
 Client::~Client() {
@@ -136,14 +136,14 @@ Client::~Client() {
 
 void Client::close() {
   begin_close();
-  loop_->close();
+  driver_->close();
   files_->stop();
   background_->stop();
 }
 
 void Client::begin_close(bool abandon_session) {
   is_closing_ = true;
-  loop_->begin_close(abandon_session, background_->begin_close());
+  driver_->begin_close(abandon_session, background_->begin_close());
 }
 
 void Client::on_file_thread(std::function<void()> task, Duration delay) {
@@ -151,11 +151,38 @@ void Client::on_file_thread(std::function<void()> task, Duration delay) {
 }
 
 bool Client::wait_closed(std::chrono::steady_clock::time_point until) {
-  return loop_->wait_closed(until);
+  return driver_->wait_closed(until);
 }
 
 const Counters& Client::counters() const {
-  return loop_->counters();
+  return driver_->counters();
+}
+
+void Client::submit(Body body, const CallOptions& call, std::function<void(Ended)> done) {
+  if (call.endpoint && *call.endpoint >= options_.endpoints.size()) {
+    return done({failure(ErrorCode::bad_request,
+                         "the client has no endpoint number " + std::to_string(*call.endpoint))});
+  }
+  // Watches do not count: each has one request at a time, however many there are.
+  const std::size_t weight = std::holds_alternative<wire::WatchRequest>(body) ? 0 : 1;
+  if (outstanding_.fetch_add(weight) >= options_.outstanding_max && weight > 0) {
+    outstanding_.fetch_sub(1);
+    return done({failure(ErrorCode::overloaded, std::to_string(options_.outstanding_max) +
+                                                    " calls are under way already")});
+  }
+  Request request;
+  request.body = std::move(body);
+  request.only_endpoint = call.endpoint;
+  request.tie = call.tie;
+  request.stop = call.stop;
+  request.deadline = now() + std::clamp<Duration>(call.deadline.value_or(options_.deadline),
+                                                  Duration::zero(), std::chrono::hours(24));
+  request.done = [this, weight, done = std::move(done)](Ended ended) {
+    outstanding_.fetch_sub(weight);  // This comes first, so that the callback may call again.
+    done(std::move(ended));
+  };
+  if (driver_->submit(request)) return;
+  request.done({failure(ErrorCode::shutting_down, "the client was closed")});
 }
 
 void Client::execute(const kv::Operation& operation, const CallOptions& call, Callback done,
@@ -173,7 +200,7 @@ void Client::execute(const kv::Operation& operation, const CallOptions& call, Ca
   };
   std::visit(check_all, operation);
   if (!fits) return done(Outcome::of(fits.error()));
-  loop_->submit(Write(operation, via), call, to_outcome(std::move(done)));
+  submit(Write(operation, via), call, to_outcome(std::move(done)));
 }
 
 void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& call,
@@ -182,8 +209,8 @@ void Client::get(std::string_view key, kv::Consistency mode, const CallOptions& 
     return execute(kv::Read{key}, call, std::move(done));
   }
   if (const auto fits = check_sizes(key, {}); !fits) return done(Outcome::of(fits.error()));
-  loop_->submit(wire::GetRequest{.consistency = mode, .key = SharedBytes::copy_of(key)}, call,
-                to_outcome(std::move(done)));
+  submit(wire::GetRequest{.consistency = mode, .key = SharedBytes::copy_of(key)}, call,
+         to_outcome(std::move(done)));
 }
 
 void Client::commit(std::string_view transaction, const CallOptions& call, Callback done,
@@ -196,7 +223,7 @@ void Client::commit(std::string_view transaction, const CallOptions& call, Callb
   if (kv::only_reads(operation)) {
     return view({.transaction = SharedBytes::copy_of(transaction)}, call, std::move(done));
   }
-  loop_->submit(Write(operation, via), call, to_outcome(std::move(done)));
+  submit(Write(operation, via), call, to_outcome(std::move(done)));
 }
 
 void Client::view(wire::ViewRequest request, const CallOptions& call, Callback done) {
@@ -205,7 +232,7 @@ void Client::view(wire::ViewRequest request, const CallOptions& call, Callback d
     checked = Error{ErrorCode::bad_request, "a read of several keys is linearizable or local"};
   }
   if (!checked) return done(Outcome::of(checked.error()));
-  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+  submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
 void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done) {
@@ -217,7 +244,7 @@ void Client::history(kv::PastQuery query, const CallOptions& call, Done<wire::Hi
   if (std::max(query.range.from.size(), query.range.to.size()) > kv::kKeyBytesMax + 1) {
     return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
   }
-  loop_->submit(wire::HistoryRequest{.query = std::move(query)}, call, to_page(std::move(done)));
+  submit(wire::HistoryRequest{.query = std::move(query)}, call, to_page(std::move(done)));
 }
 
 void Client::diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPage> done) {
@@ -226,10 +253,10 @@ void Client::diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPag
   if (longest > kv::kKeyBytesMax + 1) {
     return done(Error{ErrorCode::too_large, "a bound of the range is longer than any key"});
   }
-  loop_->submit(wire::DiffRequest{.query = std::move(query)}, call,
-                to_outcome([done = std::move(done)](const Outcome& outcome) {
-                  done(outcome.ok() ? kv::decode_diff_page(outcome.value) : outcome.error());
-                }));
+  submit(wire::DiffRequest{.query = std::move(query)}, call,
+         to_outcome([done = std::move(done)](const Outcome& outcome) {
+           done(outcome.ok() ? kv::decode_diff_page(outcome.value) : outcome.error());
+         }));
 }
 
 void Client::changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
@@ -250,9 +277,9 @@ void Client::poll(wire::WatchRequest request, Duration wait, const CallOptions& 
                   Done<wire::ChangesReply> done) {
   const auto wait_ms = std::chrono::ceil<milliseconds>(std::max(wait, Duration::zero()));
   request.wait_ms = static_cast<std::uint32_t>(wait_ms.count());
-  loop_->submit(std::move(request),
-                {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie},
-                to_page(std::move(done)));
+  submit(std::move(request),
+         {wait_ms + call.deadline.value_or(options_.deadline), call.endpoint, call.tie},
+         to_page(std::move(done)));
 }
 
 void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
@@ -265,30 +292,28 @@ void Client::renew(LeaseId lease, const CallOptions& call, Callback done) {
 
 void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
                     Done<kv::LeasePage> done) {
-  loop_->submit(wire::LeasesRequest{.query = query}, call,
-                to_outcome([done = std::move(done)](const Outcome& outcome) {
-                  auto page =
-                      outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error();
-                  if (page) page->revision = outcome.revision;
-                  done(std::move(page));
-                }));
+  submit(wire::LeasesRequest{.query = query}, call,
+         to_outcome([done = std::move(done)](const Outcome& outcome) {
+           auto page = outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error();
+           if (page) page->revision = outcome.revision;
+           done(std::move(page));
+         }));
 }
 
 void Client::topics(const kv::TopicQuery& query, const CallOptions& call,
                     Done<kv::TopicPage> done) {
-  loop_->submit(
-      wire::TopicsRequest{.query = query}, call,
-      to_outcome([done = std::move(done)](const Outcome& outcome) {
-        done(outcome.ok() ? kv::decode_topic_page(outcome.value.view()) : outcome.error());
-      }));
+  submit(wire::TopicsRequest{.query = query}, call,
+         to_outcome([done = std::move(done)](const Outcome& outcome) {
+           done(outcome.ok() ? kv::decode_topic_page(outcome.value.view()) : outcome.error());
+         }));
 }
 
 void Client::prefer(std::size_t endpoint) {
-  loop_->prefer(endpoint);
+  driver_->prefer(endpoint);
 }
 
 void Client::set_gathering(bool is_on) {
-  loop_->set_gathering(is_on);
+  driver_->set_gathering(is_on);
 }
 
 void Client::catch_up(const CallOptions& call, Callback done) {
@@ -304,7 +329,7 @@ void Client::scan(wire::ScanRequest request, const CallOptions& call, ScanCallba
   if (request.prefix.size() > kv::kKeyBytesMax || request.after.size() > kv::kKeyBytesMax) {
     return done(Error{ErrorCode::too_large, "the prefix is longer than any key"}, 0);
   }
-  loop_->submit(std::move(request), call, [done = std::move(done)](Ended ended) {
+  submit(std::move(request), call, [done = std::move(done)](Ended ended) {
     auto* page = std::get_if<wire::ScanReply>(&ended.reply);
     if (page == nullptr) return done(page_error(ended.reply), ended.endpoint);
     if (page->more && page->items.empty()) {
@@ -316,13 +341,13 @@ void Client::scan(wire::ScanRequest request, const CallOptions& call, ScanCallba
 }
 
 void Client::prove(wire::ProveRequest request, const CallOptions& call, Callback done) {
-  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+  submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
 void Client::chain(Height first, const CallOptions& call, ChainCallback done) {
   const wire::ChainRequest request{
       .first = first, .bytes_max = kChainBytesMax, .with_outcomes = true};
-  loop_->submit(request, call, to_page(std::move(done)));
+  submit(request, call, to_page(std::move(done)));
 }
 
 void Client::admin(std::string_view action, std::string_view argument, const CallOptions& call,
@@ -333,7 +358,7 @@ void Client::admin(std::string_view action, std::string_view argument, const Cal
                  .message = "the action is empty, or it or its argument is too long"});
   }
   wire::AdminRequest request{.action = std::string(action), .argument = std::string(argument)};
-  loop_->submit(std::move(request), call, to_outcome(std::move(done)));
+  submit(std::move(request), call, to_outcome(std::move(done)));
 }
 
 std::future<Outcome> Client::execute(const kv::Operation& operation, const CallOptions& call) {

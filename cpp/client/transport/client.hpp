@@ -24,6 +24,7 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "base/bytes.hpp"
@@ -39,8 +40,15 @@
 namespace paxledger::client {
 
 class Background;
-class FileThread;
-class IoLoop;
+class Driver;
+struct Ended;
+struct Write;
+
+// The message of a request (request.hpp). Its id and budget are filled in when it is sent.
+using Body =
+    std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
+                 wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest, wire::WatchRequest,
+                 wire::LeasesRequest, wire::DiffRequest, wire::TopicsRequest>;
 
 inline constexpr std::size_t kEndpointsMax = 64;
 
@@ -166,6 +174,8 @@ class Client {
   // Connections are made when they are first needed, so an unreachable cluster is not an error
   // here. Errors: bad_request (no or bad endpoints, an option out of its range), io (no sockets).
   static Result<std::unique_ptr<Client>> connect(Options options);
+  // The simulator makes its clients with this. Precondition: connect() would accept the options.
+  Client(Options options, Host& host, std::unique_ptr<Driver> driver);
 
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -243,7 +253,7 @@ class Client {
 
   [[nodiscard]] bool is_closing() const { return is_closing_; }
 
-  // Runs a task that reads or writes files, as FileThread::post. close() waits for it.
+  // Runs a task that reads or writes files, as TaskQueue::post. close() waits for it.
   void on_file_thread(std::function<void()> task, Duration delay = {});
 
   [[nodiscard]] const std::shared_ptr<Background>& background() const { return background_; }
@@ -253,14 +263,17 @@ class Client {
   [[nodiscard]] const Counters& counters() const;
 
  private:
-  Client(Options options, std::unique_ptr<IoLoop> loop);
+  // If the request cannot begin (bad_request, overloaded, shutting_down), `done` runs before the
+  // call returns.
+  void submit(Body body, const CallOptions& call, std::function<void(Ended)> done);
   void poll(wire::WatchRequest request, Duration wait, const CallOptions& call,
             Done<wire::ChangesReply> done);
 
   Options options_;
-  Host* host_ = &Host::real();
-  std::unique_ptr<IoLoop> loop_;
-  std::unique_ptr<FileThread> files_;
+  Host* host_;
+  std::atomic<std::size_t> outstanding_ = 0;  // See invariant 2.
+  std::unique_ptr<Driver> driver_;
+  std::unique_ptr<TaskQueue> files_;
   std::shared_ptr<Background> background_;
   std::atomic<bool> is_closing_ = false;
 };

@@ -27,9 +27,10 @@ bool may_be_restarting(const std::optional<net::DialEvent>& obstacle) {
 
 }  // namespace
 
-Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed)
+Dispatcher::Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host)
     : options_(options),
       public_key_(std::move(public_key)),
+      host_(&host),
       prng_(seed),
       links_(options.endpoints.size()) {
   invariant(!links_.empty(), "a dispatcher has somewhere to send to");

@@ -1,5 +1,5 @@
 // Decides which node gets each request, and what each reply means. Owns no socket and reads no
-// clock: the I/O thread tells it what happened, and takes from it what to send.
+// clock: its Driver tells it what happened, and takes from it what to send.
 //
 // The life of a request:
 //
@@ -44,6 +44,8 @@ namespace paxledger::client {
 inline constexpr std::size_t kLinkBytesMax = std::size_t{4} << 20;
 // How often tick() wants to be called while there are requests.
 inline constexpr auto kTickInterval = std::chrono::milliseconds(10);
+// The same while there are only polls, which wait at their nodes.
+inline constexpr auto kPollTickInterval = 10 * kTickInterval;
 // A node that answers other requests gets this many times as long.
 inline constexpr int kBusyNodeFactor = 4;
 // How long close() waits for the cluster to close the session.
@@ -61,8 +63,8 @@ inline constexpr auto kCloseSessionTimeout = std::chrono::milliseconds(250);
 //     its deadline, if a majority has. It never does while a node's last word is `repairing`.
 class Dispatcher {
  public:
-  // `public_key`: that of Options::secret_key.
-  Dispatcher(const Options& options, std::string public_key, Seed seed);
+  // `public_key`: that of Options::secret_key. The host draws the numbers that open sessions.
+  Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host = Host::real());
 
   void submit(Request request, Clock::time_point now);
 
@@ -78,7 +80,8 @@ class Dispatcher {
     return std::exchange(links_[endpoint].is_wanted, false);
   }
 
-  // What happened on the connection to an endpoint.
+  // Decodes a packet of replies, and passes its parts to the next three functions.
+  void received(std::size_t endpoint, const SharedBytes& frame, Clock::time_point now);
   void heard_from(std::size_t endpoint, ClusterId cluster) {
     links_[endpoint].cluster->id = cluster;
   }
@@ -200,7 +203,9 @@ class Dispatcher {
   void tend_inquiry(Link& link, Clock::time_point now);
   static void end_inquiry(Link& link);
 
-  // Replies and ends (dispatcher_replies.cpp).
+  // Replies (dispatcher_replies.cpp).
+  void refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPacket& packet,
+                                Clock::time_point now);
   void on_value(std::size_t endpoint, std::uint64_t id, wire::ValueReply reply,
                 Clock::time_point now);
   // Asks another node if this one cannot serve the request. Returns whether that is so.
@@ -210,6 +215,8 @@ class Dispatcher {
   [[nodiscard]] bool is_given_up_at_deadline(const Request& request) const;
   void fail_as_unable(std::uint64_t id, Error error, Clock::time_point now);
   void refused(std::uint64_t id, ErrorCode code, Clock::time_point now);
+
+  // Ends (dispatcher_ends.cpp).
   void expire(std::uint64_t id, Clock::time_point now);
   void fail(std::uint64_t id, Error error, Clock::time_point now);
   void finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now);
@@ -248,6 +255,7 @@ class Dispatcher {
 
   Options options_;
   const std::string public_key_;
+  Host* host_;
   Prng prng_;
   std::vector<Link> links_;    // by endpoint
   std::size_t preferred_ = 0;  // the endpoint that new requests begin with

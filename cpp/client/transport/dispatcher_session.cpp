@@ -34,7 +34,7 @@ void Dispatcher::open_session(Clock::time_point now) {
 
   const auto ttl = duration_cast<milliseconds>(options_.session_ttl);
   Write write(kv::OpenSession{static_cast<std::uint64_t>(ttl.count()), public_key_});
-  write.set_session(SessionId(draw_random()), {}, {});
+  write.set_session(SessionId(host_->random()), {}, {});
 
   Request request;
   request.body = std::move(write);

@@ -1,4 +1,5 @@
-// The thread on which a client reads and writes files, so that its I/O thread never waits for one.
+// A thread that runs tasks. A client has one for files, so that its I/O thread never waits for a
+// disk, and one for timers.
 #pragma once
 
 #include <chrono>
@@ -8,24 +9,21 @@
 #include <mutex>
 #include <thread>
 
-#include "base/time.hpp"
+#include "client/transport/task_queue.hpp"
 
 namespace paxledger::client {
 
 // Thread-safe.
-//
-// Invariant: every task runs once, in the order in which they are due. Once stop() has begun,
-// delays do not count; once it has ended, tasks run in the caller of post().
-class FileThread {
+class FileThread final : public TaskQueue {
  public:
   explicit FileThread(const char* name = "client files") : thread_([this, name] { run(name); }) {}
   FileThread(const FileThread&) = delete;
   FileThread& operator=(const FileThread&) = delete;
-  ~FileThread() { stop(); }
+  ~FileThread() override { stop(); }
 
-  void post(std::function<void()> task, Duration delay = {});
-  // Waits for all tasks. Not from a task. Idempotent.
-  void stop();
+  void post(std::function<void()> task) { post(std::move(task), Duration::zero()); }
+  void post(std::function<void()> task, Duration delay) override;
+  void stop() override;
 
  private:
   void run(const char* name);

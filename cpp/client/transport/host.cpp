@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "base/bytes.hpp"
+#include "client/transport/file_thread.hpp"
 #include "client/transport/session.hpp"
 
 namespace paxledger::client {
@@ -28,6 +29,10 @@ class RealHost final : public Host {
     std::array<char, 256> name{};
     ::gethostname(name.data(), name.size() - 1);
     return printable(name.data()) + ":" + std::to_string(::getpid());
+  }
+
+  [[nodiscard]] std::unique_ptr<TaskQueue> start_tasks(const char* name) override {
+    return std::make_unique<FileThread>(name);
   }
 };
 

@@ -1,4 +1,4 @@
-// What a client learns from the machine on which it runs: the time, random numbers and its name.
+// What a client gets from its machine: the time, timers, random numbers and a name.
 //
 // The simulator gives each client a host of its own, and a seed must repeat a run exactly. So code
 // that does not block asks its host, and never the operating system.
@@ -6,9 +6,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/time.hpp"
+#include "client/transport/task_queue.hpp"
 
 namespace paxledger::client {
 
@@ -33,6 +35,8 @@ class Host {
   [[nodiscard]] virtual std::uint64_t random() = 0;
   // Returns "host:pid", which tells people who holds a lock or a message.
   [[nodiscard]] virtual std::string process_name() const = 0;
+  // The real host starts a thread with this name.
+  [[nodiscard]] virtual std::unique_ptr<TaskQueue> start_tasks(const char* name) = 0;
 
  protected:
   ~Host() = default;

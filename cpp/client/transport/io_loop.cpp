@@ -54,38 +54,12 @@ IoLoop::~IoLoop() {
   close();
 }
 
-void IoLoop::submit(Body body, const CallOptions& call, std::function<void(Ended)> done) {
-  if (call.endpoint && *call.endpoint >= options_.endpoints.size()) {
-    return done({failure(ErrorCode::bad_request,
-                         "the client has no endpoint number " + std::to_string(*call.endpoint))});
-  }
-  // Each watch has one request, however many there are.
-  const std::size_t weight = std::holds_alternative<wire::WatchRequest>(body) ? 0 : 1;
-  if (outstanding_.fetch_add(weight) >= options_.outstanding_max && weight > 0) {
-    outstanding_.fetch_sub(1);
-    return done({failure(ErrorCode::overloaded, std::to_string(options_.outstanding_max) +
-                                                    " calls are under way already")});
-  }
-  Request request;
-  request.body = std::move(body);
-  request.only_endpoint = call.endpoint;
-  request.tie = call.tie;
-  request.stop = call.stop;
-  request.deadline = Clock::now() + std::clamp<Duration>(call.deadline.value_or(options_.deadline),
-                                                         Duration::zero(), std::chrono::hours(24));
-  request.done = [this, weight, done = std::move(done)](Ended ended) {
-    outstanding_.fetch_sub(weight);  // first, so that the callback may call again
-    done(std::move(ended));
-  };
-  {
-    const std::lock_guard lock(mutex_);
-    if (!close_requested_) {
-      submitted_.push_back(std::move(request));
-      if (!is_gathering_ && std::exchange(asleep_, false)) wakeup_.wake();
-      return;
-    }
-  }
-  request.done({failure(ErrorCode::shutting_down, "the client was closed")});
+bool IoLoop::submit(Request& request) {
+  const std::lock_guard lock(mutex_);
+  if (close_requested_) return false;
+  submitted_.push_back(std::move(request));
+  if (!is_gathering_ && std::exchange(asleep_, false)) wakeup_.wake();
+  return true;
 }
 
 void IoLoop::begin_close(bool abandon_session, const std::vector<LeaseId>& revoked) {
@@ -102,7 +76,7 @@ bool IoLoop::wait_closed(Clock::time_point until) {
 }
 
 void IoLoop::close() {
-  begin_close(false);
+  begin_close(false, {});
   const std::lock_guard lock(join_mutex_);
   if (!thread_.joinable()) return;
   invariant(thread_.get_id() != std::this_thread::get_id(),
@@ -207,7 +181,7 @@ void IoLoop::tick(Clock::time_point now) {
 
 void IoLoop::poll() {
   std::optional<Duration> timeout;
-  if (dispatcher_.has_polls()) timeout = 10 * kTickInterval;
+  if (dispatcher_.has_polls()) timeout = kPollTickInterval;
   if (!dispatcher_.idle()) timeout = next_tick_ - Clock::now();
   poller_.clear();
   poller_.add(wakeup_.fd());
@@ -252,32 +226,9 @@ bool IoLoop::receive(std::size_t endpoint) {
     const Got got = socket->read(connection.replies);
     if (got == Got::nothing || got == Got::failed) return false;
     if (got != Got::message || connection.replies.count() != 1) continue;
-    auto packet = wire::decode_replies(net::to_shared_bytes(connection.replies.frame(0)));
-    if (!packet) {
-      ++dispatcher_.counters().malformed_replies;
-      continue;
-    }
-    const auto now = Clock::now();
-    dispatcher_.heard_from(endpoint, packet->cluster);
-    if (options_.cluster && packet->cluster != *options_.cluster) {
-      refused_by_other_cluster(endpoint, *packet);
-      continue;
-    }
-    for (auto& reply : packet->replies) dispatcher_.replied(endpoint, std::move(reply), now);
+    dispatcher_.received(endpoint, net::to_shared_bytes(connection.replies.frame(0)), Clock::now());
   }
   return true;
-}
-
-void IoLoop::refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPacket& packet) {
-  for (const auto& reply : packet.replies) {
-    const auto* value = std::get_if<wire::ValueReply>(&reply);
-    std::string message = options_.endpoints[endpoint] + " is node " +
-                          std::to_string(packet.node.value()) + " of another cluster than " +
-                          (options_.cluster_name.empty() ? "the one that was meant"
-                                                         : "\"" + options_.cluster_name + "\"");
-    if (value != nullptr && !value->message.empty()) message += ": " + value->message;
-    dispatcher_.found_other_cluster(endpoint, wire::id_of(reply), message, Clock::now());
-  }
 }
 
 void IoLoop::observe(std::size_t endpoint) {

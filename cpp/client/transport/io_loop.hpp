@@ -1,10 +1,8 @@
 // The thread that owns a client's sockets.
 #pragma once
 
-#include <atomic>
 #include <condition_variable>
 #include <cstddef>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -15,7 +13,7 @@
 #include "base/result.hpp"
 #include "client/transport/client.hpp"
 #include "client/transport/dispatcher.hpp"
-#include "client/transport/request.hpp"
+#include "client/transport/driver.hpp"
 #include "net/polling/poller.hpp"
 #include "net/polling/wakeup.hpp"
 #include "net/sockets/context.hpp"
@@ -26,27 +24,22 @@
 
 namespace paxledger::client {
 
-// Requests are handed over by submit(); everything else happens on the loop's own thread.
-//
-// Invariant: a request that submit() took is answered through its `done` on the loop's thread,
-// also when the loop is closed meanwhile.
-class IoLoop {
+// Any thread may call the public functions, except that the loop's own must not call close(). They
+// only leave notes under a mutex. Each turn of the loop passes those to the dispatcher, sends what
+// that has queued, and waits for a socket, a new note or the next tick.
+class IoLoop final : public Driver {
  public:
   // Errors: io.
   static Result<std::unique_ptr<IoLoop>> start(const Options& options);
-  ~IoLoop();
+  ~IoLoop() override;
 
-  // Any thread. If the request cannot begin (bad_request, overloaded, shutting_down), `done` runs
-  // before the call returns.
-  void submit(Body body, const CallOptions& call, std::function<void(Ended)> done);
-  // Any thread but the loop's own. Idempotent.
-  void close();
-  // Any thread: as Client's.
-  void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked = {});
-  [[nodiscard]] bool wait_closed(Clock::time_point until);
-  void prefer(std::size_t endpoint);
-  void set_gathering(bool is_on);
-  [[nodiscard]] const Counters& counters() { return dispatcher_.counters(); }
+  [[nodiscard]] bool submit(Request& request) override;
+  void begin_close(bool abandon_session, const std::vector<LeaseId>& revoked) override;
+  [[nodiscard]] bool wait_closed(Clock::time_point until) override;
+  void close() override;
+  void prefer(std::size_t endpoint) override;
+  void set_gathering(bool is_on) override;
+  [[nodiscard]] const Counters& counters() override { return dispatcher_.counters(); }
 
  private:
   struct Connection {
@@ -66,8 +59,6 @@ class IoLoop {
   [[nodiscard]] bool is_writable(std::size_t endpoint);
   // Returns whether there may be more.
   bool receive(std::size_t endpoint);
-  // Replies of a node whose cluster is not Options::cluster.
-  void refused_by_other_cluster(std::size_t endpoint, const wire::ReplyPacket& packet);
   void observe(std::size_t endpoint);
   void open(std::size_t endpoint);
 
@@ -84,7 +75,6 @@ class IoLoop {
   Clock::time_point next_tick_;          // the loop's thread
   bool closing_ = false;                 // the loop's thread
 
-  std::atomic<std::size_t> outstanding_ = 0;
   std::mutex mutex_;
   std::vector<Request> submitted_;  // under mutex_, as is what follows
   bool asleep_ = false;

@@ -68,12 +68,6 @@ struct Write {
   bool has_moved = false;                       // to a session of another cluster
 };
 
-// What is to be sent; ids and budgets of the messages are filled in when they are sent.
-using Body =
-    std::variant<wire::GetRequest, Write, wire::ScanRequest, wire::ChainRequest, wire::AdminRequest,
-                 wire::ProveRequest, wire::ViewRequest, wire::HistoryRequest, wire::WatchRequest,
-                 wire::LeasesRequest, wire::DiffRequest, wire::TopicsRequest>;
-
 // Where a request stands.
 enum class Phase : std::uint8_t {
   needs_session,  // a write that waits until a session is open and has room
