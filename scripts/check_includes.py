@@ -48,6 +48,8 @@ ROWS = {
     "readable": "base terminal/escape.hpp terminal/format.hpp",
     "node": "base json logging ledger paxos kv engine wire storage history upkeep net "
     "config members usage compat/old_node.hpp",
+    "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
+    "net/clients/connection_id.hpp node/counters.hpp",
     "control": "base json client net/addresses config members storage/directory.hpp "
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
     "paxledger": "base kv client ledger config members",

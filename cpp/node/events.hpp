@@ -11,8 +11,8 @@
 #include "base/result.hpp"
 #include "engine/io.hpp"
 #include "net/polling/wakeup.hpp"
-#include "node/clients/block_reads.hpp"
 #include "node/http/report.hpp"
+#include "node/service/block_reads.hpp"
 #include "storage/recovery/verify.hpp"
 #include "storage/snapshots/snapshot_store.hpp"
 

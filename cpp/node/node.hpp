@@ -23,9 +23,7 @@
 #include "net/sockets/curve.hpp"
 #include "net/sockets/drop_counter.hpp"
 #include "node/clients/admin.hpp"
-#include "node/clients/block_reads.hpp"
 #include "node/clients/client_server.hpp"
-#include "node/clients/client_service.hpp"
 #include "node/counters.hpp"
 #include "node/events.hpp"
 #include "node/extensions.hpp"
@@ -33,6 +31,8 @@
 #include "node/http/report.hpp"
 #include "node/peers/address_keeper.hpp"
 #include "node/peers/pending_sends.hpp"
+#include "node/service/block_reads.hpp"
+#include "node/service/client_service.hpp"
 #include "node/signer.hpp"
 #include "node/storage/node_storage.hpp"
 #include "storage/disk/guarded_disk.hpp"
@@ -174,7 +174,6 @@ class Node {
   void take_events(engine::Output& out);
   void take(BlocksRead& event, engine::Output& out);
   void take(HistoryAnswered& event);
-  [[nodiscard]] wire::ClientReply reply_of(std::uint64_t id, Height height, HistoryPage page) const;
   void take(ChainVerified& event);
   void take(ReportWanted& event);
   void log_disk_error(std::string_view what, const Error& error);

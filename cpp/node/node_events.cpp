@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "kv/commands/origin.hpp"
 #include "logging/log.hpp"
 #include "node/clients/admin.hpp"
 #include "node/node.hpp"
@@ -108,38 +107,11 @@ void Node::take(HistoryAnswered& event) {
   if (event.is_unfinished()) read_from_disk(event.read);
   begin_client_reads();
   if (event.is_unfinished()) return;
-  const auto request = service_->take_pending(event.read.request);
-  if (!request || service_->refuse_unread(request->connection, request->id)) return;
-  if (!event.page) {
-    Error error = event.page.error();
-    if (error.code > ErrorCode::pruned) error.code = ErrorCode::repairing;
-    return service_->refuse(request->connection, request->id, error);
-  }
-  clients_->reply(request->connection,
-                  reply_of(request->id, event.read.history->height, std::move(*event.page)));
-}
-
-wire::ClientReply Node::reply_of(std::uint64_t id, Height height, HistoryPage page) const {
-  if (auto* const changes = std::get_if<kv::ChangePage>(&page)) {
-    return wire::ChangesReply{id, height, std::move(*changes)};
-  }
-  if (auto* const past = std::get_if<kv::PastPage>(&page)) {
-    for (kv::PastChange& change : past->changes)
-      change.user = configuration_.user_name(change.user);
-    const auto origin = kv::Origin::of(replica_->applied().store().tree());
-    if (past->next && past->next->key.empty() && origin.has_older_keys) {
-      past->next->key.assign(1, '\0');  // the same place, but one that Origin::check() allows
-    }
-    return wire::HistoryReply{id, height, std::move(*past)};
-  }
-  if (auto* const answer = std::get_if<kv::DiffPage>(&page)) {
+  if (auto* const answer = event.page ? std::get_if<kv::DiffPage>(&*event.page) : nullptr) {
     answer->body = SharedBytes(
         signer_->sign_answer(configuration_.cluster_id, Digest::from(answer->body.view())));
-    return wire::ValueReply{
-        id, {}, answer->until, height, SharedBytes(kv::encode_diff_page(*answer))};
   }
-  auto& result = std::get<kv::CommandResult>(page);
-  return wire::ValueReply{id, result.code, result.revision, height, std::move(result.value)};
+  service_->answer_from_disk(event.read, std::move(event.page));
 }
 
 void Node::take(ChainVerified& event) {

@@ -18,8 +18,8 @@
 #include "net/clients/client_listener.hpp"
 #include "net/clients/translator.hpp"
 #include "net/sockets/drop_counter.hpp"
-#include "node/clients/client_service.hpp"
 #include "node/counters.hpp"
+#include "node/service/client_service.hpp"
 #include "wire/client/client_codec.hpp"
 #include "wire/client/client_messages.hpp"
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "kv/state_machine.hpp"
-#include "node/clients/block_reads.hpp"
+#include "node/service/block_reads.hpp"
 
 namespace paxledger::node {
 

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "logging/log.hpp"
-#include "node/clients/access.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
 #include "node/node.hpp"
+#include "node/service/access.hpp"
 
 namespace paxledger::node {
 namespace {

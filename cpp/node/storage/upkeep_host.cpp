@@ -7,24 +7,9 @@
 #include "base/try.hpp"
 #include "logging/log.hpp"
 #include "node/clock.hpp"
+#include "node/service/history_page.hpp"
 
 namespace paxledger::node {
-namespace {
-
-Result<HistoryPage> ask(history::Reader& reader, const HistoryRead& asked) {
-  if (const auto* const long_read = std::get_if<LongRead>(&asked.query))
-    return (*long_read)(reader);
-  if (const auto* const watch = std::get_if<kv::ChangeQuery>(&asked.query)) {
-    ASSIGN_OR_RETURN(changes, reader.follow(*watch, asked.revision));
-    return HistoryPage(std::move(changes));
-  }
-  history::Present present{asked.revision, {}};
-  if (ByteReader in(asked.entry.view()); !in.empty()) present.entry = kv::read_entry(in);
-  ASSIGN_OR_RETURN(page, reader.answer(std::get<kv::PastQuery>(asked.query), present));
-  return HistoryPage(std::move(page));
-}
-
-}  // namespace
 
 void log_notice(const storage::Notice& notice) {
   switch (notice.level) {
@@ -144,14 +129,7 @@ Result<void> UpkeepHost::follow(const storage::BlockStore& blocks) {
 }
 
 Result<HistoryPage> UpkeepHost::answer(const HistoryRead& asked) {
-  HistoryPage page;
-  const auto read = [&](history::Reader& reader) -> Result<void> {
-    ASSIGN_OR_RETURN(found, ask(reader, asked));
-    page = std::move(found);
-    return {};
-  };
-  RETURN_IF_ERROR(upkeep_->read_history(asked.revision, read));
-  return page;
+  return read_history_page(*upkeep_, asked);
 }
 
 // --- for the upkeep ------------------------------------------------------------------------------

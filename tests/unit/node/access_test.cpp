@@ -1,4 +1,4 @@
-#include "node/clients/access.hpp"
+#include "node/service/access.hpp"
 
 #include <gtest/gtest.h>
 

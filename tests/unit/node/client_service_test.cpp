@@ -1,4 +1,4 @@
-#include "node/clients/client_service.hpp"
+#include "node/service/client_service.hpp"
 
 #include <gtest/gtest.h>
 

@@ -16,10 +16,10 @@
 #include "config/configuration.hpp"
 #include "engine/replica.hpp"
 #include "net/clients/connection_id.hpp"
-#include "node/clients/block_reads.hpp"
-#include "node/clients/pending_requests.hpp"
-#include "node/clients/read_queue.hpp"
 #include "node/counters.hpp"
+#include "node/service/block_reads.hpp"
+#include "node/service/pending_requests.hpp"
+#include "node/service/read_queue.hpp"
 #include "wire/client/client_messages.hpp"
 
 namespace paxledger::node {
@@ -64,6 +64,8 @@ class ClientService {
   [[nodiscard]] std::vector<ClientBlockRead> take_history_reads() {
     return std::exchange(history_reads_, {});
   }
+  // Answers one of those. Precondition: the page is finished, and a kv::DiffPage is signed.
+  void answer_from_disk(const ClientBlockRead& read, Result<HistoryPage> page);
   // Ends all requests that wait.
   void fail_all(ErrorCode writes, ErrorCode reads, const std::string& message);
   // Only those of watches, which are not among pending().
@@ -135,6 +137,7 @@ class ClientService {
   // Nothing if the reply, which it may change, is the answer.
   [[nodiscard]] std::optional<HistoryRead> history_read(PastRead::Query query,
                                                         engine::Reply& reply) const;
+  [[nodiscard]] wire::ClientReply reply_of(std::uint64_t id, Height height, HistoryPage page) const;
   // client_watches.cpp
   void take(const Call& call, wire::WatchRequest& request);
   void take(const Call& call, wire::LeasesRequest& request);

@@ -1,4 +1,4 @@
-#include "node/clients/block_reads.hpp"
+#include "node/service/block_reads.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,8 +1,8 @@
 // The part of ClientService for watches and for the lists of leases and topics.
 #include <algorithm>
 
-#include "node/clients/access.hpp"
-#include "node/clients/client_service.hpp"
+#include "node/service/access.hpp"
+#include "node/service/client_service.hpp"
 
 namespace paxledger::node {
 namespace {

@@ -1,4 +1,4 @@
-#include "node/clients/client_service.hpp"
+#include "node/service/client_service.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "kv/transactions/evaluation.hpp"
-#include "node/clients/access.hpp"
-#include "node/clients/prove_argument.hpp"
+#include "node/service/access.hpp"
+#include "node/service/prove_argument.hpp"
 #include "wire/client/client_codec.hpp"
 
 namespace paxledger::node {

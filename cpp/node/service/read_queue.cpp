@@ -1,4 +1,4 @@
-#include "node/clients/read_queue.hpp"
+#include "node/service/read_queue.hpp"
 
 #include <algorithm>
 #include <utility>

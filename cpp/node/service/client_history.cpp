@@ -7,7 +7,7 @@
 #include "history/past_view.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/transactions/transaction_results.hpp"
-#include "node/clients/client_service.hpp"
+#include "node/service/client_service.hpp"
 
 namespace paxledger::node {
 namespace {
@@ -101,6 +101,39 @@ std::optional<HistoryRead> ClientService::history_read(PastRead::Query query,
   }
   return HistoryRead{std::get<kv::PastQuery>(std::move(query)), reply.height, revision,
                      kv::first_entries(results)};
+}
+
+void ClientService::answer_from_disk(const ClientBlockRead& read, Result<HistoryPage> page) {
+  const auto request = pending_.take(read.request);
+  if (!request || refuse_unread(request->connection, request->id)) return;
+  if (!page) {
+    Error error = page.error();
+    // The higher codes are not part of the protocol. This one makes the client ask another node.
+    if (error.code > ErrorCode::pruned) error.code = ErrorCode::repairing;
+    return refuse(request->connection, request->id, error);
+  }
+  sink_->reply(request->connection, reply_of(request->id, read.history->height, std::move(*page)));
+}
+
+wire::ClientReply ClientService::reply_of(std::uint64_t id, Height height, HistoryPage page) const {
+  invariant(!std::holds_alternative<Unfinished>(page), "only a finished page is sent");
+  if (auto* const changes = std::get_if<kv::ChangePage>(&page)) {
+    return wire::ChangesReply{id, height, std::move(*changes)};
+  }
+  if (auto* const past = std::get_if<kv::PastPage>(&page)) {
+    for (kv::PastChange& change : past->changes)
+      change.user = configuration_->user_name(change.user);
+    const auto origin = kv::Origin::of(replica_->applied().store().tree());
+    if (past->next && past->next->key.empty() && origin.has_older_keys) {
+      past->next->key.assign(1, '\0');  // This is the same place, but Origin::check() allows it.
+    }
+    return wire::HistoryReply{id, height, std::move(*past)};
+  }
+  if (const auto* const diff = std::get_if<kv::DiffPage>(&page)) {
+    return wire::ValueReply{id, {}, diff->until, height, SharedBytes(kv::encode_diff_page(*diff))};
+  }
+  auto& result = std::get<kv::CommandResult>(page);
+  return wire::ValueReply{id, result.code, result.revision, height, std::move(result.value)};
 }
 
 }  // namespace paxledger::node

@@ -1,4 +1,4 @@
-#include "node/clients/pending_requests.hpp"
+#include "node/service/pending_requests.hpp"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "node/clients/prove_argument.hpp"
+#include "node/service/prove_argument.hpp"
 
 #include <algorithm>
 #include <charconv>
