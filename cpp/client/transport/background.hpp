@@ -1,4 +1,8 @@
-// What watches, leases and recipes share. They outlive a call, and may outlive their client.
+// The state that the watches, leases, locks and members of one client share: a lock, timers, and
+// the renewals of their leases.
+//
+// These objects outlive the call that made them, and may outlive their client. So they keep the
+// Background alive instead, and ask client() before each request.
 #pragma once
 
 #include <functional>
@@ -11,7 +15,8 @@
 
 namespace paxledger::client {
 
-// One mutex guards all of them. Their callbacks run under it, on any thread, and must return soon.
+// One mutex guards all those objects. Their callbacks run under it, on any thread, and must return
+// soon.
 class Background : public std::enable_shared_from_this<Background> {
  public:
   explicit Background(Client& client) : host_(&client.host()), client_(&client) {}
@@ -23,14 +28,13 @@ class Background : public std::enable_shared_from_this<Background> {
 
   [[nodiscard]] std::unique_lock<std::recursive_mutex> lock() { return std::unique_lock(mutex_); }
 
-  // These four under the lock.
-  // Null once the client closes.
+  // Returns null once the client has begun to close. This and the next two need the lock.
   [[nodiscard]] Client* client() const { return client_; }
   [[nodiscard]] Renewals& renewals() { return renewals_; }
   // Runs the task under the lock: after the delay, or when the client has closed.
   // Precondition: client() is not null.
   void after(Duration delay, std::function<void()> task);
-  // A callback for the client, which takes the lock first.
+  // Wraps a callback for the client, so that it runs under the lock.
   template <class Callback>
   auto locked(Callback callback) {
     return [self = shared_from_this(), callback = std::move(callback)](auto&& result) {
@@ -39,7 +43,7 @@ class Background : public std::enable_shared_from_this<Background> {
     };
   }
 
-  // Of the cluster, for calls that depend on it. Under the lock.
+  // The cluster version as last seen, and the calls that wait for it. The lock guards it.
   struct KnownVersion {
     Version version;
     Clock::time_point asked_at;
@@ -63,7 +67,7 @@ class Background : public std::enable_shared_from_this<Background> {
   return {ErrorCode::shutting_down, "the client was closed", Reason::closed};
 }
 
-// Whether a request that failed so may succeed later.
+// Returns whether a request that failed with this code may succeed later.
 [[nodiscard]] constexpr bool is_retryable(ErrorCode code) {
   return is_refusal(code) || code == ErrorCode::timeout || code == ErrorCode::io;
 }
@@ -86,7 +90,11 @@ bool block_until(Holds holds, Enlist enlist, std::optional<Duration> timeout) {
   while (!holds()) {
     if (timeout && Clock::now() >= until) return false;
     const auto woken = as_future<bool>([&](const auto& done) { enlist([done] { done(true); }); });
-    timeout ? void(woken.wait_until(until)) : woken.wait();
+    if (timeout) {
+      woken.wait_until(until);
+    } else {
+      woken.wait();
+    }
   }
   return true;
 }

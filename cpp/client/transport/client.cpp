@@ -18,7 +18,7 @@ using std::chrono::milliseconds;
 constexpr std::uint32_t kChainBytesMax = std::uint32_t{1} << 20;
 constexpr std::string_view kWrongReply = "the node gave an answer of a wrong kind";
 
-// What is wrong with an endpoint; empty: nothing. Whether the host exists is not looked up.
+// Returns what is wrong with an endpoint, or an empty text. It does not look the host up.
 std::string fault_of(std::string_view endpoint) {
   const auto address = net::parse_endpoint(endpoint);
   if (!address) return address.error().message;
@@ -31,7 +31,7 @@ Result<void> check(const Options& options) {
   };
   if (options.endpoints.empty()) return refused("at least one endpoint is needed");
   if (options.endpoints.size() > kEndpointsMax) {
-    return refused("at most " + std::to_string(kEndpointsMax) + " endpoints are taken");
+    return refused("too many endpoints: name at most " + std::to_string(kEndpointsMax));
   }
   for (const std::string& endpoint : options.endpoints) {
     const std::string wrong = fault_of(endpoint);
@@ -48,7 +48,7 @@ Result<void> check(const Options& options) {
   }
   if (options.session_ttl < milliseconds(kv::kSessionMillisecondsMin) ||
       options.session_ttl > milliseconds(kv::kSessionMillisecondsMax)) {
-    return refused("a session lives for 1 s to 24 h");
+    return refused("the time to live of a session must be between 1 s and 24 h");
   }
   if (options.outstanding_max == 0) return refused("at least one call must be allowed at once");
   return {};
@@ -89,7 +89,8 @@ template <class Page>
 std::function<void(Ended)> to_page(Done<Page> done) {
   return [done = std::move(done)](Ended ended) {
     auto* page = std::get_if<Page>(&ended.reply);
-    page == nullptr ? done(page_error(ended.reply)) : done(std::move(*page));
+    if (page == nullptr) return done(page_error(ended.reply));
+    done(std::move(*page));
   };
 }
 
@@ -167,8 +168,9 @@ void Client::submit(Body body, const CallOptions& call, std::function<void(Ended
   const std::size_t weight = std::holds_alternative<wire::WatchRequest>(body) ? 0 : 1;
   if (outstanding_.fetch_add(weight) >= options_.outstanding_max && weight > 0) {
     outstanding_.fetch_sub(1);
-    return done({failure(ErrorCode::overloaded, std::to_string(options_.outstanding_max) +
-                                                    " calls are under way already")});
+    return done({failure(ErrorCode::overloaded,
+                         std::to_string(options_.outstanding_max) +
+                             " calls are under way already; wait until some have ended")});
   }
   Request request;
   request.body = std::move(body);
@@ -227,10 +229,11 @@ void Client::commit(std::string_view transaction, const CallOptions& call, Callb
 }
 
 void Client::view(wire::ViewRequest request, const CallOptions& call, Callback done) {
-  auto checked = kv::check_transaction(request.transaction.view());
   if (request.consistency == kv::Consistency::ledger) {
-    checked = Error{ErrorCode::bad_request, "a read of several keys is linearizable or local"};
+    return done(
+        Outcome::of({ErrorCode::bad_request, "a read of several keys is linearizable or local"}));
   }
+  const auto checked = kv::check_transaction(request.transaction.view());
   if (!checked) return done(Outcome::of(checked.error()));
   submit(std::move(request), call, to_outcome(std::move(done)));
 }
@@ -255,7 +258,8 @@ void Client::diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPag
   }
   submit(wire::DiffRequest{.query = std::move(query)}, call,
          to_outcome([done = std::move(done)](const Outcome& outcome) {
-           done(outcome.ok() ? kv::decode_diff_page(outcome.value) : outcome.error());
+           if (!outcome.ok()) return done(outcome.error());
+           done(kv::decode_diff_page(outcome.value));
          }));
 }
 
@@ -294,7 +298,8 @@ void Client::leases(const kv::LeaseQuery& query, const CallOptions& call,
                     Done<kv::LeasePage> done) {
   submit(wire::LeasesRequest{.query = query}, call,
          to_outcome([done = std::move(done)](const Outcome& outcome) {
-           auto page = outcome.ok() ? kv::decode_lease_page(outcome.value.view()) : outcome.error();
+           if (!outcome.ok()) return done(outcome.error());
+           auto page = kv::decode_lease_page(outcome.value.view());
            if (page) page->revision = outcome.revision;
            done(std::move(page));
          }));
@@ -304,7 +309,8 @@ void Client::topics(const kv::TopicQuery& query, const CallOptions& call,
                     Done<kv::TopicPage> done) {
   submit(wire::TopicsRequest{.query = query}, call,
          to_outcome([done = std::move(done)](const Outcome& outcome) {
-           done(outcome.ok() ? kv::decode_topic_page(outcome.value.view()) : outcome.error());
+           if (!outcome.ok()) return done(outcome.error());
+           done(kv::decode_topic_page(outcome.value.view()));
          }));
 }
 
@@ -317,7 +323,7 @@ void Client::set_gathering(bool is_on) {
 }
 
 void Client::catch_up(const CallOptions& call, Callback done) {
-  // Hardly a key that has a value.
+  // Any key would do. This one is unlikely to have a value, so the reply is small.
   get(std::string_view("\0", 1), kv::Consistency::linearizable, call,
       [done = std::move(done)](Outcome outcome) {
         if (outcome.code == ErrorCode::not_found) outcome.code = ErrorCode::ok;

@@ -4,6 +4,9 @@
 // tries the next one until the deadline. Every attempt of a write has the same session and
 // sequence, so it is applied at most once.
 //
+// A call becomes a Request (request.hpp), which the Driver (driver.hpp) hands to the Dispatcher
+// (dispatcher.hpp). Read that one first: it chooses nodes, retries, and keeps the session.
+//
 // Threads: any number of threads may use a Client at once. Its I/O thread serves the connections
 // and runs the callbacks; calls that use files continue, and call back, on its file thread. A
 // callback must return soon, may make further asynchronous calls, and must not make a blocking call
@@ -65,7 +68,7 @@ struct Options {
   std::map<std::string, std::string> server_keys;
   // If set, nodes of another cluster refuse.
   std::optional<ClusterId> cluster;
-  // Its name, for messages.
+  // Error messages call the cluster by this name.
   std::string cluster_name;
   // The deadline of calls that name none.
   Duration deadline = std::chrono::seconds(5);
@@ -90,7 +93,7 @@ struct CallOptions {
   // attempt that is under way is awaited, since a node cannot drop it. Writes are not affected.
   std::stop_token stop;
 
-  // The same, for several requests that must all reach one cluster.
+  // Returns a copy with a tie, for several requests that must all reach the same cluster.
   [[nodiscard]] CallOptions tied() const {
     return {deadline, endpoint, tie ? tie : std::make_shared<ClusterTie>(), stop};
   }
@@ -114,7 +117,7 @@ struct Outcome {
   // timeout if it was never sent.
   bool outcome_unknown = false;
   std::size_t endpoint = 0;  // that answered, if one did
-  // Only from client/keys/reads.hpp.
+  // The operations of client/keys and client/coordination fill in the next four fields.
   Revision created;
   std::uint64_t version = 0;
   std::uint64_t count = 0;
@@ -154,7 +157,7 @@ std::future<Value> as_future(const Start& start) {
   return future;
 }
 
-// The same, and waits for the value.
+// Calls `start` with a callback, and blocks until that has got its value.
 template <class Value = Outcome, class Start>
 Value await(const Start& start) {
   return as_future<Value>(start).get();
@@ -192,30 +195,30 @@ class Client {
   // of the outcome is that of kv/transactions/transaction_results.hpp.
   void commit(std::string_view transaction, const CallOptions& call, Callback done,
               std::string_view via = {});
-  // Of these three: if a node answers `pruned`, the client asks the others. It sets id and budget.
+  // These three can read the past. If a node answers `pruned`, the client asks the others.
   void view(wire::ViewRequest request, const CallOptions& call, Callback done);
   void history(kv::PastQuery query, const CallOptions& call, Done<wire::HistoryReply> done);
   void diff(kv::DiffQuery query, const CallOptions& call, Done<kv::DiffPage> done);
-  // The next changes; client/coordination/watch.hpp follows them. The node waits up to `wait` for
-  // one, and the deadline counts from then.
+  // Reads the next changes; client/coordination/watch.hpp follows them. The node waits up to `wait`
+  // for one, and the deadline counts from then.
   void changes(kv::ChangeQuery query, Duration wait, const CallOptions& call,
                Done<wire::ChangesReply> done);
-  // Of one lease; the code is not_found if it does not exist.
+  // Renews one lease. The code is not_found if it does not exist.
   void renew(LeaseId lease, const CallOptions& call, Callback done);
   // As changes(), for an idle member of the group with this prefix. The page has a change if a
   // message waits for it, in a state not before `seen`.
   void turn(const std::string& group, Revision seen, Duration wait, const CallOptions& call,
             Done<wire::ChangesReply> done);
-  // One page of topics.
+  // Reads one page of topics.
   void topics(const kv::TopicQuery& query, const CallOptions& call, Done<kv::TopicPage> done);
-  // One page of leases.
+  // Reads one page of leases.
   void leases(const kv::LeaseQuery& query, const CallOptions& call, Done<kv::LeasePage> done);
-  // One page of keys; client/keys/scan.hpp reads all pages. The client sets id and budget.
+  // Reads one page of keys; client/keys/scan.hpp reads all pages. The client sets id and budget.
   void scan(wire::ScanRequest request, const CallOptions& call, ScanCallback done);
   // The value of the outcome is a proof that nobody has checked; client/proofs/verifier.hpp does.
   void prove(wire::ProveRequest request, const CallOptions& call, Callback done);
-  // Some blocks (ledger/block.hpp) from height `first` (>= 1) on; none if the node's head is below.
-  // They come with their outcomes, unless the node is too old for that.
+  // Reads some blocks (ledger/block.hpp) from height `first` (>= 1) on; none if the node's head is
+  // below. They come with their outcomes, unless the node is too old for that.
   void chain(Height first, const CallOptions& call, ChainCallback done);
   // A linearizable read of nothing. The node of the outcome has all acknowledged writes up to its
   // height. For users who may read the chain.
@@ -225,7 +228,7 @@ class Client {
   void admin(std::string_view action, std::string_view argument, const CallOptions& call,
              Callback done);
 
-  // The same as futures, which are always fulfilled.
+  // These calls return futures, which are always fulfilled.
   std::future<Outcome> execute(const kv::Operation& operation, const CallOptions& call = {});
   std::future<Outcome> commit(std::string_view transaction, const CallOptions& call = {});
   std::future<Outcome> get(std::string_view key,
@@ -248,7 +251,8 @@ class Client {
 
   // Later calls begin with this node, until it fails. The leader saves them a hop.
   void prefer(std::size_t endpoint);
-  // While this is on, new calls do not wake the I/O thread, so they share a packet. For a moment.
+  // While this is on, new calls do not wake the I/O thread, so they share a packet. Turn it off
+  // again before you wait for anything.
   void set_gathering(bool is_on);
 
   [[nodiscard]] bool is_closing() const { return is_closing_; }

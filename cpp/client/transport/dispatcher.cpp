@@ -94,7 +94,7 @@ void Dispatcher::dispatch(std::uint64_t id, Clock::time_point now) {
   }
 }
 
-// The first node from `next_endpoint` on that may answer; suspects only if there is no other.
+// Returns the first node from `next_endpoint` on that may answer. Suspect nodes come last.
 std::optional<std::size_t> Dispatcher::choose_endpoint(const Request& request,
                                                        Clock::time_point now) const {
   if (request.only_endpoint) return request.unable.any() ? std::nullopt : request.only_endpoint;
@@ -181,7 +181,7 @@ wire::ClientRequest Dispatcher::message_of(std::uint64_t id, const Request& requ
       request.body);
 }
 
-// A reply that still comes is one to an earlier attempt.
+// Stops waiting for the node. If its reply still comes, it counts as one to an earlier attempt.
 void Dispatcher::end_attempt(Request& request) {
   if (request.phase != Phase::sent) return;
   --links_[request.endpoint].sent;
@@ -269,7 +269,7 @@ void Dispatcher::disconnected(std::size_t endpoint, Clock::time_point now) {
     const bool is_here = request.phase == Phase::sent || request.phase == Phase::queued;
     if (is_here && request.endpoint == endpoint) affected.push_back(id);
   }
-  // In the order of the calls, so that a pipelining client's writes arrive in that order too.
+  // Retry in the order of the calls, so that pipelined writes arrive in that order too.
   std::sort(affected.begin(), affected.end());
   for (const std::uint64_t id : affected) {
     const auto found = requests_.find(id);
@@ -336,8 +336,8 @@ void Dispatcher::tick(Clock::time_point now) {
       probe_if_silent(request, now);
     }
   }
-  // In the order of the calls. A write that waits for its session so ends before the request that
-  // opens it, and can say what that one was answered.
+  // Keep the order of the calls. A write that waits for its session then ends before the request
+  // that opens the session, and its error can quote the answers to that request.
   std::sort(expired.begin(), expired.end());
   std::sort(slow.begin(), slow.end());
   std::sort(ready.begin(), ready.end());
@@ -358,6 +358,28 @@ void Dispatcher::tick(Clock::time_point now) {
   while (!waiting_.empty() && !requests_.contains(waiting_.front())) waiting_.pop_front();
   if (!waiting_.empty()) open_session(now);
   release_waiting(now);
+}
+
+void Dispatcher::check_invariants() const {
+  std::vector<std::size_t> sent(links_.size());
+  std::vector<std::size_t> sent_bytes(links_.size());
+  for (const auto& [id, request] : requests_) {
+    invariant(request.unanswered <= request.attempts, "only an attempt can lack an answer");
+    if (request.phase != Phase::sent) continue;
+    invariant(request.only_endpoint.value_or(request.endpoint) == request.endpoint,
+              "a request for one node is sent to no other");
+    ++sent[request.endpoint];
+    sent_bytes[request.endpoint] += request.command_bytes();
+  }
+  for (std::size_t endpoint = 0; endpoint < links_.size(); ++endpoint) {
+    const Link& link = links_[endpoint];
+    invariant(link.sent == sent[endpoint] && link.sent_bytes == sent_bytes[endpoint],
+              "a link counts exactly the requests that wait for its node");
+    invariant(link.state != LinkState::down || link.polls.empty(),
+              "no poll waits on a broken connection");
+  }
+  invariant((session_state_ == SessionState::opening) == requests_.contains(opening_),
+            "a session is opening exactly while its request is under way");
 }
 
 }  // namespace paxledger::client

@@ -39,8 +39,8 @@
 
 namespace paxledger::client {
 
-// About what one node has under way. An overloaded node counts the time of a request from its
-// arrival, so requests must not wait in buffers instead.
+// One node gets about this many bytes of unanswered commands. An overloaded node counts the time of
+// a request from its arrival, so requests must not wait in buffers instead.
 inline constexpr std::size_t kLinkBytesMax = std::size_t{4} << 20;
 // How often tick() wants to be called while there are requests.
 inline constexpr auto kTickInterval = std::chrono::milliseconds(10);
@@ -63,7 +63,7 @@ inline constexpr auto kCloseSessionTimeout = std::chrono::milliseconds(250);
 //     its deadline, if a majority has. It never does while a node's last word is `repairing`.
 class Dispatcher {
  public:
-  // `public_key`: that of Options::secret_key. The host draws the numbers that open sessions.
+  // `public_key` belongs to Options::secret_key. The host draws the numbers that open sessions.
   Dispatcher(const Options& options, std::string public_key, Seed seed, Host& host = Host::real());
 
   void submit(Request request, Clock::time_point now);
@@ -115,9 +115,12 @@ class Dispatcher {
 
   void prefer(std::size_t endpoint) { preferred_ = endpoint % links_.size(); }
 
+  // Looks at every request, so only the simulator calls it.
+  void check_invariants() const;
+
  private:
   enum class LinkState : std::uint8_t { untried, up, down };
-  // Finding out the cluster of one connection.
+  // The state of the question which cluster the node of a connection belongs to.
   struct Inquiry {
     std::optional<Clock::time_point> asked_at;
     bool is_open = false;          // the last question has no answer yet

@@ -9,7 +9,7 @@
 namespace paxledger::client {
 namespace {
 
-// Ids that no request reaches.
+// The questions have fixed ids, far above those of requests.
 constexpr std::uint64_t kLocalQuestion = std::uint64_t{1} << 60;
 constexpr std::uint64_t kLinearizableQuestion = kLocalQuestion + 1;
 constexpr std::uint32_t kQuestionBudgetMs = 1000;
@@ -29,7 +29,7 @@ Dispatcher::Match Dispatcher::match(const KnownCluster* wanted, const Link& link
                                                                               : Match::other;
 }
 
-// The cluster that the request needs, unless the node is known to be of it.
+// Returns the cluster that the request needs, or null if the node is known to belong to it.
 const KnownCluster* Dispatcher::obstructing_cluster(const Request& request, const Link& link) {
   if (request.tie && match(request.tie->cluster.get(), link) != Match::same)
     return request.tie->cluster.get();
@@ -41,6 +41,8 @@ const KnownCluster* Dispatcher::obstructing_cluster(const Request& request, cons
   return write->cluster.get();
 }
 
+// Handles a request that may not go to its node. It waits until the node has named its cluster, or
+// gets a session of that cluster, or goes to another node.
 void Dispatcher::divert(std::uint64_t id, const KnownCluster& wanted, Clock::time_point now) {
   Request& request = requests_.at(id);
   const std::size_t endpoint = request.endpoint;
@@ -111,7 +113,7 @@ bool Dispatcher::take_cluster(std::size_t endpoint, const wire::ValueReply& repl
   return true;
 }
 
-// The request has succeeded.
+// Ties the session, or the tie of the request, to the cluster in which the request has succeeded.
 void Dispatcher::note_cluster(const Request& request, bool opened_session, Clock::time_point now) {
   if (!opened_session && !request.tie) return;
   Link& link = links_[request.answers.endpoint];

@@ -43,7 +43,7 @@ Dispatcher::Trouble Dispatcher::trouble_of(const Link& link) const {
   }
 }
 
-// Why a request has no result, e.g. "no quorum: hears nobody (tcp://a:1); no answer from
+// Says why a request has no result, e.g. "no quorum: hears nobody (tcp://a:1); no answer from
 // tcp://b:1".
 Error Dispatcher::explain(const Request& request, ErrorCode code) const {
   const std::optional<Error>& last = answers_to(request).last;
@@ -104,7 +104,7 @@ void Dispatcher::expire(std::uint64_t id, Clock::time_point now) {
   fail(id, {code, std::move(message), reason}, now);
 }
 
-// Ends a request without a result. The message gets what came of the call.
+// Ends a request without a result. The message then says whether anything was written.
 void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
   const Request& request = requests_.at(id);
   auto& [code, message, reason] = error;
@@ -112,7 +112,8 @@ void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
   if (id == opening_) {
     // The writes that wait for the session get this message, and add their own outcome.
   } else if (request.is_unknown()) {
-    if (std::exchange(code, ErrorCode::timeout) != ErrorCode::timeout) reason = Reason::none;
+    if (code != ErrorCode::timeout) reason = Reason::none;
+    code = ErrorCode::timeout;
     message = "timeout, outcome unknown: " + message + "; it may or may not have been written";
   } else if (!request.is_admin()) {
     message += request.changes_something() ? "; nothing was written" : "; nothing was read";
@@ -124,6 +125,7 @@ void Dispatcher::fail(std::uint64_t id, Error error, Clock::time_point now) {
 
 void Dispatcher::finish(std::uint64_t id, wire::ClientReply reply, Clock::time_point now) {
   auto node = requests_.extract(id);
+  invariant(!node.empty(), "a request ends once");
   Request& request = node.mapped();
   end_attempt(request);
   if (const auto* write = std::get_if<Write>(&request.body)) {

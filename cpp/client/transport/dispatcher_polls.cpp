@@ -54,7 +54,8 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
   if (link.polls.empty() || link.is_checking || now < link.check_at) return;
   link.check_at = now + kCheckInterval;
   link.is_checking = true;
-  // A range that the user may watch; unless the user was removed, which must end the watches too.
+  // The check uses the range of any poll, because the user has the right to watch that. If the user
+  // was removed, the check fails, and the watches end too.
   const kv::KeyRange& range =
       std::get<wire::WatchRequest>(link.polls.begin()->second.body).query.range;
   Request check;
@@ -69,7 +70,7 @@ void Dispatcher::tend_polls(std::size_t endpoint, Clock::time_point now) {
     link.is_checking = false;
   };
   link.received_during_check = false;
-  unpark_all(endpoint, now);  // for tick(), which ends them
+  unpark_all(endpoint, now);  // tick() then ends those whose deadline has passed.
   submit(std::move(check), now);
 }
 

@@ -23,7 +23,7 @@ std::string text_of(const wire::ValueReply& reply) {
   return reply.message.starts_with(word) ? reply.message : word + ": " + reply.message;
 }
 
-// What a node lacks if it does not know the kind of a request.
+// Returns the cluster version that introduced this kind of request.
 Version version_for(const Request& request) {
   if (std::holds_alternative<wire::DiffRequest>(request.body)) return Version(3);
   const auto* const leases = std::get_if<wire::LeasesRequest>(&request.body);
@@ -106,7 +106,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   if (reply.code != ErrorCode::ok) add_old_reason(reply, request.is_write());
   if (reply.code != ErrorCode::ok && pass_on(endpoint, id, reply, now)) return;
   if (request.is_write() && reply.code == ErrorCode::pruned) {
-    request.lost = true;
+    request.is_result_lost = true;
     return fail(id, {ErrorCode::timeout, reply.message, Reason::results_lost}, now);
   }
   // A refusal of the state machine has a value. That is the result of all its copies.
@@ -115,7 +115,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
     return finish(id, std::move(reply), now);
   }
   const bool is_refused = is_refusal(reply.code);
-  // Final, but another copy may have been applied.
+  // A denial is final, but another copy may have been applied.
   const bool is_denied =
       reply.code == ErrorCode::unauthorized || reply.code == ErrorCode::too_large;
   if (is_refused || is_denied || reply.code == ErrorCode::session_expired) {
@@ -130,7 +130,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
   } else if (is_refused) {
     if (is_current) refused(id, reply.code, now);
   } else if (reply.code == ErrorCode::timeout) {
-    request.lost = true;
+    request.is_result_lost = true;
     if (request.only_endpoint || request.is_admin()) {
       finish(id, std::move(reply), now);
     } else if (is_current) {

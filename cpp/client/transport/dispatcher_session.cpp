@@ -1,4 +1,9 @@
-// The session: opening it, giving out sequences, and what happens when it expires.
+// The session, which makes it safe to send a write more than once.
+//
+// The cluster keeps the result of each sequence of a session, and answers a second copy with it.
+// The first write opens the session. Nothing keeps an idle one alive: after half of its time to
+// live, the next write opens a new one. An expired session has lost its results, so a write that
+// was sent in it ends with an unknown outcome, and is never sent in another.
 #include <algorithm>
 #include <utility>
 
@@ -88,6 +93,7 @@ void Dispatcher::release_waiting(Clock::time_point now) {
 }
 
 void Dispatcher::give_sequence(Write& write) {
+  invariant(session_state_ == SessionState::open, "only an open session gives out sequences");
   const Sequence sequence = session_.take();
   write.set_session(session_.id(), sequence, session_.acknowledged());
   write.cluster = session_cluster_;
@@ -116,7 +122,7 @@ void Dispatcher::session_expired(std::uint64_t id, Clock::time_point now) {
   if (request.changes_something()) {
     // Another copy may have been applied before the session ended, so it is never sent again in a
     // new one.
-    request.lost = true;
+    request.is_result_lost = true;
     fail(id, {ErrorCode::timeout, "the session expired before an answer came"}, now);
     return;
   }

@@ -7,9 +7,9 @@
 namespace paxledger::client {
 namespace {
 
-// Less than this is on a link of 5 Mbit/s for a small part of an attempt.
+// Even a link of 5 Mbit/s carries fewer bytes than this in a small part of an attempt's time.
 constexpr std::size_t kLargeBytes = std::size_t{32} << 10;
-// At 5 Mbit/s, once for each way: to the node, to the leader, and to two followers.
+// A byte travels four times at 5 Mbit/s: to the node, to the leader, and to two followers.
 constexpr Duration kTimePerByte = 4 * std::chrono::nanoseconds(1600);
 
 }  // namespace
@@ -34,7 +34,8 @@ void Dispatcher::probe_if_silent(const Request& request, Clock::time_point now) 
       now - std::max(link.last_reply, link.last_probe_reply) < request.attempt_timeout / 4) {
     return;
   }
-  // Next to the key of the write, which the user may read, but hardly a key that has a value.
+  // The probe reads the key just after that of the write. The user may read it, and it is unlikely
+  // to have a value.
   const auto command = kv::parse_command(write->bytes.view());
   if (!command) return;
   std::string key;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "wire/client/client_codec.hpp"
 
 namespace paxledger::client {
@@ -26,16 +27,13 @@ net::SocketBounds bounds() {
 Result<std::unique_ptr<IoLoop>> IoLoop::start(const Options& options) {
   std::optional<net::KeyPair> keys;
   if (!options.secret_key.empty()) {
-    auto own = net::key_pair_of(options.secret_key);
-    if (!own) return own.error();
-    keys = std::move(*own);
+    ASSIGN_OR_RETURN(own, net::key_pair_of(options.secret_key));
+    keys = std::move(own);
   }
-  auto context = net::Context::create();
-  if (!context) return context.error();
-  auto wakeup = net::Wakeup::create();
-  if (!wakeup) return wakeup.error();
+  ASSIGN_OR_RETURN(context, net::Context::create());
+  ASSIGN_OR_RETURN(wakeup, net::Wakeup::create());
   std::unique_ptr<IoLoop> loop(
-      new IoLoop(options, std::move(keys), std::move(*context), std::move(*wakeup)));
+      new IoLoop(options, std::move(keys), std::move(context), std::move(wakeup)));
   loop->thread_ = std::thread([raw = loop.get()] { raw->run(); });
   return loop;
 }
@@ -166,7 +164,7 @@ void IoLoop::open(std::size_t endpoint) {
   }
   connections_[endpoint].dialer = std::move(*dialer);
   open_.push_back(endpoint);
-  observe(endpoint);
+  take_dial_events(endpoint);
 }
 
 void IoLoop::tick(Clock::time_point now) {
@@ -211,12 +209,12 @@ void IoLoop::poll() {
   if (poller_.readable(0)) wakeup_.clear();
   for (std::size_t i = 0; i < open_.size(); ++i) {
     if (poller_.readable(1 + 2 * i)) receive(open_[i]);
-    if (poller_.readable(2 + 2 * i)) observe(open_[i]);
+    if (poller_.readable(2 + 2 * i)) take_dial_events(open_[i]);
   }
 }
 
 bool IoLoop::receive(std::size_t endpoint) {
-  // Bounded, so that one flooding node does not keep the others waiting.
+  // The number is bounded, so that one flooding node does not keep the others waiting.
   constexpr int kPacketsMax = 64;
   Connection& connection = connections_[endpoint];
   net::PolledSocket* const socket = connection.dialer->socket();
@@ -231,9 +229,9 @@ bool IoLoop::receive(std::size_t endpoint) {
   return true;
 }
 
-void IoLoop::observe(std::size_t endpoint) {
+void IoLoop::take_dial_events(std::size_t endpoint) {
   while (const auto event = connections_[endpoint].dialer->next_event()) {
-    // Replies before the news of a broken connection, behind which they may have come.
+    // A broken connection may still hold replies. Read them before their requests are retried.
     while (event->is_down() && receive(endpoint)) {
     }
     dispatcher_.dialled(endpoint, *event, Clock::now());

@@ -59,7 +59,7 @@ class IoLoop final : public Driver {
   [[nodiscard]] bool is_writable(std::size_t endpoint);
   // Returns whether there may be more.
   bool receive(std::size_t endpoint);
-  void observe(std::size_t endpoint);
+  void take_dial_events(std::size_t endpoint);
   void open(std::size_t endpoint);
 
   const Options options_;

@@ -14,7 +14,8 @@ constexpr Duration kLeaseSleepMax = std::chrono::milliseconds(250);
 }  // namespace
 
 void Renewals::keep(LeaseId id, Kept kept) {
-  // Often enough that the session is open when the client closes and revokes.
+  invariant(background_->client() != nullptr, "only an open client renews leases");
+  // Renewals also keep the session open, which close() needs in order to revoke the lease.
   kept.interval =
       std::min<Duration>(kept.interval, background_->client()->options().session_ttl / 4);
   State& state = leases_[id] = {std::move(kept)};
@@ -56,7 +57,7 @@ void Renewals::revoked(LeaseId id, const CallOptions& call, ErrorCode code) {
   }
 }
 
-// One at a time, so that an outage does not fill the client with them.
+// Retries one revocation at a time, so that an outage does not fill the client with them.
 void Renewals::revoke_again(Duration pause) {
   if (background_->client() == nullptr) return;
   background_->after(pause, [this] {
@@ -77,9 +78,20 @@ Duration Renewals::left(LeaseId id) const {
 
 std::vector<LeaseId> Renewals::close() {
   std::vector<LeaseId> ids(revoking_.begin(), revoking_.end());
-  while (!leases_.empty())
-    lose(ids.emplace_back(leases_.begin()->first), client_was_closed().message);
+  while (!leases_.empty()) {
+    ids.push_back(leases_.begin()->first);
+    lose(ids.back(), client_was_closed().message);
+  }
   return ids;
+}
+
+void Renewals::check_invariants() const {
+  invariant(by_time_.size() == leases_.size(), "each lease is in the timetable once");
+  for (const auto& [id, state] : leases_) {
+    invariant(by_time_.contains({state.at, id}), "each lease is in the timetable at its time");
+    invariant(state.at <= state.end(), "a lease is looked at before it counts as lost");
+    invariant(!armed_.empty() && *armed_.begin() <= state.at, "a timer is set for each lease");
+  }
 }
 
 void Renewals::lose(LeaseId id, const std::string& reason) {
@@ -90,7 +102,8 @@ void Renewals::lose(LeaseId id, const std::string& reason) {
 
 void Renewals::schedule(LeaseId id, State& state, LeaseClock::time_point at) {
   by_time_.erase({state.at, id});
-  by_time_.emplace(state.at = std::min(at, state.end()), id);
+  state.at = std::min(at, state.end());
+  by_time_.emplace(state.at, id);
 }
 
 void Renewals::arm() {
@@ -146,18 +159,22 @@ void Renewals::renewed(const std::vector<LeaseId>& ids, LeaseClock::time_point s
                        const Outcome& outcome) {
   constexpr auto kRetryPause = std::chrono::milliseconds(20);
   const LeaseClock::time_point now = background_->lease_now();
+  // The result lists the leases that the cluster does not have.
   for (const LeaseId id : kv::decode_lease_ids(outcome.ok() ? outcome.value.view() : "")) {
     if (leases_.contains(id)) lose(id, "it has expired, or was revoked");
   }
   for (const LeaseId id : ids) {
     const auto lease = leases_.find(id);
-    // One that has counted as lost stays so.
+    // The holder may have seen left() return zero, so a late answer must not revive the lease.
     if (lease == leases_.end() || now >= lease->second.end()) continue;
     State& state = lease->second;
     state.is_renewing = false;
-    if (outcome.ok()) state.sent = sent;
-    schedule(id, state,
-             outcome.ok() ? sent + state.interval : now + kRetryPause + state.interval / 4);
+    if (outcome.ok()) {
+      state.sent = sent;
+      schedule(id, state, sent + state.interval);
+    } else {
+      schedule(id, state, now + kRetryPause + state.interval / 4);
+    }
   }
   arm();
 }

@@ -1,4 +1,9 @@
 // Renews the leases of a client, many with one command, and says when one is lost.
+//
+// Each lease has one entry in a timetable: the time of its next renewal or, while a renewal is
+// under way, the time at which it counts as lost. A timer runs tick() for the earliest entry. A
+// failed renewal is tried again until that time. A lost lease stays lost, even if a late answer
+// confirms it. It is then revoked, so that others need not wait until it expires.
 #pragma once
 
 #include <functional>
@@ -16,7 +21,7 @@ class Background;
 
 inline constexpr std::string_view kNotRenewed = "no renewal was confirmed in time";
 
-// Used under the lock of its Background.
+// Every call needs the lock of its Background.
 //
 // Invariant: a lease counts as lost nine tenths of its time to live after the last confirmed
 // renewal was *sent*. The cluster ends it no earlier than ten tenths after that, by the clock of
@@ -28,25 +33,29 @@ class Renewals {
   struct Kept {
     Duration ttl;
     Duration interval;
-    LeaseClock::time_point sent;  // the request that granted or renewed it last
-    std::function<void(const std::string& reason)> lost;  // it is forgotten by then
+    LeaseClock::time_point sent;  // When its last confirmed grant or renewal was sent.
+    std::function<void(const std::string& reason)> lost;  // Runs after forget().
   };
-  // Precondition: the client is open.
+  // Renews the lease from now on. Precondition: the client is open.
   void keep(LeaseId id, Kept kept);
+  // Stops renewing the lease, and leaves it to expire.
   void forget(LeaseId id);
-  // Forgets it too. Its absence is no error. If no node answers, `done` gets the error, and the
-  // client tries on for as long as it is open.
+  // Forgets the lease and ends it. A lease that has already ended is a success. If no node answers,
+  // `done` gets the error, and the client keeps trying for as long as it is open.
   void revoke(LeaseId id, const CallOptions& call, Client::Callback done = {});
   [[nodiscard]] bool keeps(LeaseId id) const { return leases_.contains(id); }
-  // For how long it is certain to last; zero if it is not kept.
+  // Returns how long the lease is certain to last, or zero if it is not kept.
   [[nodiscard]] Duration left(LeaseId id) const;
 
-  // All are lost. Returns them, and those that are being revoked. Call it once.
+  // Reports all leases as lost. Returns them, and those that are being revoked. Call it once.
   std::vector<LeaseId> close();
+
+  // Looks at every lease, so only the simulator calls it.
+  void check_invariants() const;
 
  private:
   struct State : Kept {
-    LeaseClock::time_point at;  // of its next renewal; during one, when it is lost
+    LeaseClock::time_point at;  // This is its entry in `by_time_`.
     bool is_renewing = false;
 
     [[nodiscard]] LeaseClock::time_point end() const { return sent + ttl / 10 * 9; }
@@ -65,9 +74,9 @@ class Renewals {
   Background* background_;
   std::map<LeaseId, State> leases_;
   std::set<std::pair<LeaseClock::time_point, LeaseId>> by_time_;
-  std::set<LeaseClock::time_point> armed_;  // timers
+  std::set<LeaseClock::time_point> armed_;  // Timers are set for these times.
   std::set<LeaseId> revoking_;
-  std::map<LeaseId, CallOptions> overdue_;  // those of them for which a try has failed
+  std::map<LeaseId, CallOptions> overdue_;  // An attempt to revoke these has failed.
   bool is_retrying_ = false;
 };
 

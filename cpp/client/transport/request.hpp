@@ -19,7 +19,7 @@
 
 namespace paxledger::client {
 
-// The time of a call that needs several requests.
+// Shares the deadline of one call among the several requests that it needs.
 class Budget {
  public:
   Budget(const Client& client, const CallOptions& call)
@@ -28,7 +28,7 @@ class Budget {
         endpoint_(call.endpoint),
         tie_(call.tie),
         stop_(call.stop) {}
-  // For the next request.
+  // Returns the options for the next request, with the time that is left.
   [[nodiscard]] CallOptions left() const { return {until_ - host_->now(), endpoint_, tie_, stop_}; }
 
  private:
@@ -100,7 +100,7 @@ struct Answers {
 //
 // Invariants:
 //  1. `unanswered` counts the attempts that were sent and got no definite refusal.
-//  2. If it is 0 and `lost` is false, no attempt had or will have an effect.
+//  2. If it is 0 and `is_result_lost` is false, no attempt had or will have an effect.
 struct Request {
   Body body;
   std::function<void(Ended)> done;
@@ -121,9 +121,10 @@ struct Request {
   std::uint32_t refusals = 0;  // since it last backed off
   std::uint32_t backoffs = 0;
   std::uint32_t unanswered = 0;
-  bool lost = false;  // a node said that it does not know the outcome
+  bool is_result_lost = false;  // A node has said that it does not know the outcome.
   Answers answers;
-  // Nodes that are not asked again, for they are too old or have pruned what it needs; and why.
+  // These nodes are not asked again: they are too old, or have pruned what the request needs. If no
+  // other node is left, the request ends with `inability`.
   std::bitset<kEndpointsMax> unable;
   std::optional<Error> inability;
   // These nodes have said that they are repairing or busy. Each may have what the others lack.
@@ -157,8 +158,8 @@ struct Request {
     return write != nullptr && !write->only_reads;
   }
   // Whether an attempt may have had, or may yet have, an effect.
-  [[nodiscard]] bool may_have_effect() const { return unanswered > 0 || lost; }
-  // If it ended now without a result: whether nobody could tell what came of it.
+  [[nodiscard]] bool may_have_effect() const { return unanswered > 0 || is_result_lost; }
+  // Returns whether the outcome would be unknown if the request ended now, without a result.
   [[nodiscard]] bool is_unknown() const { return changes_something() && may_have_effect(); }
 };
 

@@ -1,5 +1,6 @@
-// In the file:  page := proof:str {key:str value:str revision:u64 created:u64 version:u64
-// lease:u64}*
+// The file is a sequence of pages, whose sizes stay in memory:
+//
+//   page := proof:str {key:str value:str revision:u64 created:u64 version:u64 lease:u64}*
 #include "client/transport/spool.hpp"
 
 #include <fcntl.h>
@@ -10,6 +11,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "client/transport/files.hpp"
 #include "net/input_file.hpp"
 
@@ -141,9 +143,8 @@ Result<Page> Spool::pop() {
 
 Result<void> Spool::drain(const std::function<void(const kv::ScanItem&)>& visit) {
   while (!empty()) {
-    const auto page = pop();
-    if (!page) return page.error();
-    for (const kv::ScanItem& item : page->items) visit(item);
+    ASSIGN_OR_RETURN(page, pop());
+    for (const kv::ScanItem& item : page.items) visit(item);
   }
   return {};
 }

@@ -35,7 +35,8 @@ class Spool {
   void keep_open();
   void finish(Result<void> end = {});
 
-  // Waits for the next page, or for the end. Not on a thread of the client while it is open.
+  // Waits for the next page, or for the end. A thread of the client would wait for itself, so it
+  // must ask is_ready() first.
   [[nodiscard]] bool empty() const;
   // Precondition: !empty(). Errors: io, that of finish().
   [[nodiscard]] Result<Page> pop();

@@ -17,7 +17,7 @@ bool is_within(const wire::ProveRequest& range, std::string_view prefix) {
   return kv::Keys{range.from.view(), range.to.view()}.range().is_within(prefix);
 }
 
-// Errors of one user.
+// Checks the rights of one user. It has one call operator for each kind of request.
 class Access {
  public:
   Access(const kv::User& user, std::string_view key, const kv::StateMachine& state)
@@ -74,7 +74,7 @@ class Access {
     return to_keys(kv::Role::read, request.query.prefix);
   }
 
-  // The answer is filtered.
+  // ClientService removes the leases of other users from the answer.
   Result<void> operator()(const wire::LeasesRequest& /*request*/) const { return {}; }
 
   Result<void> operator()(const wire::GetRequest& request) const {
@@ -107,7 +107,8 @@ class Access {
   }
 
  private:
-  // Its owner cannot be checked. Either this node lags, or the id is that of another cluster.
+  // Refuses a session whose owner this node does not know. Either the node lags, or the id belongs
+  // to another cluster.
   [[nodiscard]] Error unknown(SessionId session) const {
     constexpr std::uint64_t kLagMax = std::uint64_t{1} << 30;
     if (state_.find(kv::kIdBaseKey) && session > state_.last_session().plus(kLagMax)) {
@@ -115,7 +116,7 @@ class Access {
     }
     return {ErrorCode::no_quorum, "this node does not know the session yet"};
   }
-  // To one key, or to all that begin with `key`.
+  // Checks the access to one key, or to all that begin with `key`.
   [[nodiscard]] Result<void> to_keys(kv::Role least, std::string_view key) const {
     if (user_.role == kv::Role::admin) return {};
     if (user_.role < least) return refused("write keys");
@@ -129,7 +130,7 @@ class Access {
     const bool is_inside = range.is_within(user_.prefix) || kv::is_system_key(range.from);
     return to_keys(least, is_inside ? range.from : "");
   }
-  // Those of every branch, whichever will run.
+  // Checks the keys of every branch, whichever will run.
   [[nodiscard]] Result<void> to_all_keys(kv::Role least, const kv::Operation& operation) const {
     Result<void> allowed;
     kv::for_each_access(operation, [&](const kv::KeyAccess& access) {
@@ -142,7 +143,7 @@ class Access {
   [[nodiscard]] bool is_for_fronts(const kv::KeyAccess& access) const {
     if (!access.key.starts_with(kv::kStatePrefix) || access.kind != kv::KeyAccess::Kind::read)
       return false;
-    // For snapshots. The log tells such a user as much.
+    // A front reads all leases for a snapshot. A user without a prefix could find them in the log.
     if (access.to) return !user_.is_confined() && access.keys().range().is_within(kv::kLeasePrefix);
     return access.key == kv::kCompactionPrefix || access.key == kv::kVersionKey ||
            access.key == kv::kOriginKey || access.key == kv::fronts_key(fronts_owner()) ||

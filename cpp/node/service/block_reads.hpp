@@ -28,7 +28,7 @@ struct Unfinished {};
 // A kv::DiffPage has the digest of an answer, which is to be signed.
 using HistoryPage =
     std::variant<kv::PastPage, kv::ChangePage, kv::CommandResult, kv::DiffPage, Unfinished>;
-// It keeps its own state, and is called with a new reader for each turn.
+// A read that may take several turns. It keeps its own state, and gets a new reader for each.
 using LongRead = std::function<Result<HistoryPage>(history::Reader&)>;
 
 // A client's request for the history, with the state that a linearizable read found.
@@ -65,7 +65,7 @@ class BlockReads {
   static constexpr std::size_t kClientsAtOnce = 2;
   static constexpr std::size_t kClientsMax = 1024;
 
-  // False if there is no room; the peer repeats its request.
+  // Returns false if there is no room. The peer then repeats its request.
   [[nodiscard]] bool begin_for_peer();
   void end_for_peer();
 

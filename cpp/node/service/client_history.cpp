@@ -1,8 +1,23 @@
-// The part of ClientService for questions about the past. Each begins as a read of the replica,
-// which finds the newest state. The block thread answers it then.
+// The part of ClientService for questions about the past: the history of keys, a diff, and a view
+// at an old revision.
+//
+// How one page is read:
+//
+//  1. ask_past() sends the replica an ordinary read. Its reply names the newest revision, so the
+//     page is as fresh as any other read. A view at a recent revision ends here, because the
+//     replica still has that state in memory. For an older one it says `pruned`.
+//  2. history_read() refuses moments from before a restore, which belong to another cluster. It
+//     packs the question with what it needs of the present: the revision, and for a view a copy of
+//     the tree.
+//  3. The read waits for its turn (block_reads.hpp). The block thread then looks the changes up in
+//     the index, and their values in the blocks (history_page.hpp, history/reader.hpp). A diff or a
+//     view may need several turns, so that it does not hold up other reads.
+//  4. answer_from_disk() sends the page. The node keeps nothing for the next one: the client says
+//     where to continue, and may ask another node.
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
 #include "history/differ.hpp"
 #include "history/past_view.hpp"
 #include "kv/commands/origin.hpp"
@@ -15,10 +30,9 @@ namespace {
 LongRead read_of(history::PastView view, Revision at) {
   const auto shared = std::make_shared<history::PastView>(std::move(view));
   return [shared, at](history::Reader& reader) -> Result<HistoryPage> {
-    auto results = shared->advance(reader);
-    if (!results) return results.error();
-    if (!*results) return HistoryPage(Unfinished{});
-    return HistoryPage(kv::CommandResult{ErrorCode::ok, at, SharedBytes(std::move(**results))});
+    ASSIGN_OR_RETURN(results, shared->advance(reader));
+    if (!results) return HistoryPage(Unfinished{});
+    return HistoryPage(kv::CommandResult{ErrorCode::ok, at, SharedBytes(std::move(*results))});
   };
 }
 
@@ -30,23 +44,27 @@ LongRead read_of(kv::DiffQuery query, Revision newest, const config::Configurati
   const bool signs = query.signs;
   const auto differ = std::make_shared<history::Differ>(std::move(query), newest, std::move(names));
   return [differ, signs](history::Reader& reader) -> Result<HistoryPage> {
-    const auto page = differ->advance(reader);
-    if (!page) return page.error();
-    // Else the one node that this node has copied from would count twice in a majority.
+    ASSIGN_OR_RETURN(page, differ->advance(reader));
+    // If this node signed what it has copied from one peer, that peer would count twice.
     if (signs && reader.has_used_unconfirmed()) {
       return Error{
           ErrorCode::repairing,
           "this node has that part of the history from less than a majority, and does not sign it"};
     }
-    if (!*page) return HistoryPage(Unfinished{});
-    if (signs) return HistoryPage(**page);
-    return HistoryPage(kv::CommandResult{ErrorCode::ok, (*page)->until,
-                                         SharedBytes(kv::encode_diff_page(**page))});
+    if (!page) return HistoryPage(Unfinished{});
+    if (signs) return HistoryPage(*page);
+    return HistoryPage(
+        kv::CommandResult{ErrorCode::ok, page->until, SharedBytes(kv::encode_diff_page(*page))});
   };
 }
 
 Result<void> check_origin(const kv::Origin& origin, const kv::Moment& moment) {
   return origin.check({.time = moment.time, .after = moment.revision.value_or(Revision(0))});
+}
+
+Result<void> check_origin(const kv::Origin& origin, const kv::DiffQuery& diff) {
+  RETURN_IF_ERROR(check_origin(origin, diff.since));
+  return check_origin(origin, diff.until);
 }
 
 }  // namespace
@@ -60,7 +78,7 @@ void ClientService::ask_past(const Call& call, PastRead::Query query, kv::Consis
   }
 }
 
-// A lookup needs the present entry.
+// The lookup of one key also needs its present entry. Other queries read nothing but the revision.
 void ClientService::take(const Call& call, wire::HistoryRequest& request) {
   kv::TransactionWriter read;
   if (request.query.is_lookup) read.then({.keys = {request.query.range.from}});
@@ -73,28 +91,34 @@ void ClientService::take(const Call& call, wire::DiffRequest& request) {
            {SharedBytes(kv::TransactionWriter().encode())});
 }
 
+std::optional<HistoryRead> ClientService::past_view_read(const engine::View& view,
+                                                         const engine::Reply& reply) const {
+  if (std::get<kv::CommandResult>(reply.what).code != ErrorCode::pruned) return {};
+  const kv::StateMachine& state = replica_->applied().store();
+  if (!kv::Origin::of(state.tree()).check(*view.revision)) return {};
+  auto past = history::PastView::of(view.transaction, {state.tree(), state.revision()},
+                                    *view.revision, view.page_bytes);
+  if (!past) return {};
+  return HistoryRead{read_of(std::move(*past), *view.revision), reply.height, state.revision()};
+}
+
 std::optional<HistoryRead> ClientService::history_read(PastRead::Query query,
                                                        engine::Reply& reply) const {
-  const kv::StateMachine& state = replica_->applied().store();
-  const auto& [code, revision, results, reason] = std::get<kv::CommandResult>(reply.what);
-  if (const auto* const view = std::get_if<engine::View>(&query)) {
-    if (code != ErrorCode::pruned || !kv::Origin::of(state.tree()).check(*view->revision))
-      return {};
-    auto past = history::PastView::of(view->transaction, {state.tree(), state.revision()},
-                                      *view->revision, view->page_bytes);
-    if (!past) return {};
-    return HistoryRead{read_of(std::move(*past), *view->revision), reply.height, state.revision()};
-  }
-  const auto origin = kv::Origin::of(state.tree());
+  if (const auto* const view = std::get_if<engine::View>(&query))
+    return past_view_read(*view, reply);
+
+  const auto origin = kv::Origin::of(replica_->applied().store().tree());
   auto* const diff = std::get_if<kv::DiffQuery>(&query);
-  auto own =
-      diff ? check_origin(origin, diff->since) : origin.check(std::get<kv::PastQuery>(query));
-  if (own && diff != nullptr) own = check_origin(origin, diff->until);
-  if (!own) {
-    reply.what = kv::CommandResult{own.error().code, {}, {}};
-    reply.message = own.error().message;
+  const auto known =
+      diff ? check_origin(origin, *diff) : origin.check(std::get<kv::PastQuery>(query));
+  if (!known) {
+    reply.what = kv::CommandResult{known.error().code, {}, {}};
+    reply.message = known.error().message;
+    return {};
   }
-  if (!own || code != ErrorCode::ok) return {};
+
+  const auto& [code, revision, results, reason] = std::get<kv::CommandResult>(reply.what);
+  if (code != ErrorCode::ok) return {};
   if (diff != nullptr) {
     return HistoryRead{read_of(std::move(*diff), revision, *configuration_), reply.height,
                        revision};

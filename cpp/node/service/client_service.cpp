@@ -22,7 +22,7 @@ constexpr std::size_t kPrefetchedKeysMax = 64;
 
 constexpr const char* kUnread = "the client does not read its replies";
 
-// As cost_in().
+// Estimates the bytes that a view reads.
 std::size_t cost_of_view(const kv::Tree& tree, const engine::View& view) {
   constexpr std::size_t kEntryBytes = 256;  // a guess for those of a range
   const std::size_t most = view.page_bytes != 0 ? view.page_bytes : kv::kTransactionWorkMax.bytes;
@@ -36,8 +36,8 @@ std::size_t cost_of_view(const kv::Tree& tree, const engine::View& view) {
   return std::min(cost, most);
 }
 
-// What the keys add to the cost of a read. An estimate: they may change before it is answered. It
-// is made when the read has its turn, because the search may take as long as the read.
+// Estimates what the keys add to the cost of a read; they may change before it is answered. This
+// runs only when the read has its turn, because the search may take as long as the read.
 std::size_t cost_in(const kv::Tree& tree, const engine::ClientRead& read) {
   if (const auto* view = std::get_if<engine::View>(&read.what)) return cost_of_view(tree, *view);
   std::size_t steps = 0;
@@ -96,18 +96,17 @@ bool ClientService::take(net::ConnectionId connection, std::string_view key,
   }
   const auto take_kind = [&]<class Kind>(Kind& each) {
     const Call call{connection, each.id, key, moment.now, deadline_of(each.budget_ms, moment.now)};
-    if constexpr (!std::is_same_v<Kind, wire::AdminRequest> &&
-                  !std::is_same_v<Kind, wire::ChainRequest>) {
-      take(call, each);
+    if constexpr (std::is_same_v<Kind, wire::ChainRequest>) {
+      ++counters_->chain_requests;
+      return !refuse_unread(connection, call.id);
+    } else if constexpr (std::is_same_v<Kind, wire::AdminRequest>) {
+      ++counters_->admin_requests;
+      if (each.action != "prove") return !refuse_unread(connection, call.id);
+      prove_unlogged(call, each.argument);
       return false;
     } else {
-      const auto* const admin = std::get_if<wire::AdminRequest>(&request);
-      ++(admin != nullptr ? counters_->admin_requests : counters_->chain_requests);
-      if (admin != nullptr && admin->action == "prove") {
-        prove_unlogged(call, admin->argument);
-        return false;
-      }
-      return !refuse_unread(connection, call.id);
+      take(call, each);
+      return false;
     }
   };
   return std::visit(take_kind, request);
@@ -182,8 +181,11 @@ std::vector<engine::ClientCommand> ClientService::take_commands() {
 // --- reads -----------------------------------------------------------------------------------
 
 void ClientService::count_read(kv::Consistency consistency) {
-  ++(consistency == kv::Consistency::local ? counters_->reads_local
-                                           : counters_->reads_linearizable);
+  if (consistency == kv::Consistency::local) {
+    ++counters_->reads_local;
+  } else {
+    ++counters_->reads_linearizable;
+  }
 }
 
 std::optional<RequestKey> ClientService::add_read(const Call& call, std::size_t cost,
@@ -256,8 +258,8 @@ void ClientService::answer(engine::Reply reply, ClusterTime now) {
   }
   local_reads_.end(reply.request);
   linearizable_reads_.end(reply.request);
-  if (auto query = past_queries_.empty() ? decltype(past_queries_)::node_type()
-                                         : past_queries_.extract(reply.request)) {
+  if (!past_queries_.empty() && past_queries_.contains(reply.request)) {
+    const auto query = past_queries_.extract(reply.request);
     PastRead& asked = query.mapped();
     if (auto read = history_read(std::move(asked.query), reply)) {
       history_reads_.push_back({.request = reply.request,
@@ -302,6 +304,20 @@ bool ClientService::refuse_unread(net::ConnectionId connection, std::uint64_t id
   if (sink_->wants_more(connection)) return false;
   refuse(connection, id, {ErrorCode::overloaded, kUnread});
   return true;
+}
+
+void ClientService::check_invariants() const {
+  for (const auto& [key, query] : past_queries_) {
+    invariant(pending_.contains(key), "a question about the past is forgotten with its request");
+  }
+  for (const auto& [key, read] : lease_reads_) {
+    invariant(pending_.contains(key), "a read of leases is forgotten with its request");
+  }
+  invariant(pending_.size() > 0 || (local_reads_.empty() && linearizable_reads_.empty()),
+            "an answered read gives its room back");
+  std::size_t bytes = 0;
+  for (const auto& [key, poll] : polls_) bytes += bytes_of(poll.request.query);
+  invariant(bytes == poll_bytes_, "exactly the waiting polls count against their limit");
 }
 
 Instant deadline_of(std::uint32_t budget_ms, Instant now) {

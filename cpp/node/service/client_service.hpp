@@ -1,5 +1,14 @@
 // The service of clients: who is admitted, which requests wait, and when reads begin. It knows no
-// socket, disk or thread.
+// socket, disk or thread, so the simulator runs it as a node does.
+//
+// The life of a request:
+//
+//  1. take() checks the rights of the client (access.hpp), and gives the request a key
+//     (pending_requests.hpp).
+//  2. A command goes to the replica at once. A read first waits until there is room for its reply
+//     (read_queue.hpp). The poll of a watch waits in the replica (client_watches.cpp).
+//  3. answer() gets the reply of the replica, and sends it to the client.
+//  4. If the answer is on the disk, the request continues as client_history.cpp describes.
 #pragma once
 
 #include <cstddef>
@@ -55,12 +64,12 @@ class ClientService {
                           wire::ClientRequest& request, const Moment& moment);
 
   [[nodiscard]] std::vector<engine::ClientCommand> take_commands();
-  // The reads whose turn it is.
+  // Returns the reads whose turn it is.
   [[nodiscard]] std::vector<engine::ClientRead> take_reads(Instant now);
-  // When take_reads() has something to do.
+  // Returns when take_reads() next has something to do.
   [[nodiscard]] Instant next_deadline(Instant now) const;
   void answer(engine::Reply reply, ClusterTime now = {});
-  // Requests for the history whose state is known now. The caller serves them.
+  // Returns the requests that need the disk. The caller runs read_history_page() for each.
   [[nodiscard]] std::vector<ClientBlockRead> take_history_reads() {
     return std::exchange(history_reads_, {});
   }
@@ -68,14 +77,14 @@ class ClientService {
   void answer_from_disk(const ClientBlockRead& read, Result<HistoryPage> page);
   // Ends all requests that wait.
   void fail_all(ErrorCode writes, ErrorCode reads, const std::string& message);
-  // Only those of watches, which are not among pending().
+  // Ends only the polls of watches, which are not among pending().
   void end_polls(const Error& error);
 
   // --- for the requests that the caller serves ---
 
   // If there is no room, refuses the request and returns nothing.
   [[nodiscard]] std::optional<RequestKey> add_pending(const PendingRequests::Request& request);
-  // Nothing if it was answered.
+  // Forgets the request and returns it. Returns nothing if it has been answered.
   [[nodiscard]] std::optional<PendingRequests::Request> take_pending(RequestKey key) {
     return pending_.take(key);
   }
@@ -85,6 +94,8 @@ class ClientService {
   [[nodiscard]] bool refuse_unread(net::ConnectionId connection, std::uint64_t id);
 
   [[nodiscard]] const PendingRequests& pending() const { return pending_; }
+  // Looks at every waiting request, so only the simulator calls it.
+  void check_invariants() const;
 
  private:
   // Reply bytes of the reads that run at the same time. Linearizable reads share a round of
@@ -92,7 +103,7 @@ class ClientService {
   static constexpr std::size_t kLocalReadBytes = std::size_t{4} << 20;
   static constexpr std::size_t kLinearizableReadBytes = std::size_t{16} << 20;
 
-  // Of all polls that wait: some 140,000 watches of short keys.
+  // All waiting polls together may take this much memory: some 140,000 watches of short keys.
   static constexpr std::size_t kPollBytesMax = std::size_t{96} << 20;
 
   // What all requests have.
@@ -134,20 +145,24 @@ class ClientService {
   void take(const Call& call, wire::DiffRequest& request);
   void ask_past(const Call& call, PastRead::Query query, kv::Consistency consistency,
                 engine::View view);
-  // Nothing if the reply, which it may change, is the answer.
+  // Returns what to read from the disk. Returns nothing if `reply` is the answer; it may have
+  // turned that into an error.
   [[nodiscard]] std::optional<HistoryRead> history_read(PastRead::Query query,
                                                         engine::Reply& reply) const;
+  [[nodiscard]] std::optional<HistoryRead> past_view_read(const engine::View& view,
+                                                          const engine::Reply& reply) const;
   [[nodiscard]] wire::ClientReply reply_of(std::uint64_t id, Height height, HistoryPage page) const;
   // client_watches.cpp
   void take(const Call& call, wire::WatchRequest& request);
   void take(const Call& call, wire::LeasesRequest& request);
   void take(const Call& call, wire::TopicsRequest& request);
+  [[nodiscard]] static std::size_t bytes_of(const kv::ChangeQuery& query);
   void answer_poll(PendingPoll poll, engine::Reply reply, ClusterTime now);
   [[nodiscard]] SharedBytes lease_page_for(const LeaseRead& read, const SharedBytes& all,
                                            ClusterTime now) const;
 
   void count_read(kv::Consistency consistency);
-  // `cost`: the estimated bytes of the reply. Nothing if it was refused.
+  // Queues a read whose reply has about `cost` bytes. Returns nothing if it has refused the read.
   std::optional<RequestKey> add_read(const Call& call, std::size_t cost,
                                      kv::Consistency consistency,
                                      decltype(engine::ClientRead::what)&& what);

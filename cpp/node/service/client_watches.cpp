@@ -5,16 +5,13 @@
 #include "node/service/client_service.hpp"
 
 namespace paxledger::node {
-namespace {
 
-// What a waiting poll takes here and in the replica.
-std::size_t bytes_of(const kv::ChangeQuery& query) {
+// Estimates the memory that a waiting poll takes, here and in the replica.
+std::size_t ClientService::bytes_of(const kv::ChangeQuery& query) {
   constexpr std::size_t kPollBytes = 640;
   const std::size_t key = query.from ? query.from->key.size() : 0;
   return kPollBytes + 3 * (query.range.from.size() + query.range.to.size() + key);
 }
-
-}  // namespace
 
 void ClientService::take(const Call& call, wire::WatchRequest& request) {
   ++counters_->polls;

@@ -34,12 +34,13 @@ class PendingRequests {
 
   // Errors: overloaded.
   [[nodiscard]] Result<RequestKey> add(const Request& request);
-  // For a request that is kept elsewhere.
+  // Returns a new key for a request that is kept elsewhere.
   [[nodiscard]] RequestKey draw_key() { return last_key_ = last_key_.next(); }
   // Removes the request; nothing if the key is not in the table.
   [[nodiscard]] std::optional<Request> take(RequestKey key);
   [[nodiscard]] std::vector<Request> take_all();
 
+  [[nodiscard]] bool contains(RequestKey key) const { return requests_.find(key) != nullptr; }
   [[nodiscard]] std::size_t size() const { return requests_.size(); }
   // Connections with unanswered requests.
   [[nodiscard]] std::size_t connections() const { return per_connection_.size(); }
