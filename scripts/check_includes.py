@@ -54,7 +54,8 @@ ROWS = {
     "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
     "paxledger": "base kv client ledger config members",
     "console": "base json client control ledger kv recipes net/addresses config members readable",
-    "sim": "base json ledger paxos kv recipes engine wire storage history upkeep",
+    "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
+    "node/service",
     "compat": "base json logging ledger kv engine wire storage net/clients/translator.hpp "
     "usage/command.hpp",
     "etcd": f"base json {NET} kv ledger client config terminal usage",

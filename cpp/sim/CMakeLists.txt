@@ -1,3 +1,3 @@
-paxledger_module(sim FOLDERS disk checks world faults plan run explore
-                 DEPS base ledger paxos kv recipes engine wire_client wire_peer storage history upkeep
+paxledger_module(sim FOLDERS disk checks world faults plan run programs activities explore
+                 DEPS base ledger paxos kv recipes engine wire_client wire_peer storage history upkeep client node_service
                  LIBS paxledger::json)

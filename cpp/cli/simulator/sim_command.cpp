@@ -44,6 +44,7 @@ struct SimArguments {
   std::optional<std::uint64_t> watchers;
   std::optional<std::uint64_t> workers;
   std::optional<std::uint64_t> members;
+  std::optional<std::uint64_t> programs;
   std::optional<double> minutes;  // of the safety phase
   // "all", "none", or a list; as the seed draws them if left out
   std::optional<std::string> faults;
@@ -107,6 +108,7 @@ Result<void> choose_faults(const std::string& text, sim::FaultProfile& faults) {
 Result<void> apply_options(const SimArguments& arguments, sim::Plan& plan) {
   sim::Profile& profile = plan.profile;
   if (arguments.nodes) profile.options.nodes = *arguments.nodes;
+  if (arguments.programs) profile.use_programs(*arguments.programs);
   if (arguments.watchers) profile.work.watchers = *arguments.watchers;
   if (arguments.workers) profile.work.workers = *arguments.workers;
   if (arguments.members) profile.work.members = *arguments.members;
@@ -128,6 +130,7 @@ std::string replay_command(const SimArguments& arguments, std::uint64_t seed) {
                                       : "--case " + shell_word(arguments.case_file);
   if (arguments.nodes) text += " --nodes " + std::to_string(*arguments.nodes);
   if (arguments.minutes) text += fmt::format(" --minutes {}", *arguments.minutes);
+  if (arguments.programs) text += fmt::format(" --programs {}", *arguments.programs);
   if (arguments.watchers) text += fmt::format(" --watchers {}", *arguments.watchers);
   if (arguments.workers) text += fmt::format(" --workers {}", *arguments.workers);
   if (arguments.members) text += fmt::format(" --members {}", *arguments.members);
@@ -440,6 +443,8 @@ void add_sim_command(CommandLine& line) {
       .between(0, 1000);
   command.option("--members", arguments->members, "Clients that share a queue of jobs")
       .between(0, 8);
+  command.option("--programs", arguments->programs, "Programs that use the real client library")
+      .between(0, sim::ProgramProfile::kCountMax);
   command.option("--minutes", arguments->minutes, "Simulated time under faults")
       .between(0.001, 1440);
   command.option(

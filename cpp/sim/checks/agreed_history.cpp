@@ -61,6 +61,9 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
                                    const kv::Effect& effect) {
   const auto& [code, revision, value, reason] = effect.result;
   const kv::Sender sender = kv::sender_of(command.operation);
+  // A prune drops the values of the kept results, which the model keeps.
+  if (command.as<kv::Prune>() != nullptr) has_pruned_ = true;
+  const bool is_forgotten = has_pruned_ && effect.repeated && code == ErrorCode::pruned;
   const bool is_refused = code == ErrorCode::session_expired || code == ErrorCode::overloaded ||
                           (effect.repeated && code == ErrorCode::bad_request) ||
                           kv::need_of(command.operation).version > store_.version();
@@ -68,7 +71,7 @@ std::string AgreedHistory::compare(std::string_view bytes, const kv::Command& co
                            command.as<kv::ExpireLeases>() != nullptr ||
                            command.as<kv::RaiseIds>() != nullptr ||
                            command.as<kv::TendTopic>() != nullptr;
-  if (is_modelled && !is_refused) {
+  if (is_modelled && !is_refused && !is_forgotten) {
     Model::Answer answer = run_or_adopt(model_, bytes, effect, store_);
     if (code != answer.code || revision.value() != answer.revision ||
         (code == ErrorCode::ok && value.view() != answer.value)) {
@@ -96,8 +99,13 @@ const AgreedHistory::Outcome* AgreedHistory::outcome(SessionId session, Sequence
                                                      const kv::CommandResult& result) const {
   const auto found = outcomes_.find({session, sequence});
   if (found == outcomes_.end()) return nullptr;
-  const auto copy = std::find_if(found->second.begin(), found->second.end(),
-                                 [&](const Outcome& outcome) { return outcome.result == result; });
+  // After a prune, a kept refusal has its code, but no longer the value with its reason.
+  const bool is_bare = has_pruned_ && result.code != ErrorCode::ok && result.value.empty();
+  const auto copy = std::ranges::find_if(found->second, [&](const Outcome& outcome) {
+    if (is_bare)
+      return outcome.result.code == result.code && outcome.result.revision == result.revision;
+    return outcome.result == result;
+  });
   return copy == found->second.end() ? nullptr : &*copy;
 }
 

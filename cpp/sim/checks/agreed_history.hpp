@@ -83,6 +83,7 @@ class AgreedHistory {
   ledger::ClusterClock clock_;
   kv::StateMachine store_;  // decides only which sessions are open
   Model model_;
+  bool has_pruned_ = false;
   std::map<std::pair<SessionId, Sequence>, std::vector<Outcome>> outcomes_;
   std::map<std::string, KeyVersions> versions_;
 };

@@ -26,6 +26,9 @@ void CoordinationCheck::follow(const Model& model, Instant now) {
     expired_at_[LeaseId(lease)] = now;
     check_lease(LeaseId(lease));
   }
+  for (; renewals_seen_ < model.renewed().size(); ++renewals_seen_) {
+    renewed_at_[LeaseId(model.renewed()[renewals_seen_])] = now;
+  }
   const std::size_t seen = std::exchange(changes_seen_, model.changes().size());
   for (const Model::Change& change : std::span(model.changes()).subspan(seen)) {
     if (!change.item || !change.key.starts_with(kWorkersPrefix)) continue;

@@ -26,6 +26,7 @@ class CoordinationCheck {
  public:
   // The time to live is measured by the fastest clock that any node has had until the expiry.
   void on_clock_rate(std::int64_t ppm) { fastest_ppm_ = std::max(fastest_ppm_, ppm); }
+  [[nodiscard]] std::int64_t fastest_ppm() const { return fastest_ppm_; }
   void confirmed(LeaseId lease, Instant sent, Duration ttl);
   // Call it when the model has run further commands, which were decided by `now`.
   void follow(const Model& model, Instant now);
@@ -33,6 +34,10 @@ class CoordinationCheck {
   [[nodiscard]] const std::string& violation() const { return violation_; }
   // Messages that were published and not acknowledged.
   [[nodiscard]] std::uint64_t undelivered() const { return undelivered_; }
+  // Returns when the last renewal of the lease was decided; never() if it has had none.
+  [[nodiscard]] Instant renewed_at(LeaseId lease) const {
+    return renewed_at_.contains(lease) ? renewed_at_.at(lease) : Instant::never();
+  }
 
  private:
   void check_lease(LeaseId lease);
@@ -40,6 +45,8 @@ class CoordinationCheck {
   std::int64_t fastest_ppm_ = 0;
   std::map<LeaseId, std::pair<Instant, Duration>> confirmed_;  // last sent, and the time to live
   std::map<LeaseId, Instant> expired_at_;
+  std::map<LeaseId, Instant> renewed_at_;
+  std::size_t renewals_seen_ = 0;
   std::size_t changes_seen_ = 0;
   std::uint64_t token_ = 0;
   std::uint64_t undelivered_ = 0;

@@ -303,7 +303,10 @@ Model::Answer Model::run_for_leases(unsigned kind, std::uint64_t argument, std::
     const auto id = in.number<std::uint64_t>();
     if (kind == renew && !leases_.contains(id)) append_le(answer.value, id);
     if (!leases_.contains(id)) continue;
-    if (kind == renew) leases_[id].deadline = now_ + leases_[id].ttl_us;
+    if (kind == renew) {
+      leases_[id].deadline = now_ + leases_[id].ttl_us;
+      renewed_.push_back(id);
+    }
     if (leases_[id].deadline < now_) leases_.erase(expired_.emplace_back(id));
   }
   State next = state_;

@@ -79,7 +79,9 @@ class Model {
   [[nodiscard]] const std::vector<Change>& changes() const { return changes_; }  // ever
   [[nodiscard]] const Leases& leases() const { return leases_; }
   [[nodiscard]] const std::vector<std::uint64_t>& expired() const { return expired_; }  // ever
+  [[nodiscard]] const std::vector<std::uint64_t>& renewed() const { return renewed_; }  // ever
   [[nodiscard]] std::uint64_t fronts_generation() const { return fronts_generation_; }
+  [[nodiscard]] const State& state() const { return state_; }
   [[nodiscard]] State state_at(std::uint64_t revision) const;
 
  private:
@@ -102,6 +104,7 @@ class Model {
   bool has_id_base_ = false;
   std::uint64_t compacted_ = 0;
   std::vector<std::uint64_t> expired_;
+  std::vector<std::uint64_t> renewed_;
   std::uint64_t now_ = 0;
   std::string sender_;
   std::uint64_t adopted_revision_ = 0;

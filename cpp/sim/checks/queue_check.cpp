@@ -6,7 +6,7 @@ namespace paxledger::sim {
 
 // The changes of a revision come in the order of their keys: dead, delayed, open, message.
 void QueueCheck::follow(const Model& model) {
-  const std::string prefix = std::string(kQueueTopic) + "#topic/";
+  const std::string prefix = std::string(topic_) + "#topic/";
   const std::size_t seen = std::exchange(changes_seen_, model.changes().size());
   for (const Model::Change& change : std::span(model.changes()).subspan(seen)) {
     if (!change.key.starts_with(prefix)) continue;
@@ -56,11 +56,17 @@ void QueueCheck::check_delay(const Model::Change& change, std::uint64_t since) {
     violated(change.key + " came " + std::to_string(due - change.time) + " µs early");
 }
 
+void QueueCheck::published(const std::string& value) {
+  if (!published_.contains(value) && !delayed_at_.contains(value))
+    violated("the message with the value " + value + " was confirmed, but not published");
+}
+
 void QueueCheck::delivered(Place place, std::string_view value) {
   const std::string name = "message " + std::to_string(place.second);
   if (!values_.contains(place.second) || values_[place.second] != value)
     violated(name + " has another value");
-  if (place.first == kSingleGroup && std::exchange(last_of_single_, place.second) > place.second)
+  if (is_ordered_ && place.first == kSingleGroup &&
+      std::exchange(last_of_single_, place.second) > place.second)
     violated("the single member got " + name + " after a later one");
 }
 

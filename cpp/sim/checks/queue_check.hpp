@@ -10,7 +10,7 @@
 
 namespace paxledger::sim {
 
-// Of sim/run/queue.hpp. Each value is published once.
+// sim/run/queue.hpp and sim/activities/jobs.cpp use these. Each value is published once.
 inline constexpr std::string_view kQueueTopic = "work/queue";
 inline constexpr std::string_view kSharedGroup = "shared";
 inline constexpr std::string_view kSingleGroup = "single";  // it has one member
@@ -24,21 +24,28 @@ class QueueCheck {
  public:
   using Place = std::pair<std::string_view, std::uint64_t>;  // a group and a message
 
+  explicit QueueCheck(std::string_view topic = kQueueTopic) : topic_(topic) {}
+
+  // From now on the single group may have a second member.
+  void allow_any_order() { is_ordered_ = false; }
   void follow(const Model& model);
+  void published(const std::string& value);
   void delivered(Place place, std::string_view value);
   void acknowledging(Place place) { acknowledging_.insert(place); }
   void acknowledged(Place place);
   void violated(const std::string& text) { violation_ = "queue: " + text; }
 
   [[nodiscard]] std::string take_violation() { return std::exchange(violation_, {}); }
-  [[nodiscard]] bool is_done() const {
-    return delayed_at_.empty() && ended_.size() == 2 * values_.size();
-  }
+  // Counts each message once for each group in which it has not ended.
+  [[nodiscard]] std::size_t backlog() const { return 2 * values_.size() - ended_.size(); }
+  [[nodiscard]] bool is_done() const { return delayed_at_.empty() && backlog() == 0; }
 
  private:
   void follow_group(const Model::Change& change, Place place, std::string_view kind);
   void check_delay(const Model::Change& change, std::uint64_t since);
 
+  std::string_view topic_;
+  bool is_ordered_ = true;
   std::size_t changes_seen_ = 0;
   std::map<std::uint64_t, std::string> values_;
   std::set<std::string> published_;

@@ -126,6 +126,18 @@ class Minimizer {
     lower(&WorkProfile::operations, 1);
     lower(&WorkProfile::keys, 1);
     lower(&WorkProfile::close_permille, 0);
+    if (best_.profile.programs.count > 0) simplify_programs();
+  }
+
+  void simplify_programs() {
+    if (attempt([](Plan& plan) { plan.profile.programs.count = 0; })) return;
+    for (const auto activity :
+         {&ProgramProfile::keys, &ProgramProfile::watches, &ProgramProfile::locks,
+          &ProgramProfile::jobs, &ProgramProfile::undo, &ProgramProfile::administration}) {
+      if (best_.profile.programs.*activity) {
+        attempt([activity](Plan& plan) { plan.profile.programs.*activity = false; });
+      }
+    }
   }
 
   void simplify_network() {

@@ -10,6 +10,7 @@
 //    "disk_us_max": 2000, "segment_bytes": 16384, "block_file_bytes": 67108864,
 //    "snapshot_piece_bytes": 262144, "history_bytes": 0, "history_ms": 0, "task_us_max": 1000,
 //    "faults": {"every_ms": 100, "crashes": true, …}, "work": {"clients": 4, …},
+//    "programs": {"count": 0, …},
 //    "script": [{"at_ns": 1500000000, "kind": "cut", "links": [[1, 2], [2, 1]]}, …]}
 #pragma once
 

@@ -51,7 +51,19 @@ void visit(In& in, WorkProfile& work) {
   in.number("timeout_ms_max", work.timeout_ms_max, 5, kDayMs);
   in.number("prunes_permille", work.prunes_permille, 0, 1000);
   in.number("audits_permille", work.audits_permille, 0, 1000);
-  in.number("fronts", work.fronts, 0, 1000);
+}
+
+template <class In>
+void visit(In& in, ProgramProfile& programs) {
+  in.number("count", programs.count, 0, ProgramProfile::kCountMax);
+  in.number("think_ms_max", programs.think_ms_max, 1, 5000);
+  in.number("faults_every_ms", programs.faults_every_ms, 0, kDayMs);
+  in.flag("keys", programs.keys);
+  in.flag("watches", programs.watches);
+  in.flag("locks", programs.locks);
+  in.flag("jobs", programs.jobs);
+  in.flag("undo", programs.undo);
+  in.flag("administration", programs.administration);
 }
 
 template <class In>
@@ -145,6 +157,7 @@ void visit(In& in, Plan& plan) {
   in.number("task_us_max", profile.task_us_max, 1, kHourUs);
   in.part("faults", profile.faults);
   in.part("work", profile.work);
+  in.part("programs", profile.programs);
   in.script("script", plan.script, options.nodes);
 }
 

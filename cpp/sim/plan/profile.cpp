@@ -162,6 +162,19 @@ void draw_upkeep(Prng& prng, Profile& profile) {
   work.tellers = work.workers = work.members = 0;
 }
 
+// A run has only some of the activities. A quiet program finds other faults than a busy one, such
+// as those of an expired session.
+void draw_programs(Prng& prng, ProgramProfile& programs) {
+  programs.think_ms_max = prng.between(50, 400);
+  programs.faults_every_ms = prng.between(150, 900);
+  programs.watches = prng.chance(1, 2);
+  programs.locks = prng.chance(1, 2);
+  programs.jobs = prng.chance(1, 2);
+  programs.undo = prng.chance(1, 2);
+  programs.administration = prng.chance(1, 2);
+  programs.keys = prng.chance(1, 2) || !(programs.locks || programs.jobs || programs.undo);
+}
+
 struct FaultName {
   std::string_view name;
   bool FaultProfile::*flag;
@@ -271,10 +284,19 @@ Profile Profile::draw(Prng& prng) {
   if (has_checkpoints && profile.options.program_version == kv::kVersionMax && prng.chance(2, 3)) {
     draw_upkeep(prng, profile);
   }
-  if (profile.work.prunes_permille == 0 && waits.chance(1, 5)) {
-    profile.work.fronts = waits.between(2, 3);
-  }
+  const bool has_programs = waits.chance(1, 5);
+  draw_programs(waits, profile.programs);
+  if (has_programs) profile.use_programs(waits.between(2, 3));
   return profile;
+}
+
+void Profile::use_programs(std::uint64_t count) {
+  programs.count = count;
+  if (count == 0) return;
+  work.tellers = work.watchers = work.workers = work.members = 0;
+  if (!faults.versions) options.program_version = kv::kVersionMax;
+  if (programs.jobs) options.limits.data_bytes_max = 0;
+  network.duplicate_permille = 0;  // See Programs::judge().
 }
 
 Profile Profile::usual() {
@@ -330,7 +352,7 @@ std::string Profile::describe() const {
   if (work.watchers > 0) text += ", watches";
   if (work.workers > 0) text += ", leases";
   if (work.members > 0) text += ", queue";
-  if (work.fronts > 0) text += ", fronts";
+  if (programs.count > 0) text += ", " + std::to_string(programs.count) + " programs";
   return text;
 }
 

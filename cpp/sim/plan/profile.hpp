@@ -68,13 +68,28 @@ struct WorkProfile {
   std::uint64_t watchers = 0;         // the same with watches (run/watchers.hpp)
   std::uint64_t workers = 0;          // and with leases, a lock and a topic (run/workers.hpp)
   std::uint64_t members = 0;          // of a group that the nodes hand messages to (run/queue.hpp)
-  std::uint64_t fronts = 0;           // clients with the commands of etcd fronts (run/fronts.hpp)
   std::uint64_t session_ms = 0;
   std::uint64_t close_permille = 0;  // a client with nothing to do closes its session
   std::uint64_t timeout_ms_max = 1000;
   // Of the turns of the operator (run/operator.hpp). If both are 0, there is none.
   std::uint64_t prunes_permille = 0;
   std::uint64_t audits_permille = 0;
+};
+
+// The programs that use the real client (sim/programs/programs.hpp).
+struct ProgramProfile {
+  static constexpr std::uint64_t kCountMax = 16;
+
+  std::uint64_t count = 0;
+  std::uint64_t think_ms_max = 200;   // between two turns of an activity
+  std::uint64_t faults_every_ms = 0;  // the longest time between two faults of programs; 0: none
+  // These choose the activities (sim/activities/activities.cpp).
+  bool keys = true;
+  bool watches = true;
+  bool locks = true;
+  bool jobs = true;
+  bool undo = true;
+  bool administration = true;
 };
 
 struct Profile {
@@ -84,12 +99,15 @@ struct Profile {
   std::uint64_t task_us_max = 1000;  // until a background task is done
   FaultProfile faults;
   WorkProfile work;
+  ProgramProfile programs;
   Duration safety_phase{0};
 
   // As a seed draws it: hostile on purpose.
   [[nodiscard]] static Profile draw(Prng& prng);
   // As people would run it: the product's default timing, a local network, and no faults.
   [[nodiscard]] static Profile usual();
+  // Puts programs in the place of the further clients of `work`, in a cluster that suits them.
+  void use_programs(std::uint64_t count);
   [[nodiscard]] std::string describe() const;
 };
 

@@ -68,7 +68,6 @@ Clients::Clients(const WorkProfile& work, Prng prng)
       watchers_(work, Prng(Seed{prng.next()})),
       workers_(work, Prng(Seed{prng.next()})),
       queue_(work, Prng(Seed{prng.next()})),
-      fronts_(work, Prng(Seed{prng.next()})),
       clients_(work.clients) {}
 
 Duration Clients::timeout() {
@@ -85,10 +84,7 @@ NodeId Clients::choose_node(Client& client, const World& world) {
 }
 
 void Clients::wake(std::size_t index, World& world) {
-  if (index == 0 && !finishing_) {
-    bank_.wake(world);
-    fronts_.wake(world);
-  }
+  if (index == 0 && !finishing_) bank_.wake(world);
   if (index == 0) {
     watchers_.wake(world, finishing_);
     workers_.wake(world, finishing_);
@@ -253,7 +249,7 @@ void Clients::answered(const Answered& answered, World& world) {
   const auto request = requests_.extract(answered.request.key);
   if (request.empty()) {
     if (watchers_.answered(answered, world) || workers_.answered(answered, world) ||
-        queue_.answered(answered, world) || fronts_.answered(answered))
+        queue_.answered(answered, world))
       return;
     if (auto wrong = bank_.answered(answered); !wrong.empty())
       violations_.push_back(std::move(wrong));

@@ -12,7 +12,6 @@
 #include "sim/checks/linearizability.hpp"
 #include "sim/plan/profile.hpp"
 #include "sim/run/bank.hpp"
-#include "sim/run/fronts.hpp"
 #include "sim/run/queue.hpp"
 #include "sim/run/watchers.hpp"
 #include "sim/run/workers.hpp"
@@ -112,7 +111,6 @@ class Clients {
   Watchers watchers_;
   Workers workers_;
   Queue queue_;
-  Fronts fronts_;
   std::vector<Client> clients_;
   std::map<RequestKey, std::pair<std::size_t, std::uint64_t>> requests_;  // client and sequence
   std::vector<Operation> history_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sim/checks/broken_invariant.hpp"
+#include "sim/programs/programs.hpp"
 #include "sim/world/describe.hpp"
 
 namespace paxledger::sim {
@@ -55,6 +56,9 @@ Simulation::Simulation(Plan plan, Watcher watcher, bool texts)
           [this, i] { wake_client(i); });
   }
   if (operator_.has_work()) after(milliseconds(1), [this] { wake_operator(); });
+  if (plan_.profile.programs.count > 0) {
+    programs_ = std::make_unique<Programs>(*world_, events_, plan_.profile, stream(plan_.seed, 8));
+  }
   for (const TimedFault& timed : plan_.script) at(timed.at - began_, timed.fault);
   // Without random faults too, so that a script of all faults of a run gives the same run.
   if (plan_.profile.faults.any()) {
@@ -105,6 +109,9 @@ Listeners Simulation::listeners() {
           [this, node, task] { run_task(node, task, true); });
   };
   listeners.answered = [this](const Answered& reply) { answered(reply); };
+  listeners.replica_ends = [this](NodeId node, bool is_reopening) {
+    if (programs_) programs_->replica_ends(node, is_reopening);
+  };
   return listeners;
 }
 
@@ -266,6 +273,7 @@ std::size_t Simulation::request(NodeId node, Operation::Kind kind, std::string k
 
 void Simulation::answered(const Answered& answered) {
   if (on_answer_) return on_answer_(answered);
+  if (programs_ && programs_->answered(answered)) return;
   if (operator_.answered(answered)) return;
   const auto probe = probes_.extract(answered.request.key);
   if (probe.empty()) {
@@ -348,6 +356,8 @@ bool Simulation::check() {
     fail(RunVerdict::correctness, world_->violations().front());
   } else if (!clients_.violations().empty()) {
     fail(RunVerdict::correctness, clients_.violations().front());
+  } else if (programs_ && !programs_->violation().empty()) {
+    fail(RunVerdict::correctness, programs_->violation());
   }
   return !failed();
 }

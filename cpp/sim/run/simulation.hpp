@@ -25,6 +25,8 @@
 
 namespace paxledger::sim {
 
+class Programs;
+
 // Not thread-safe; many simulations may run in one process, each on its own thread. Within a
 // CatchInvariants (sim/checks/broken_invariant.hpp) every function that moves time may throw
 // BrokenInvariant; after that only its result and its state may be read.
@@ -64,6 +66,8 @@ class Simulation {
   [[nodiscard]] const std::string& failure() const { return result_.failure; }
   [[nodiscard]] const World& world() const { return *world_; }
   [[nodiscard]] const Clients& clients() const { return clients_; }
+  // Returns null if the plan has no programs.
+  [[nodiscard]] const Programs* programs() const { return programs_.get(); }
   // All faults so far, those of the script and random ones.
   [[nodiscard]] const std::vector<TimedFault>& faults() const { return done_; }
   // Whether any fault was more than a cluster can survive (RandomFaults::allows).
@@ -203,6 +207,7 @@ class Simulation {
   std::function<void(const Answered&)> on_answer_;  // instead of the clients
   std::unique_ptr<World> world_;
   std::unique_ptr<RandomFaults> faults_;
+  std::unique_ptr<Programs> programs_;  // Its destructor uses the world and the events.
   Instant began_;
 };
 

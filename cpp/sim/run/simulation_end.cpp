@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/programs/programs.hpp"
 #include "sim/run/simulation.hpp"
 #include "sim/world/describe.hpp"
 
@@ -43,6 +44,7 @@ RunResult Simulation::finish(std::function<void()> poll) {
     const NodeId behind = timing_.chance(1, 2) ? leave_one_behind() : kNobody;
     if (!failed()) await_exposure(behind);
   }
+  if (programs_) programs_->judge(duplicated_);
   if (check()) {
     std::string complaint = clients_.verdict(world_->history(), duplicated_);
     if (!complaint.empty()) fail(RunVerdict::correctness, std::move(complaint));
@@ -168,6 +170,7 @@ void Simulation::await_recovery() {
   // By then the leader knows who has lost a disk.
   restores_from_ = world_->now() + plan_.profile.options.timing.election_timeout * 3 / 2;
   clients_.finish();
+  if (programs_) programs_->hold_back();
   std::uint64_t missing = 0;
   for (const NodeId node : world_->nodes()) {
     if (!world_->running(node)) continue;
@@ -188,7 +191,8 @@ void Simulation::await_recovery() {
 // Clients whose request went down with a node notice it only when it times out.
 void Simulation::await_clients() {
   wait_for("long after everything was healed", kClientsSettle, [this](auto* why) {
-    *why = clients_.unfinished();
+    if (programs_) *why = programs_->finish();
+    if (why->empty()) *why = clients_.unfinished();
     return why->empty();
   });
 }

@@ -22,7 +22,7 @@ class Simulation::Successor {
   }
 
   void run() {
-    const bool is_adopted = old_.plan_.profile.work.fronts > 0;
+    const bool is_adopted = old_.plan_.profile.programs.count > 0;
     const bool is_restored = !is_adopted && prng().chance(2, 3);
     add_client();
     if (is_restored) restore(prng().below(model_.revision() + 1));

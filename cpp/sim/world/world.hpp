@@ -79,7 +79,8 @@ struct Request {
   bool is_turn = false;  // of that poll; sim/run/queue.hpp judges it
   Revision newest;       // when the poll was asked for
   std::optional<engine::Prove> proof;
-  Height floor;  // was decided when the proof was asked for
+  Height floor;             // was decided when the proof was asked for
+  bool is_modelled = true;  // The model knows neither system keys nor lists of leases and topics.
   // Or a change of the voters:
   bool voters = false;
 };
@@ -102,6 +103,9 @@ struct Listeners {
   // The same for a job of the upkeep, which wants to wait for so long first.
   std::function<void(NodeId, std::uint64_t, Duration)> job_added;
   std::function<void(const Answered&)> answered;
+  // The replica of the node is about to end, and answers no more. If the node only reopens its
+  // files, its process and its connections stay.
+  std::function<void(NodeId, bool is_reopening)> replica_ends;
 };
 
 // Not thread-safe. violations() collects what breaks a rule of one of the checkers.
@@ -245,6 +249,19 @@ class World {
   [[nodiscard]] std::size_t open_requests() const { return open_.size(); }
   [[nodiscard]] bool is_open(RequestKey request) const { return open_.contains(request); }
 
+  // --- the real service of clients (world_service.cpp)
+  [[nodiscard]] bool paused(NodeId node) const;
+  // Returns what the node's own clock shows. The deadlines of submit() are by this clock.
+  [[nodiscard]] Instant clock(NodeId node) const;
+  // The requests get new keys, from next_request() on. Precondition of these three: the node runs,
+  // and is not paused.
+  void submit(NodeId node, std::vector<engine::ClientCommand> commands);
+  void submit(NodeId node, std::vector<engine::ClientRead> reads);
+  // Runs `work` as the block thread would, unless the disk fails first and ends the node.
+  void use_upkeep(NodeId node, const std::function<void(upkeep::Upkeep&)>& work);
+  // Reports what happens to a simulated program to the listeners and the trace hash.
+  void note_program(const std::string& text);
+
   // --- looking
   [[nodiscard]] const std::vector<NodeId>& nodes() const { return ids_; }
   [[nodiscard]] engine::Status status(NodeId node) const;
@@ -276,7 +293,7 @@ class World {
   Node& node(NodeId id);
   [[nodiscard]] const Node& node(NodeId id) const;
   void start(Node& node, const Repair& repair);
-  void go_down(Node& node);
+  void go_down(Node& node, bool is_reopening = false);
   void repair(Node& node, const std::string& reason);
   void reopen(Node& node, const Repair& repair);
   bool end_if_failed(Node& node);

@@ -205,6 +205,7 @@ void World::check_reply(const Answered& answered) {
   const engine::Reply& reply = answered.reply;
   const auto* result = std::get_if<kv::CommandResult>(&reply.what);
   const auto* page = std::get_if<kv::ScanPage>(&reply.what);
+  if (!request.is_modelled) return;
   if (request.voters) {
     if (result != nullptr && result->code == ErrorCode::ok) check_change_is_safe(request.node);
     return;

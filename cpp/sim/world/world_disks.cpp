@@ -121,14 +121,15 @@ void World::repair(Node& n, const std::string& reason) {
 void World::reopen(Node& n, const Repair& repair) {
   n.disk.sync_blocks();
   note_fault(n.id, "kill", "node " + name(n.id) + " closes its files");
-  go_down(n);
+  go_down(n, true);
   n.disk.kill(nullptr);
   start(n, repair);
 }
 
 // --- faults ---------------------------------------------------------------------------------
 
-void World::go_down(Node& n) {
+void World::go_down(Node& n, bool is_reopening) {
+  if (listeners_.replica_ends) listeners_.replica_ends(n.id, is_reopening);
   n.replica.reset();
   n.deadline = Instant::never();
   n.loads.clear();

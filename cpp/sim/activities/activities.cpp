@@ -1,0 +1,52 @@
+#include "sim/activities/activities.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+struct Activity {
+  using Part = client::Async<void> (*)(Program&);
+
+  const char* name;  // It completes "the program still …".
+  bool ProgramProfile::*is_wanted;
+  std::uint32_t version;  // It begins when the cluster has this version.
+  Part turn;              // This is repeated during the faults, unless it is null.
+  Part rest = nullptr;    // This runs once after the turns, unless it is null.
+};
+
+constexpr Activity kActivities[] = {
+    {"writes", &ProgramProfile::keys, 1, write_a_key, write_until_it_succeeds},
+    {"writes", &ProgramProfile::keys, 1, write_a_key},  // so that writes of one session overlap
+    {"reads", &ProgramProfile::keys, 1, read_a_key},
+    {"runs a transaction", &ProgramProfile::keys, 2, run_a_transaction},
+    {"waits for changes", &ProgramProfile::watches, 2, follow_a_watch},
+    {"waits for a lock or a lease", &ProgramProfile::locks, 2, hold_the_lock, outlive_a_lease},
+    {"publishes", &ProgramProfile::jobs, 3, publish_jobs},
+    {"waits for the end of all jobs", &ProgramProfile::jobs, 3, nullptr, work_in_shared_group},
+    {"waits for the end of all jobs", &ProgramProfile::jobs, 3, nullptr, work_in_single_group},
+    {"reads the past", &ProgramProfile::undo, 3, read_the_past},
+    {"undoes", &ProgramProfile::undo, 3, change_or_undo},
+    {"administers", &ProgramProfile::administration, 3, administer},
+};
+
+client::Async<void> carry_out(Program& program, const Activity& activity) {
+  while (program.world().history().version().value() < activity.version) {
+    if (program.is_finishing()) co_return;
+    co_await program.think();
+  }
+  while (activity.turn != nullptr && !program.is_finishing()) {
+    co_await activity.turn(program);
+    co_await program.think();
+  }
+  if (activity.rest != nullptr) co_await activity.rest(program);
+}
+
+}  // namespace
+
+void start_activities(Program& program) {
+  for (const Activity& activity : kActivities) {
+    if (program.profile().programs.*activity.is_wanted)
+      program.start(carry_out(program, activity), activity.name);
+  }
+}
+
+}  // namespace paxledger::sim

@@ -1,0 +1,54 @@
+// What the simulated programs do with their clients. Each file of this folder has one subject, and
+// opens with the rules that it checks.
+//
+// An activity compares what the client tells it with the model (sim/checks/model.hpp), which has
+// run every decided command. The rules for co_await in client/transport/async.hpp apply.
+#pragma once
+
+#include <string>
+
+#include "client/coordination/hold.hpp"
+#include "sim/programs/program.hpp"
+
+namespace paxledger::sim {
+
+// This program is the only member of the group kSingleGroup.
+inline constexpr std::size_t kSingleMember = 0;
+
+// Returns the public key that a program has in a secured cluster.
+[[nodiscard]] inline std::string program_key(std::uint64_t number) {
+  return "program" + std::to_string(number);
+}
+
+// Starts those that the plan asks for.
+void start_activities(Program& program);
+
+// Each of these is one turn, which is repeated until the faults have ended.
+client::Async<void> write_a_key(Program& program);
+client::Async<void> run_a_transaction(Program& program);
+client::Async<void> read_a_key(Program& program);
+client::Async<void> read_the_past(Program& program);
+client::Async<void> follow_a_watch(Program& program);
+client::Async<void> hold_the_lock(Program& program);
+client::Async<void> publish_jobs(Program& program);
+client::Async<void> change_or_undo(Program& program);
+client::Async<void> administer(Program& program);
+
+// These end only when they have shown progress after the faults.
+client::Async<void> write_until_it_succeeds(Program& program);
+client::Async<void> outlive_a_lease(Program& program);
+client::Async<void> work_in_shared_group(Program& program);
+client::Async<void> work_in_single_group(Program& program);
+
+// Keeps a lease, a lock or a message for a while, and checks that it is as certain as it says.
+client::Async<void> keep_holding(Program& program, const client::Hold& hold, std::uint64_t ms);
+
+// Returns the value of a key, or nothing if it is absent.
+[[nodiscard]] inline std::optional<std::string> value_in(const Model::State& state,
+                                                         const std::string& key) {
+  const auto found = state.find(key);
+  if (found == state.end()) return std::nullopt;
+  return found->second.value;
+}
+
+}  // namespace paxledger::sim

@@ -1,0 +1,139 @@
+// A topic with two groups. All programs publish, and share one group. The other has a single
+// member.
+//
+// sim/checks/queue_check.hpp has the rules. The members stay until every job has ended, so a job
+// that a member holds without knowing it fails the run.
+#include "client/coordination/member.hpp"
+#include "sim/activities/activities.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+QueueCheck& updated_check(Program& program) {
+  QueueCheck& check = program.observations().jobs;
+  check.follow(program.model());
+  program.report(check.take_violation());
+  return check;
+}
+
+// Both groups must exist before the first job, because a job is deleted once all groups have it.
+client::Async<void> prepare_topic(Program& program, const client::Topic& topic) {
+  static constexpr std::string_view kGroups[] = {kSharedGroup, kSingleGroup};
+  for (const std::string_view group : kGroups) {
+    const auto add = [&](const auto& done) { topic.edit_group(program.client(), group, {}, done); };
+    const client::Outcome added = co_await program.call(add);
+    if (!program.record("add group", added)) co_return;
+  }
+  const auto retain = [&](const auto& done) {
+    topic.retain(program.client(), {.until_acked = true}, done);
+  };
+  const client::Outcome retained = co_await program.call(retain);
+  if (program.record("retain", retained)) program.observations().is_topic_prepared = true;
+}
+
+client::MemberSettings draw_member_settings(Prng& prng, std::string_view group) {
+  client::MemberSettings settings{.ttl_ms = prng.between(200, 900)};
+  if (group == kSingleGroup) return settings;
+  if (prng.chance(1, 2)) settings.attempts_max = 3;
+  if (prng.chance(1, 3)) settings.ack_within_ms = prng.between(100, 400);
+  if (prng.chance(1, 2)) settings.concurrency = 3;
+  settings.backoff_ms = prng.chance(1, 3) ? kQueueDelayMs : 0;
+  settings.backoff_ms_max = settings.backoff_ms;
+  return settings;
+}
+
+// A job is still held after an acknowledgement without an answer, so it is sent again.
+client::Async<void> acknowledge(Program& program, client::Message& job,
+                                const QueueCheck::Place& place) {
+  const auto send = [&](const auto& done) {
+    if (program.prng().chance(2, 3)) return job.settle({}, done);
+    const auto attempt = std::make_shared<client::Attempt>(
+        std::vector<client::Guard>(), program.client().now(), client::CallOptions());
+    attempt->include(job.acknowledgement());
+    attempt->commit(program.client(), done);
+  };
+  updated_check(program).acknowledging(place);
+  do {
+    const client::Outcome outcome = co_await program.call(send);
+    if (program.record("acknowledge", outcome))
+      co_return updated_check(program).acknowledged(place);
+    co_await program.sleep(20);
+  } while (!job.ending());
+}
+
+client::Async<void> work_on(Program& program, client::Message& job, std::string_view group) {
+  Prng& prng = program.prng();
+  const recipes::Claim claim = job.claim();
+  const QueueCheck::Place place(group, claim.message.value());
+  job.see();
+  updated_check(program).delivered(place, claim.value);
+  const bool is_slow = !program.is_finishing() && prng.chance(1, 5);
+  const std::uint64_t work_ms = is_slow ? prng.below(600) : 0;
+  co_await keep_holding(program, job, work_ms);
+  if (program.is_finishing() || prng.chance(4, 5)) {
+    co_await acknowledge(program, job, place);
+    co_return;
+  }
+
+  using Verdict = client::Verdict::Kind;
+  const Verdict verdict = prng.chance(1, 4) ? Verdict::dead : Verdict::failed;
+  const auto settle = [&](const auto& done) { job.settle({.kind = verdict}, done); };
+  const client::Outcome outcome = co_await program.call(settle);
+  program.record("fail a job", outcome);
+}
+
+client::Async<void> work_in(Program& program, std::string_view group) {
+  Prng& prng = program.prng();
+  const auto member = client::Member::open(program.client(), kProgramsTopic, group,
+                                           draw_member_settings(prng, group));
+  while (!program.observations().is_topic_drained) {
+    const auto wanted = std::make_shared<client::Fetch>();
+    wanted->count = group == kSingleGroup ? 1 : prng.between(1, 3);
+    const Duration max_wait =
+        std::chrono::milliseconds(prng.below(program.is_finishing() ? 100 : 500));
+    const auto fetch = [&](const auto& done) { member->fetch(wanted, max_wait, done); };
+    if (!program.is_finishing() && prng.chance(1, 10)) {
+      fetch([](const client::Outcome&) {});
+      co_await program.sleep(30);
+      member->cancel(wanted, [](const client::Outcome&) {});
+      continue;
+    }
+
+    const client::Outcome outcome = co_await program.call(fetch);
+    if (outcome.code == ErrorCode::not_found)
+      program.report("queue: a fetch fails with \"not found\", although its group exists");
+    if (!program.record("fetch", outcome)) co_await program.think();
+    for (const auto& job : wanted->messages) co_await work_on(program, *job, group);
+  }
+  const auto close = [&](const auto& done) { member->close(done); };
+  co_await program.call(close);
+}
+
+}  // namespace
+
+client::Async<void> publish_jobs(Program& program) {
+  constexpr std::size_t kBacklogMax = 12;  // The model is slow with many keys.
+  const client::Topic topic(kProgramsTopic);
+  if (!program.observations().is_topic_prepared) {
+    co_await prepare_topic(program, topic);
+    co_return;
+  }
+  if (updated_check(program).backlog() >= kBacklogMax) co_return;
+
+  const std::string value = std::to_string(program.observations().writes.next_number());
+  const kv::Publication job{.value = value,
+                            .delay_ms = program.prng().chance(1, 5) ? kQueueDelayMs : 0};
+  const auto publish = [&](const auto& done) { topic.publish(program.client(), job, {}, done); };
+  const client::Outcome outcome = co_await program.call(publish);
+  if (program.record("publish", outcome)) updated_check(program).published(value);
+}
+
+client::Async<void> work_in_shared_group(Program& program) {
+  return work_in(program, kSharedGroup);
+}
+
+client::Async<void> work_in_single_group(Program& program) {
+  if (program.number() == kSingleMember) co_await work_in(program, kSingleGroup);
+}
+
+}  // namespace paxledger::sim

@@ -1,0 +1,110 @@
+// A simulated process that uses the real client library.
+//
+// It has one client::Client, which several activities share (sim/activities/activities.hpp). An
+// activity is a coroutine that takes the place of a user's thread: it continues a moment after the
+// client has called back, and never under a lock of the client.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/transport/async.hpp"
+#include "sim/checks/queue_check.hpp"
+#include "sim/checks/write_check.hpp"
+#include "sim/programs/simulated_driver.hpp"
+
+namespace paxledger::sim {
+
+inline constexpr std::string_view kProgramsPrefix = "work/app/";  // All their keys begin with it.
+inline constexpr std::string_view kProgramsTopic = "work/app/jobs";
+
+// What the programs of a run have seen. It outlives each of them.
+struct Observations {
+  WriteCheck writes;
+  QueueCheck jobs{kProgramsTopic};
+  bool is_topic_prepared = false;
+  bool is_topic_drained = false;
+  std::map<std::string, std::uint64_t> successes;  // by the name of the operation
+};
+
+// It must last until the end of the run, also after its process has ended.
+class Program {
+ public:
+  // A program that is started again keeps its `number`. `key` is its public key, or empty.
+  Program(Environment& environment, Observations& observations, std::size_t number,
+          const std::vector<NodeServer*>& servers, const std::string& key);
+
+  void start(client::Async<void> activity, const std::string& name);
+  // Returns the name of an activity that still runs, or nothing.
+  [[nodiscard]] std::string unfinished() const { return running_.empty() ? "" : *running_.begin(); }
+  // Both end the activities where they are. With exit(), the client then closes in good order.
+  void exit();
+  void crash();
+
+  [[nodiscard]] SimulatedHost& host() { return host_; }
+  [[nodiscard]] SimulatedDriver& driver() { return *driver_; }
+
+  // --- for the activities
+
+  [[nodiscard]] std::size_t number() const { return number_; }
+  [[nodiscard]] client::Client& client() { return *client_; }
+  [[nodiscard]] Observations& observations() { return observations_; }
+  [[nodiscard]] Prng& prng() { return environment_.prng; }
+  [[nodiscard]] const Profile& profile() const { return environment_.profile; }
+  [[nodiscard]] const World& world() const { return environment_.world; }
+  [[nodiscard]] const Model& model() const { return world().history().model(); }
+  [[nodiscard]] bool is_finishing() const { return environment_.is_calm; }
+  // Returns 0 or a revision that has been decided, mostly a recent one.
+  [[nodiscard]] Revision draw_revision();
+
+  // Awaits the callback that is passed to `begin`, a named lambda.
+  template <class Value = client::Outcome, class Begin>
+  client::Pending<Value> call(const Begin& begin) {
+    return make_pending<Value>(begin);
+  }
+  client::Pending<client::Outcome> execute(const kv::Operation& operation);
+  client::Pending<bool> sleep(std::uint64_t ms_max);
+  // Pauses between two turns of an activity.
+  client::Pending<bool> think();
+
+  // Adds the end of an operation to the trace, and returns whether it is a success. An error that
+  // no fault explains breaks the rule `error`.
+  bool record(const std::string& operation, const Error& end);
+  bool record(const std::string& operation, const client::Outcome& end) {
+    return record(operation, end.error());
+  }
+  template <class Value>
+  bool record(const std::string& operation, const Result<Value>& end) {
+    return record(operation, end ? Error{ErrorCode::ok} : end.error());
+  }
+  // Takes "rule: what is wrong". An empty text reports nothing.
+  void report(const std::string& text);
+
+ private:
+  template <class Value>
+  client::Pending<Value> make_pending(
+      const std::function<void(const std::function<void(Value)>&)>& begin) {
+    return client::Pending<Value>([this, begin](const std::function<void(Value)>& resume) {
+      begin([this, resume](const Value& value) {
+        tasks_.post([resume, value] { resume(value); }, {});
+      });
+    });
+  }
+  client::Async<void> run(client::Async<void> activity, std::string name);
+  void end_activities();
+  [[nodiscard]] bool is_explained(const Error& error) const;
+
+  Environment& environment_;
+  Observations& observations_;
+  const std::size_t number_;
+  SimulatedHost host_;
+  SimulatedTasks tasks_{host_};        // These continue the activities.
+  SimulatedDriver* driver_ = nullptr;  // The client owns it.
+  std::unique_ptr<client::Client> client_;
+  std::multiset<std::string> running_;
+  std::vector<client::Async<void>> activities_;
+};
+
+}  // namespace paxledger::sim

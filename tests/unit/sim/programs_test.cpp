@@ -1,0 +1,66 @@
+// The real client in simulated runs. tests/planted shows that the rules of these runs can fail.
+#include "sim/programs/programs.hpp"
+
+#include <gtest/gtest.h>
+
+#include "sim/plan/plan_json.hpp"
+#include "sim/run/simulation.hpp"
+
+namespace paxledger::sim {
+namespace {
+
+Plan plan_with_programs(std::uint64_t seed) {
+  Plan plan = Plan::draw(seed);
+  plan.profile.use_programs(3);
+  return plan;
+}
+
+// A run in which every call failed would pass most rules.
+TEST(SimulatedPrograms, SendEveryCommandAndCompleteEveryOperation) {
+  std::set<kv::CommandKind> commands;
+  std::set<std::string> completed;
+  std::uint64_t disk_reads = 0;
+  for (std::uint64_t seed = 1; seed <= 80; ++seed) {
+    Simulation simulation(plan_with_programs(seed));
+    simulation.run_until(simulation.plan().profile.safety_phase);
+    ASSERT_EQ(simulation.finish().failure, "") << "seed " << seed;
+    const Programs& programs = *simulation.programs();
+    for (const auto& [name, count] : programs.observations().successes) completed.insert(name);
+    for (const NodeServer& server : programs.servers()) {
+      commands.insert(server.commands().begin(), server.commands().end());
+      disk_reads += server.disk_reads();
+    }
+  }
+
+  using enum kv::CommandKind;
+  // Only leaders propose these.
+  commands.insert({change_members, begin_checkpoint, checkpoint, raise_version, expire_leases,
+                   raise_ids, limit_results, tend_topic});
+  // kv::Put has two kinds.
+  EXPECT_EQ(commands.size(), std::variant_size_v<kv::Operation> + 1);
+  for (const char* name :
+       {"write", "get", "transaction", "watched change", "lease", "lock", "guarded write",
+        "publish", "acknowledge", "fail a job", "old scan", "old get", "history", "undo"}) {
+    EXPECT_TRUE(completed.contains(name)) << name;
+  }
+  EXPECT_GT(disk_reads, 0U);
+}
+
+TEST(SimulatedPrograms, GiveTheSameTraceAgainFromTheStoredPlan) {
+  const auto trace_of = [](const Plan& plan) {
+    std::vector<std::string> trace;
+    std::ignore = sim::run(plan, [&trace](const Event& event) { trace.push_back(to_json(event)); });
+    return trace;
+  };
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    const Plan plan = plan_with_programs(seed);
+    EXPECT_TRUE(trace_of(plan) == trace_of(*parse_plan(to_json(plan)))) << "seed " << seed;
+  }
+}
+
+TEST(SimulatedPrograms, AreOffInAPlanThatDoesNotNameThem) {
+  EXPECT_EQ(Simulation(*parse_plan(R"({"seed": 1})")).programs(), nullptr);
+}
+
+}  // namespace
+}  // namespace paxledger::sim
