@@ -25,6 +25,7 @@ MODULES = (
     "storage",
     "history",
     "upkeep",
+    "client",
     "sim",
 )
 IS = "::paxledger::planted::is"

@@ -1,10 +1,12 @@
 # The simulator over generated copies of the sources, which can have any one of the bugs of bugs.json
-# (scripts/plant.py): as the program planted_sim, and as the Python module paxledger._planted. They link
-# nothing of the project but its JSON, and nothing links them.
+# (scripts/plant.py): as the program planted_sim, and as the Python module paxledger._planted. Nothing links them.
+#
+# The library `planted` comes first when they are linked, so the ordinary libraries after it use its copies of the core.
+# Only planted_sim has a copy of the client. The Python module takes the ordinary one, which a package has built anyway.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(generated ${PROJECT_BINARY_DIR}/planted)
 set(originals)
-foreach(module base ledger paxos kv recipes engine wire storage history upkeep sim)
+foreach(module base ledger paxos kv recipes engine wire storage history upkeep client sim)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/${module}/*.[ch]pp)
   list(APPEND originals ${sources})
 endforeach()
@@ -17,6 +19,9 @@ add_custom_command(OUTPUT ${copies}
                    COMMENT "Planting bugs into copies of the sources" VERBATIM)
 # `paxledger explore` has no planted bugs.
 list(FILTER copies EXCLUDE REGEX "/sim/explore/[a-z_]+\\.cpp$")
+set(client_copies ${copies})
+list(FILTER client_copies INCLUDE REGEX "/planted/client/")
+list(REMOVE_ITEM copies ${client_copies})
 if(PAXLEDGER_PREBUILT_PLANTED)
   set(generated ${PAXLEDGER_PREBUILT_PLANTED}/planted)
   add_library(planted STATIC ${stand_in})
@@ -26,7 +31,8 @@ else()
 endif()
 target_include_directories(planted BEFORE PUBLIC ${generated} ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(planted PUBLIC paxledger_options OpenSSL::Crypto Threads::Threads
-                                     paxledger::crc32c paxledger::zstd paxledger::msgpack paxledger::json paxledger::sodium)
+                                     paxledger::crc32c paxledger::zstd paxledger::msgpack paxledger::json paxledger::sodium
+                                     paxledger::node_service paxledger::client)
 # A planted bug may deserve its warning.
 target_compile_options(planted PUBLIC -w)
 # The exercises of the course play a few seeds, but the hunt of planted_sim plays thousands.
@@ -44,7 +50,7 @@ target_compile_options(planted PUBLIC -fmacro-prefix-map=${generated}/=cpp/)
 set_target_properties(planted PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
 if(NOT DEFINED SKBUILD)
-  add_executable(planted_sim main.cpp)
+  add_executable(planted_sim main.cpp ${client_copies})
   target_link_libraries(planted_sim PRIVATE planted)
   set_target_properties(planted_sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endif()
@@ -55,6 +61,7 @@ if(PAXLEDGER_PYTHON)
   pybind11_add_module(planted_module MODULE NO_EXTRAS module.cpp
                       ${PROJECT_SOURCE_DIR}/bindings/sim_binding.cpp)
   target_link_libraries(planted_module PRIVATE planted)
+  target_link_options(planted_module PRIVATE LINKER:--exclude-libs,ALL)
   target_compile_options(planted_module PRIVATE -Og)
   target_include_directories(planted_module PRIVATE ${PROJECT_SOURCE_DIR}/bindings)
   set_target_properties(planted_module PROPERTIES OUTPUT_NAME _planted)

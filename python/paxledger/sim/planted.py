@@ -64,5 +64,7 @@ def _module() -> Any:
 @cache
 def _bugs() -> list[dict[str, Any]]:
     file = Path(_module().__file__).with_name("bugs.json")
-    # The others have no effect, because another part of the code prevents it.
-    return [bug for bug in json.loads(file.read_text(encoding="utf-8")) if bug["seeds_max"] > 0]
+    table = json.loads(file.read_text(encoding="utf-8"))
+    # A bug without seeds has no effect, because another part of the code prevents it. The module
+    # links the ordinary client, so it lacks the bugs of that.
+    return [bug for bug in table if bug["seeds_max"] > 0 and not bug["file"].startswith("client/")]
