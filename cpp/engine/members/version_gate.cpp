@@ -110,7 +110,9 @@ Error VersionGate::refusal(const kv::Need& need, Version cluster, const paxos::E
   };
   add(self_);
   for (const auto& [node, heard] : election.peers()) add(node);
-  if (obstacles.empty() || highest_cluster() >= need.version) {
+  // The others may have raised the version without this node, so its client must ask them.
+  const bool is_cut_off = !election.hears_quorum(now, true);
+  if (obstacles.empty() || is_cut_off || highest_cluster() >= need.version) {
     return {ErrorCode::no_quorum, text + ", which this node has not reached yet"};
   }
   return {need.code, text + ", and the cluster has " + std::to_string(cluster.value()) + obstacles};
