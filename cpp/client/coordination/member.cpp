@@ -318,8 +318,13 @@ Async<Member::Next> Member::take(LeaseId lease) {
   const std::string body = encode_take(lease);
   const kv::Operation command = kv::Take{{holdings_->group.prefix, body}};
   holdings_->is_taking = true;
-  const Outcome outcome = co_await calls_.execute(command, call_);
+  Outcome outcome = co_await calls_.execute(command, call_);
   holdings_->is_taking = false;
+  // A prune drops the reason of a refusal that the session keeps for a retry. If the group is
+  // missing rather than the lease, the next request says so.
+  if (outcome.code == ErrorCode::not_found && outcome.reason == Reason::none) {
+    outcome.reason = Reason::unknown_lease;
+  }
   // Without an answer, the lease may hold messages that this member never sees. Renewing it would
   // block them for ever. Retiring it gives them back.
   if (outcome.outcome_unknown || outcome.reason == Reason::unknown_lease) holdings_->retire();
