@@ -126,6 +126,7 @@ void Dispatcher::on_value(std::size_t endpoint, std::uint64_t id, wire::ValueRep
                  {reply.code, text_of(reply) + " (" + options_.endpoints[endpoint] + ")"});
   }
   if (reply.code == ErrorCode::session_expired) {
+    if (request.phase == Phase::needs_session) return;  // Another node has said so before.
     if (is_current || !request.may_have_effect()) session_expired(id, now);
   } else if (is_refused) {
     if (is_current) refused(id, reply.code, now);
