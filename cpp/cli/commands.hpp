@@ -37,8 +37,8 @@ struct CommandLine {
       if constexpr (sizeof...(Parameters) == sizeof...(Values)) {
         return run(options, *values...);
       } else {
-        auto connection = connect(options);
-        return connection ? run(options, *connection, *values...) : connection.error();
+        ASSIGN_OR_RETURN(connection, connect(options));
+        return run(options, connection, *values...);
       }
     });
   }

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/terminal.hpp"
 #include "ledger/sha256.hpp"
 #include "terminal/cluster_options.hpp"
@@ -71,9 +72,8 @@ Result<std::filesystem::path> Connection::trust_file() const {
 }
 
 Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string& keys_file) const {
-  const auto file = trust_file();
-  if (!file) return file.error();
-  const auto stored = client::read_trust(*file);  // the verifier reports an unreadable file
+  ASSIGN_OR_RETURN(file, trust_file());
+  const auto stored = client::read_trust(file);  // the verifier reports an unreadable file
   if (stored && !stored->keys && client->options().cluster_name.empty()) {
     std::cerr << "warning: no checkpoint is remembered for this set of endpoints, so this read "
                  "cannot find a rewritten history. Use the same endpoints each time, and --node "
@@ -81,18 +81,17 @@ Result<std::shared_ptr<client::Verifier>> Connection::verifier(const std::string
   }
   if (keys_file.empty()) {
     if (stored && stored->keys) warn_of_more_signers(stored->note, *stored->keys);
-    return make_verifier(*client, std::nullopt, *file);
+    return make_verifier(*client, std::nullopt, file);
   }
-  auto keys = client::read_keys(keys_file);
-  if (!keys) return keys.error();
-  if (stored) warn_of_more_signers(stored->note, *keys);
-  if (stored && stored->keys.value_or(*keys) != *keys) {
+  ASSIGN_OR_RETURN(keys, client::read_keys(keys_file));
+  if (stored) warn_of_more_signers(stored->note, keys);
+  if (stored && stored->keys.value_or(keys) != keys) {
     std::cerr << fmt::format(
         "warning: commands without --keys use other keys, from {0}. If {1} is newer, run "
         "`paxledger member trust {2}`\n",
-        file->string(), keys_file, shell_word(keys_file));
+        file.string(), keys_file, shell_word(keys_file));
   }
-  return make_verifier(*client, std::move(*keys), *file);
+  return make_verifier(*client, std::move(keys), file);
 }
 
 std::string Connection::name(std::size_t endpoint) const {
@@ -136,9 +135,8 @@ Result<std::vector<std::size_t>> Connection::select(const std::optional<std::uin
 Result<client::CallOptions> Connection::call_to(const std::optional<std::uint32_t>& node) {
   client::CallOptions call;
   if (!node) return call;
-  const auto selected = select(node);
-  if (!selected) return selected.error();
-  call.endpoint = selected->front();
+  ASSIGN_OR_RETURN(selected, select(node));
+  call.endpoint = selected.front();
   return call;
 }
 
@@ -158,17 +156,16 @@ std::vector<client::Outcome> Connection::ask(std::string_view action,
 }
 
 Result<Connection> connect(const CommonOptions& options) {
-  auto cluster = find_cluster(options);
-  if (!cluster) return cluster.error();
-  auto client = client::Client::connect(std::move(cluster->options));
+  ASSIGN_OR_RETURN(cluster, find_cluster(options));
+  auto client = client::Client::connect(std::move(cluster.options));
   if (!client && client.error().code == ErrorCode::bad_request) {
     return Error{ErrorCode::configuration, client.error().message};
   }
   if (!client) return client.error();
   const Duration status_timeout =
       options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(1);
-  return Connection{std::move(cluster->configuration), std::move(*client), status_timeout,
-                    cluster->data_dir};
+  return Connection{std::move(cluster.configuration), std::move(*client), status_timeout,
+                    cluster.data_dir};
 }
 
 std::string no_answer_reason(const Error& error) {
@@ -185,14 +182,13 @@ Result<void> check_is_file(const CommonOptions& options) {
 }
 
 Result<std::unique_ptr<control::LocalCluster>> local_cluster(const CommonOptions& options) {
-  if (auto checked = check_is_file(options); !checked) return checked.error();
+  RETURN_IF_ERROR(check_is_file(options));
   if (!options.endpoints.empty()) {
     return Error{ErrorCode::configuration,
                  "--endpoint: this command manages processes of this machine; use -f FILE"};
   }
-  auto configuration = read_configuration(options);
-  if (!configuration) return configuration.error();
-  return std::make_unique<control::LocalCluster>(std::move(*configuration), std::filesystem::path(),
+  ASSIGN_OR_RETURN(configuration, read_configuration(options));
+  return std::make_unique<control::LocalCluster>(std::move(configuration), std::filesystem::path(),
                                                  [](const std::string& line) { say(line); });
 }
 

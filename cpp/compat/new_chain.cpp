@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "engine/members/membership_change.hpp"
 #include "engine/state/applied_state.hpp"
 #include "kv/user.hpp"
@@ -58,11 +59,13 @@ class ChainWriter {
     commands_.push_back(std::move(command));
   }
 
+  Result<void> apply_commands() {
+    ASSIGN_OR_RETURN(batch, engine::decode_batch(engine::encode_batch({time_}, 0, commands_)));
+    return (*consume_)(state.apply_batch(batch).block);
+  }
+
   void flush() {
-    if (status && !commands_.empty()) {
-      const auto batch = engine::decode_batch(engine::encode_batch({time_}, 0, commands_));
-      status = batch ? (*consume_)(state.apply_batch(*batch).block) : batch.error();
-    }
+    if (status && !commands_.empty()) status = apply_commands();
     commands_.clear();
     bytes_ = 0;
   }

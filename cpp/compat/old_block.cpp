@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "ledger/sha256.hpp"
 
 namespace paxledger::compat {
@@ -61,9 +62,8 @@ Result<ledger::Block> decode_old_block(const SharedBytes& bytes) {
   if (in.failed() || header.format_version != 1 || reserved != 0) {
     return bad_block("expected a header of format 1");
   }
-  const auto commands = ledger::split_ops(in.rest(), header.op_count);
-  if (!commands) return commands.error();
-  if (ledger::ops_root(*commands) != header.ops_root) {
+  ASSIGN_OR_RETURN(commands, ledger::split_ops(in.rest(), header.op_count));
+  if (ledger::ops_root(commands) != header.ops_root) {
     return bad_block("the commands do not match the root in the header");
   }
   return seal({header, {}, bytes.slice(kOldHeaderBytes)});
@@ -146,12 +146,10 @@ Result<ledger::Block> OldHead::extend(const SharedBytes& batch) {
     block.ops = batch.slice(kOldBatchHeaderBytes);
   }
   header.proposal.timestamp = std::max(header.proposal.timestamp, timestamp);
-  const auto commands = ledger::split_ops(block.ops.view(), header.op_count);
-  if (!commands) return commands.error();
-  header.ops_root = ledger::ops_root(*commands);
-  auto sealed = seal(std::move(block));
-  if (!sealed) return sealed;
-  if (auto linked = append(*sealed); !linked) return linked.error();
+  ASSIGN_OR_RETURN(commands, ledger::split_ops(block.ops.view(), header.op_count));
+  header.ops_root = ledger::ops_root(commands);
+  ASSIGN_OR_RETURN(sealed, seal(std::move(block)));
+  RETURN_IF_ERROR(append(sealed));
   return sealed;
 }
 

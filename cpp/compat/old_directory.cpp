@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "compat/old_log.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/stored_formats.hpp"
@@ -31,7 +32,8 @@ std::vector<std::string> identity_lines(storage::Disk& disk, const std::string& 
 ClusterId cluster_of_blocks(storage::Disk& disk, const std::string& root) {
   const std::string path = root + "/blocks/" + storage::block_file_name(Height(1));
   const auto start = storage::read_file(disk, path, storage::kBlockFileHeaderBytes);
-  const auto header = start ? storage::decode_block_file_header(*start) : start.error();
+  if (!start) return {};
+  const auto header = storage::decode_block_file_header(*start);
   return header ? header->cluster : ClusterId();
 }
 
@@ -84,44 +86,40 @@ std::optional<ledger::Block> OldChainReader::next() {
 Result<std::optional<ledger::Block>> OldChainReader::read_next() {
   using Kind = storage::FrameReader::Step::Kind;
   if (!firsts_) {
-    const auto there = disk_->exists(directory_);
-    if (!there) return there.error();
-    auto listed = *there ? storage::list_block_files(*disk_, directory_) : std::vector<Height>();
-    if (!listed) return listed.error();
-    firsts_ = std::move(*listed);
+    ASSIGN_OR_RETURN(there, disk_->exists(directory_));
+    ASSIGN_OR_RETURN(listed,
+                     there ? storage::list_block_files(*disk_, directory_) : std::vector<Height>());
+    firsts_ = std::move(listed);
   }
   while (!frames_ || frames_->offset() == frames_->end()) {
     if (files == firsts_->size()) return std::optional<ledger::Block>();
-    if (auto opened = open_next_file(); !opened) return opened.error();
+    RETURN_IF_ERROR(open_next_file());
   }
   offset_ = frames_->offset();
-  const auto step = frames_->next(head.height.next());
-  if (!step) return step.error();
-  if (step->kind != Kind::frame) {
-    const auto unwritten = frames_->has_unwritten_sector(step->frame_end);
-    is_torn = step->kind == Kind::cut_short || (unwritten && *unwritten);
-    return Error{ErrorCode::damaged, step->text};
+  ASSIGN_OR_RETURN(step, frames_->next(head.height.next()));
+  if (step.kind != Kind::frame) {
+    const auto unwritten = frames_->has_unwritten_sector(step.frame_end);
+    is_torn = step.kind == Kind::cut_short || (unwritten && *unwritten);
+    return Error{ErrorCode::damaged, step.text};
   }
-  auto block = decode_old_block(SharedBytes::copy_of(step->block));
-  if (!block) return block.error();
-  if (auto linked = head.append(*block); !linked) return linked.error();
-  return std::optional(std::move(*block));
+  ASSIGN_OR_RETURN(block, decode_old_block(SharedBytes::copy_of(step.block)));
+  RETURN_IF_ERROR(head.append(block));
+  return std::optional(std::move(block));
 }
 
 Result<void> OldChainReader::open_next_file() {
   const Height first = (*firsts_)[files++];
   path_ = directory_ + "/" + storage::block_file_name(first);
   offset_ = 0;
-  auto file = disk_->open(path_, storage::Disk::Access::read);
-  const auto size = file ? (*file)->size() : file.error();
-  if (!size) return size.error();
-  bytes += *size;
-  file_ = std::move(*file);
-  frames_ = std::make_unique<storage::FrameReader>(*file_, path_, *size);
+  ASSIGN_OR_RETURN(file, disk_->open(path_, storage::Disk::Access::read));
+  ASSIGN_OR_RETURN(size, file->size());
+  bytes += size;
+  file_ = std::move(file);
+  frames_ = std::make_unique<storage::FrameReader>(*file_, path_, size);
   const auto header = frames_->read_header();
   if (!header) {
     const auto unwritten = frames_->has_unwritten_sector(storage::kBlockFileHeaderBytes);
-    is_torn = *size < storage::kBlockFileHeaderBytes || (unwritten && *unwritten);
+    is_torn = size < storage::kBlockFileHeaderBytes || (unwritten && *unwritten);
     return header.error();
   }
   if (header->cluster != cluster_ || header->first != first || first != head.height.next() ||
@@ -132,8 +130,7 @@ Result<void> OldChainReader::open_next_file() {
 }
 
 Result<storage::VerifyReport> verify_old_directory(storage::Disk& disk, const std::string& root) {
-  const auto lock = disk.lock_to_read(root + "/lock");
-  if (!lock) return lock.error();
+  ASSIGN_OR_RETURN(lock, disk.lock_to_read(root + "/lock"));
   const auto identity = read_old_identity(disk, root);
   if (identity && identity->is_fence) {
     return Error{ErrorCode::configuration,
@@ -180,7 +177,7 @@ Result<Height> read_old_history(storage::Disk& disk, const std::string& data_dir
   }
   OldChainReader chain(disk, root, identity->cluster);
   while (auto block = chain.next()) {
-    if (auto taken = visit(with_current_commands(std::move(*block))); !taken) return taken.error();
+    RETURN_IF_ERROR(visit(with_current_commands(std::move(*block))));
   }
   if (!chain.problem) return chain.head.height;
   return Error{chain.is_unreadable ? ErrorCode::io : ErrorCode::damaged,

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/try.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::compat {
@@ -76,21 +77,20 @@ Result<std::uint64_t> append_old_export_line(OldHead& head, std::string_view lin
     return Error{ErrorCode::damaged, "it is not one JSON object with `octets`"};
   }
   const SharedBytes bytes(bytes_of_hex(json["octets"].get_ref<const std::string&>()));
-  const auto block = decode_old_block(bytes);
-  if (!block) return block.error();
+  ASSIGN_OR_RETURN(block, decode_old_block(bytes));
   nlohmann::json expected;
-  expected["height"] = block->header.height.value();
-  expected["time"] = old_time_text(block->header.proposal.timestamp);
-  expected["hash"] = block->hash.hex();
-  expected["previous"] = block->header.previous.hex();
-  expected["nonce"] = block->header.nonce;
-  expected["work_bits"] = block->header.work_bits;
+  expected["height"] = block.header.height.value();
+  expected["time"] = old_time_text(block.header.proposal.timestamp);
+  expected["hash"] = block.hash.hex();
+  expected["previous"] = block.header.previous.hex();
+  expected["nonce"] = block.header.nonce;
+  expected["work_bits"] = block.header.work_bits;
   expected["octets"] = to_hex(bytes.view());
   auto& operations = expected["operations"];
-  for (const auto command : commands_of(*block)) operations.push_back(old_operation_text(command));
+  for (const auto command : commands_of(block)) operations.push_back(old_operation_text(command));
   if (operations.empty()) operations.push_back("no-op");
   if (json != expected) return Error{ErrorCode::damaged, "its members do not match `octets`"};
-  if (auto linked = head.append(*block); !linked) return linked.error();
+  RETURN_IF_ERROR(head.append(block));
   return bytes.size();
 }
 

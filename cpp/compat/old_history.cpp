@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "base/try.hpp"
 #include "compat/old_directory.hpp"
 #include "compat/old_log.hpp"
 
@@ -123,21 +124,18 @@ Result<OldHistory> find_old_history(storage::Disk& disk, ClusterId cluster,
   std::map<NodeId, OldChainReader> chains;
   for (const OldNode& node : nodes) chains.try_emplace(node.id, disk, node.root, cluster);
   while (!chains.empty()) {
-    const auto block = next_block(chains, nodes.size() / 2 + 1, history);
-    if (!block) return block.error();
-    if (!*block) break;
-    auto taken = history.head.append(**block);
-    if (taken) taken = consume(**block);
-    if (!taken) return taken.error();
+    ASSIGN_OR_RETURN(block, next_block(chains, nodes.size() / 2 + 1, history));
+    if (!block) break;
+    RETURN_IF_ERROR(history.head.append(*block));
+    RETURN_IF_ERROR(consume(*block));
   }
   history.in_block_files = history.head.height;
-  const auto open = read_open_slots(disk, cluster, nodes, accepts_loss, history);
-  if (!open) return open.error();
-  for (const auto& [slot, accepted] : *open) {
+  ASSIGN_OR_RETURN(open, read_open_slots(disk, cluster, nodes, accepts_loss, history));
+  for (const auto& [slot, accepted] : open) {
     while (slot_of(history.head.height) < slot) {
       const bool is_hole = slot_of(history.head.height.next()) < slot;
-      const auto block = history.head.extend(is_hole ? SharedBytes() : accepted.batch);
-      if (auto taken = block ? consume(*block) : block.error(); !taken) return taken.error();
+      ASSIGN_OR_RETURN(block, history.head.extend(is_hole ? SharedBytes() : accepted.batch));
+      RETURN_IF_ERROR(consume(block));
     }
   }
   return history;

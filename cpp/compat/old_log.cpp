@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/log/log_format.hpp"
 
@@ -67,12 +68,11 @@ bool was_acknowledged(std::string_view rest, std::uint64_t next, bool is_newest)
 
 Result<OldSegment> read_segment(storage::Disk& disk, const std::string& path, std::uint64_t first,
                                 bool is_newest) {
-  const auto data = storage::read_file(disk, path);
-  if (!data) return data.error();
-  if (data->size() % kSectorBytes != 0 || data->empty()) return bad_log(path, "it is cut short");
-  OldSegment segment{.next = first, .bytes = data->size()};
-  std::string_view rest = std::string_view(*data).substr(0, data->size() - kSectorBytes);
-  const std::string_view last_sector = std::string_view(*data).substr(rest.size());
+  ASSIGN_OR_RETURN(data, storage::read_file(disk, path));
+  if (data.size() % kSectorBytes != 0 || data.empty()) return bad_log(path, "it is cut short");
+  OldSegment segment{.next = first, .bytes = data.size()};
+  std::string_view rest = std::string_view(data).substr(0, data.size() - kSectorBytes);
+  const std::string_view last_sector = std::string_view(data).substr(rest.size());
   while (auto frame = frame_at(rest)) {
     if (frame->header.sequence != segment.next) break;
     rest.remove_prefix(bytes_of(frame->header));
@@ -152,25 +152,22 @@ struct OldReplay {
 
 Result<OldLog> read_old_log(storage::Disk& disk, const std::string& directory, ClusterId cluster,
                             NodeId node, Slot above) {
-  const auto there = disk.exists(directory);
-  if (!there) return there.error();
-  const auto names = *there ? disk.list(directory) : std::vector<std::string>();
-  if (!names) return names.error();
+  ASSIGN_OR_RETURN(there, disk.exists(directory));
+  ASSIGN_OR_RETURN(names, there ? disk.list(directory) : std::vector<std::string>());
   std::vector<std::uint64_t> firsts;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (const auto first = storage::parse_segment_name(name)) firsts.push_back(*first);
   }
   if (firsts.empty()) return bad_log(directory, "the log is missing");
   // Returns the sequence after the segment.
   const auto replay = [&](OldReplay& into, std::uint64_t first) -> Result<std::uint64_t> {
     const std::string path = directory + "/" + storage::segment_name(first);
-    const auto segment = read_segment(disk, path, first, first == firsts.back());
-    if (!segment) return segment.error();
-    if (!into.add(*segment)) return bad_log(path, "not a segment of format 1 of this node");
-    return segment->next;
+    ASSIGN_OR_RETURN(segment, read_segment(disk, path, first, first == firsts.back()));
+    if (!into.add(segment)) return bad_log(path, "not a segment of format 1 of this node");
+    return segment.next;
   };
   OldReplay newest{cluster, node, Slot(UINT64_MAX)};
-  if (const auto read = replay(newest, firsts.back()); !read) return read.error();
+  RETURN_IF_ERROR(replay(newest, firsts.back()));
   if (newest.begin > firsts.back()) return bad_log(directory, "the log ends before it begins");
   OldReplay all{cluster, node, above};
   std::uint64_t expected = newest.begin;
@@ -179,9 +176,8 @@ Result<OldLog> read_old_log(storage::Disk& disk, const std::string& directory, C
     if (first != expected) {
       return bad_log(directory, "frame " + std::to_string(expected) + " is missing");
     }
-    const auto next = replay(all, first);
-    if (!next) return next.error();
-    expected = *next;
+    ASSIGN_OR_RETURN(next, replay(all, first));
+    expected = next;
   }
   return std::move(all.log);
 }

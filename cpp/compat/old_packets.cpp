@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/try.hpp"
 #include "compat/old_block.hpp"
 #include "compat/old_names.hpp"
 #include "json/text.hpp"
@@ -51,7 +52,7 @@ Error flaw_of_old_command(std::string_view bytes) {
     return {ErrorCode::too_large,
             "value of " + std::to_string(layout->value.size()) + " bytes; protocol 1 allows 1 MiB"};
   }
-  if (const auto command = kv::parse_command(current); !command) return command.error();
+  RETURN_IF_ERROR(kv::parse_command(current));
   return {ErrorCode::bad_request, "command: protocol 1 lacks this kind, or one of its fields"};
 }
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
 #include "compat/new_chain.hpp"
 #include "compat/old_directory.hpp"
 #include "compat/old_history.hpp"
@@ -34,13 +35,17 @@ bool has_files(const std::string& folder) {
   return is_there(folder) && !std::filesystem::is_empty(folder, error);
 }
 
+Result<storage::Identity> read_current_identity(storage::Disk& disk, const std::string& root) {
+  ASSIGN_OR_RETURN(text, storage::read_file(disk, root + "/identity"));
+  return storage::decode_identity(text);
+}
+
 Content content_of(const std::string& root) {
   storage::PosixDisk disk;
   const auto old = read_old_identity(disk, root);
   if (old && old->is_fence) return Content::fenced;
   if (is_old_directory(disk, root)) return Content::old;
-  const auto text = storage::read_file(disk, root + "/identity");
-  const auto identity = text ? storage::decode_identity(*text) : text.error();
+  const auto identity = read_current_identity(disk, root);
   if (!identity) {
     const bool is_newer = identity.error().code == ErrorCode::configuration;
     const auto formats = storage::stored_formats(disk, root);
@@ -74,14 +79,14 @@ Result<void> remove_folder(const std::string& folder) {
 }
 
 Result<void> move_durably(storage::Disk& disk, const std::string& from, const std::string& to) {
-  auto done = disk.rename(from, to);
-  if (done) done = disk.sync_directory(storage::parent_of(to));
-  return done ? disk.sync_directory(storage::parent_of(from)) : done;
+  RETURN_IF_ERROR(disk.rename(from, to));
+  RETURN_IF_ERROR(disk.sync_directory(storage::parent_of(to)));
+  return disk.sync_directory(storage::parent_of(from));
 }
 
 Result<void> replace_durably(storage::Disk& disk, const std::string& path, std::string_view text) {
   const std::string fresh = path + ".new";
-  if (auto removed = remove_folder(fresh); !removed) return removed;
+  RETURN_IF_ERROR(remove_folder(fresh));
   const auto file = disk.open(fresh, storage::Disk::Access::create);
   auto done = file ? (*file)->write_at(0, text) : file.error();
   if (done) done = (*file)->sync();
@@ -93,11 +98,10 @@ Result<void> replace_durably(storage::Disk& disk, const std::string& path, std::
 class HistoryWriter {
  public:
   Result<void> open(storage::Disk& disk, const std::string& folder, ClusterId cluster) {
-    if (auto made = disk.make_directories(folder); !made) return made;
-    auto file = disk.open(folder + "/" + storage::block_file_name(Height(1)),
-                          storage::Disk::Access::create);
-    if (!file) return file.error();
-    file_ = std::move(*file);
+    RETURN_IF_ERROR(disk.make_directories(folder));
+    ASSIGN_OR_RETURN(file, disk.open(folder + "/" + storage::block_file_name(Height(1)),
+                                     storage::Disk::Access::create));
+    file_ = std::move(file);
     pending_ = storage::encode_block_file_header({cluster, Height(1), ledger::genesis(cluster)});
     return disk.sync_directory(folder);
   }
@@ -106,8 +110,8 @@ class HistoryWriter {
     return pending_.size() < kWriteBytes ? Result<void>() : write();
   }
   Result<void> finish() {
-    const auto written = write();
-    return written ? file_->sync() : written;
+    RETURN_IF_ERROR(write());
+    return file_->sync();
   }
 
  private:
@@ -134,15 +138,14 @@ class Upgrade {
     if (with(Content::old, nodes_).empty() && with(Content::fenced, nodes_).empty()) return report_;
     for (const OldNode& node : nodes_) {
       if (!is_there(node.root) || content_of(node.root) == Content::current) continue;
-      if (auto locked = lock(node); !locked) return locked.error();
+      RETURN_IF_ERROR(lock(node));
     }
     const bool is_committed = is_there(report_.history) && !with(Content::fenced, nodes_).empty();
-    auto done = check_names();
-    if (done && !is_committed) done = commit();
+    RETURN_IF_ERROR(check_names());
+    if (!is_committed) RETURN_IF_ERROR(commit());
     for (const OldNode& node : with(Content::fenced, nodes_)) {
-      if (done) done = switch_files(node.root);
+      RETURN_IF_ERROR(switch_files(node.root));
     }
-    if (!done) return done.error();
     using Outcome = UpgradeReport::Outcome;
     report_.outcome = is_committed ? Outcome::completed : Outcome::upgraded;
     return report_;
@@ -162,9 +165,8 @@ class Upgrade {
 
   // A wrong name would make all blocks look damaged, and a missing node would change the majority.
   Result<void> check_names() {
-    const auto names = disk_.list(options_.data_dir);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
+    ASSIGN_OR_RETURN(names, disk_.list(options_.data_dir));
+    for (const std::string& name : names) {
       const std::string root = options_.data_dir + "/" + name;
       const auto identity = read_old_identity(disk_, root);
       if (!identity || !name.starts_with("node-") ||
@@ -202,63 +204,56 @@ class Upgrade {
   }
 
   Result<void> commit() {
-    auto done = check_all_are_old();
-    if (done) done = discard_prepared();
-    if (!done) return done;
+    RETURN_IF_ERROR(check_all_are_old());
+    RETURN_IF_ERROR(discard_prepared());
     if (auto prepared = prepare(); !prepared) {
       (void)discard_prepared();  // it may have filled the disk
       return prepared;
     }
-    for (const OldNode& node : nodes_) {
-      if (done) done = fence(node);
-    }
-    return done ? move_durably(disk_, options_.data_dir + kNewHistory, report_.history) : done;
+    for (const OldNode& node : nodes_) RETURN_IF_ERROR(fence(node));
+    return move_durably(disk_, options_.data_dir + kNewHistory, report_.history);
   }
 
   Result<void> discard_prepared() const {
-    auto done = remove_folder(options_.data_dir + kNewHistory);
-    for (const OldNode& node : nodes_) {
-      if (done) done = remove_folder(node.root + kStaging);
-    }
-    return done;
+    RETURN_IF_ERROR(remove_folder(options_.data_dir + kNewHistory));
+    for (const OldNode& node : nodes_) RETURN_IF_ERROR(remove_folder(node.root + kStaging));
+    return {};
   }
 
   Result<void> prepare() {
     const std::string folder = options_.data_dir + kNewHistory;
     OldState state;
     HistoryWriter writer;
-    if (auto opened = writer.open(disk_, folder + "/blocks", cluster_); !opened) return opened;
+    RETURN_IF_ERROR(writer.open(disk_, folder + "/blocks", cluster_));
     const auto take = [&](const ledger::Block& block) {
       const std::uint64_t height = block.header.height.value();
       if (height % 100 == 1) options_.progress(fmt::format("reading old block {}", height));
       state.apply(block);
       return writer.add(block);
     };
-    auto history = find_old_history(disk_, cluster_, nodes_, options_.accepts_loss, take);
-    if (!history) return history.error();
-    auto renamed = rename_reserved_keys(state.entries);
-    if (!renamed) return renamed.error();
-    report_.height = history->head.height;
-    report_.head = history->head.hash;
-    report_.blocks_from_logs = report_.height.value() - history->in_block_files.value();
+    ASSIGN_OR_RETURN(history,
+                     find_old_history(disk_, cluster_, nodes_, options_.accepts_loss, take));
+    ASSIGN_OR_RETURN(renamed, rename_reserved_keys(state.entries));
+    report_.height = history.head.height;
+    report_.head = history.head.hash;
+    report_.blocks_from_logs = report_.height.value() - history.in_block_files.value();
     report_.keys = state.entries.size();
     report_.revision = state.revision;
-    report_.renamed_prefix = std::move(*renamed);
-    report_.warnings = std::move(history->warnings);
-    auto done = writer.finish();
+    report_.renamed_prefix = std::move(renamed);
+    report_.warnings = std::move(history.warnings);
+    RETURN_IF_ERROR(writer.finish());
     const std::string identity = encode_old_identity(options_.cluster, kNobody, false);
-    if (done) done = replace_durably(disk_, folder + "/identity", identity);
-    return done ? write_new_nodes(state, history->head) : done;
+    RETURN_IF_ERROR(replace_durably(disk_, folder + "/identity", identity));
+    return write_new_nodes(state, history.head);
   }
 
   Result<void> write_new_nodes(const OldState& state, const OldHead& head) {
     std::vector<storage::RecoveredStorage> stores;
     for (const OldNode& node : nodes_) {
       if (!is_there(node.root)) {
-        auto made = disk_.make_directories(node.root);
-        if (made) made = disk_.sync_directory(options_.data_dir);
-        if (made) made = lock(node);
-        if (!made) return made;
+        RETURN_IF_ERROR(disk_.make_directories(node.root));
+        RETURN_IF_ERROR(disk_.sync_directory(options_.data_dir));
+        RETURN_IF_ERROR(lock(node));
       }
       storage::StorageOptions wanted{.directory = node.root + kStaging,
                                      .cluster_name = options_.cluster,
@@ -269,23 +264,17 @@ class Upgrade {
       wanted.log.segment_bytes =
           options_.log_segment_bytes / storage::kSectorBytes * storage::kSectorBytes;
       wanted.blocks.file_bytes = options_.block_file_bytes;
-      auto opened = storage::recover_storage(disk_, wanted, {}, {});
-      if (!opened) return opened.error();
-      stores.push_back(std::move(*opened));
+      ASSIGN_OR_RETURN(opened, storage::recover_storage(disk_, wanted, {}, {}));
+      stores.push_back(std::move(opened));
     }
-    const auto append = [&](const ledger::Block& block) {
+    const auto append = [&](const ledger::Block& block) -> Result<void> {
       options_.progress(fmt::format("writing new block {}", block.header.height.value()));
-      Result<void> done;
-      for (const auto& store : stores) {
-        if (done) done = store.blocks->append({&block, 1});
-      }
-      return done;
+      for (const auto& store : stores) RETURN_IF_ERROR(store.blocks->append({&block, 1}));
+      return {};
     };
-    if (auto made = make_new_chain(cluster_, options_.nodes, state, head, append); !made) {
-      return made;
-    }
+    RETURN_IF_ERROR(make_new_chain(cluster_, options_.nodes, state, head, append));
     for (const auto& store : stores) {
-      if (const auto synced = store.blocks->sync(); !synced) return synced.error();
+      RETURN_IF_ERROR(store.blocks->sync());
     }
     return {};
   }
@@ -293,14 +282,12 @@ class Upgrade {
   Result<void> fence(const OldNode& node) {
     const std::string identity = node.root + "/identity";
     const auto old = read_old_identity(disk_, node.root);
-    auto done = disk_.make_directories(node.root + kOldFolder);
-    if (done && old && !old->is_fence) {
-      const auto text = storage::read_file(disk_, identity);
-      done =
-          text ? replace_durably(disk_, node.root + kOldFolder + "/identity", *text) : text.error();
+    RETURN_IF_ERROR(disk_.make_directories(node.root + kOldFolder));
+    if (old && !old->is_fence) {
+      ASSIGN_OR_RETURN(text, storage::read_file(disk_, identity));
+      RETURN_IF_ERROR(replace_durably(disk_, node.root + kOldFolder + "/identity", text));
     }
-    if (done) done = disk_.sync_directory(node.root);
-    if (!done) return done;
+    RETURN_IF_ERROR(disk_.sync_directory(node.root));
     return replace_durably(disk_, identity, encode_old_identity(options_.cluster, node.id, true));
   }
 
@@ -315,17 +302,17 @@ class Upgrade {
                                staging, root)};
     }
     // An interrupted run may not have synced its last rename.
-    auto done = disk_.sync_directory(options_.data_dir);
+    RETURN_IF_ERROR(disk_.sync_directory(options_.data_dir));
     for (const char* part : {"/set-aside", "/log", "/blocks", "/snapshots", "/quarantine"}) {
       const bool is_new = is_there(staging + part);
       const bool has_old =
           (is_new || part == std::string_view("/set-aside")) && is_there(root + part);
-      if (done && has_old) done = move_durably(disk_, root + part, kept + part);
-      if (done && is_new) done = move_durably(disk_, staging + part, root + part);
+      if (has_old) RETURN_IF_ERROR(move_durably(disk_, root + part, kept + part));
+      if (is_new) RETURN_IF_ERROR(move_durably(disk_, staging + part, root + part));
     }
-    if (done) done = disk_.sync_directory(root);
-    if (done) done = move_durably(disk_, staging + "/identity", root + "/identity");
-    return done ? remove_folder(staging) : done;
+    RETURN_IF_ERROR(disk_.sync_directory(root));
+    RETURN_IF_ERROR(move_durably(disk_, staging + "/identity", root + "/identity"));
+    return remove_folder(staging);
   }
 
   const UpgradeOptions& options_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "config/secrets.hpp"
 #include "kv/user.hpp"
 #include "net/input_file.hpp"
@@ -142,10 +143,9 @@ Result<std::string> read_text(const std::filesystem::path& file) {
 Result<void> take_newest_nodes(Configuration& configuration) {
   std::error_code ignored;
   if (!std::filesystem::exists(configuration.nodes_file(), ignored)) return {};
-  const auto replicated = read_text(configuration.nodes_file());
-  if (!replicated) return replicated.error();
+  ASSIGN_OR_RETURN(replicated, read_text(configuration.nodes_file()));
   // If the file is damaged, the node writes it again.
-  auto newest = parse_configuration(*replicated, configuration.nodes_file());
+  auto newest = parse_configuration(replicated, configuration.nodes_file());
   if (newest && newest->cluster == configuration.cluster &&
       newest->nodes_version > configuration.nodes_version) {
     configuration.nodes = std::move(newest->nodes);
@@ -168,26 +168,23 @@ void take_moves(Configuration& configuration, const AddressBook& stored) {
 }  // namespace
 
 Result<Configuration> read_configuration(const std::filesystem::path& file) {
-  const auto text = read_text(file);
-  if (!text) return text.error();
-  return read_configuration(file, *text);
+  ASSIGN_OR_RETURN(text, read_text(file));
+  return read_configuration(file, text);
 }
 
 Result<Configuration> read_configuration(const std::filesystem::path& file,
                                          std::string_view bytes) {
-  auto configuration = parse_configuration(bytes, file);
-  if (!configuration) return configuration;
+  ASSIGN_OR_RETURN(configuration, parse_configuration(bytes, file));
   // A file with the secret of a user is not on a machine of the cluster.
-  if (!configuration->secret_key.empty()) {
-    const auto is_private = check_private(file);
-    return is_private ? configuration : is_private.error();
+  if (!configuration.secret_key.empty()) {
+    RETURN_IF_ERROR(check_private(file));
+    return configuration;
   }
-  if (!configuration->has_keys()) return configuration;
+  if (!configuration.has_keys()) return configuration;
   // The book first: a node removes a move from it after it has stored the list that has the move.
-  const auto book = AddressBook::read(configuration->book_file());
-  if (!book) return book.error();
-  if (auto taken = take_newest_nodes(*configuration); !taken) return taken.error();
-  take_moves(*configuration, *book);
+  ASSIGN_OR_RETURN(book, AddressBook::read(configuration.book_file()));
+  RETURN_IF_ERROR(take_newest_nodes(configuration));
+  take_moves(configuration, book);
   return configuration;
 }
 

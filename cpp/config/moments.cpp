@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "config/local_time.hpp"
 #include "config/quantities.hpp"
 
@@ -242,10 +243,10 @@ Result<chrono::microseconds> time_since_1970(std::string_view text, chrono::micr
     if (const auto second = parse_output_of_date(text)) return *second + kRestOfSecond;
     return time;
   }
-  const auto age = parse_duration(
-      trimmed(has_sign ? text.substr(1) : text.substr(0, text.size() - 3)), " as its duration");
-  if (!age) return age.error();
-  return now - chrono::floor<chrono::microseconds>(*age);
+  ASSIGN_OR_RETURN(
+      age, parse_duration(trimmed(has_sign ? text.substr(1) : text.substr(0, text.size() - 3)),
+                          " as its duration"));
+  return now - chrono::floor<chrono::microseconds>(age);
 }
 
 }  // namespace
@@ -268,9 +269,8 @@ Result<Timestamp> parse_time(std::string_view text, chrono::system_clock::time_p
 Result<kv::Moment> parse_moment(std::string_view text) {
   if (const auto number = parse_decimal<std::uint64_t>(trimmed(text)))
     return kv::Moment{Revision(*number), {}};
-  const auto time = parse_time(text);
-  if (!time) return time.error();
-  return kv::Moment{{}, *time};
+  ASSIGN_OR_RETURN(time, parse_time(text));
+  return kv::Moment{{}, time};
 }
 
 }  // namespace paxledger::config

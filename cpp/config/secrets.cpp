@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "net/input_file.hpp"
 
 namespace paxledger::config {
@@ -34,7 +35,7 @@ Result<std::string> read_secret(const std::filesystem::path& path) {
   if (!text) return Error{ErrorCode::configuration, text.error().message};
   std::string secret = first_word(*text);
   if (secret.empty()) return secret;
-  if (auto checked = check_private(path); !checked) return checked.error();
+  RETURN_IF_ERROR(check_private(path));
   return secret;
 }
 

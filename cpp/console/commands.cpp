@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/reads.hpp"
 #include "client/proofs/verifier.hpp"
@@ -194,14 +195,12 @@ Result<Json> get(const Context& context) {
 // Asks for the keys each time, since the page changes the voters.
 Result<Json> verify(const Context& context) {
   const auto verifier = std::make_shared<client::Verifier>(context.db);
-  const auto proven = verifier->get(bytes_of(context.command, "key"));
-  if (!proven) return proven.error();
-  const auto proof = kv::decode_proof(proven->page.proof.view());
-  if (!proof) return proof.error();
-  return Json{{"height", proven->checkpoint.height.value()},
-              {"state", proven->checkpoint.state.hex()},
-              {"note", proven->note},
-              {"tree", to_hex(proof->tree)}};
+  ASSIGN_OR_RETURN(proven, verifier->get(bytes_of(context.command, "key")));
+  ASSIGN_OR_RETURN(proof, kv::decode_proof(proven.page.proof.view()));
+  return Json{{"height", proven.checkpoint.height.value()},
+              {"state", proven.checkpoint.state.hex()},
+              {"note", proven.note},
+              {"tree", to_hex(proof.tree)}};
 }
 
 Result<Json> scan(const Context& context) {
@@ -313,8 +312,7 @@ Result<Json> block(const Context& context) {
     }
     return {};
   };
-  const auto read = client::read_blocks(context.db, {}, height, height, add);
-  if (!read) return read.error();
+  RETURN_IF_ERROR(client::read_blocks(context.db, {}, height, height, add));
   return answer;
 }
 

@@ -2,16 +2,15 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "members/client_options.hpp"
 
 namespace paxledger::console {
 
 Result<std::unique_ptr<Console>> Console::open(const config::Configuration& configuration) {
-  auto options = members::client_options(configuration);
-  if (!options) return options.error();
-  auto db = client::Client::connect(std::move(*options));
-  if (!db) return db.error();
-  return std::unique_ptr<Console>(new Console(configuration, std::move(*db)));
+  ASSIGN_OR_RETURN(options, members::client_options(configuration));
+  ASSIGN_OR_RETURN(db, client::Client::connect(std::move(options)));
+  return std::unique_ptr<Console>(new Console(configuration, std::move(db)));
 }
 
 Console::Console(const config::Configuration& configuration, std::unique_ptr<client::Client> db)

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/try.hpp"
 #include "client/coordination/overview.hpp"
 #include "client/coordination/topics.hpp"
 #include "recipes/lock.hpp"
@@ -21,33 +22,32 @@ Result<void> add_locks(client::Client& db, const std::set<std::string>& names, J
       answer["more"] = true;
       break;
     }
-    const auto status = client::lock_status(db, name, kWaitersShown);
-    if (!status) return status.error();
-    if (!status->holder) continue;
+    ASSIGN_OR_RETURN(status, client::lock_status(db, name, kWaitersShown));
+    if (!status.holder) continue;
     Json waiters = Json::array();
-    for (const auto& each : status->next)
+    for (const auto& each : status.next)
       waiters.push_back(to_hex(each.value.view().substr(0, kHolderBytesShown)));
     answer["locks"].push_back(
         {{"name", to_hex(name)},
-         {"holder", to_hex(status->holder->value.view().substr(0, kHolderBytesShown))},
-         {"token", status->holder->created.value()},
-         {"lease", status->holder->lease.value()},
-         {"waiting", status->waiting},
+         {"holder", to_hex(status.holder->value.view().substr(0, kHolderBytesShown))},
+         {"token", status.holder->created.value()},
+         {"lease", status.holder->lease.value()},
+         {"waiting", status.waiting},
          {"waiters", waiters}});
   }
   return {};
 }
 
 Result<void> add_topics(client::Client& db, const std::string& prefix, Json& answer) {
-  auto page = client::await<Result<kv::TopicPage>>(
-      [&](const auto& done) { client::list_topics(db, prefix, {}, done, 1); });
-  if (!page) return page.error();
+  ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>([&](const auto& done) {
+                     client::list_topics(db, prefix, {}, done, 1);
+                   }));
   const auto shown = [&answer](const auto& rows) {
     if (rows.size() > kRowsShown) answer["more"] = true;
     return std::span(rows).first(std::min(rows.size(), kRowsShown));
   };
-  if (!page->next.empty()) answer["more"] = true;
-  for (const kv::TopicStatus& topic : shown(page->topics)) {
+  if (!page.next.empty()) answer["more"] = true;
+  for (const kv::TopicStatus& topic : shown(page.topics)) {
     Json groups = Json::array();
     for (const kv::GroupStatus& group : shown(topic.groups)) {
       const auto age = client::oldest_age_of(group);
@@ -71,16 +71,15 @@ Result<void> add_topics(client::Client& db, const std::string& prefix, Json& ans
 }  // namespace
 
 Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
-  const auto page = client::await<Result<kv::LeasePage>>([&](const auto& done) {
-    db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
-  });
-  if (!page) return page.error();
+  ASSIGN_OR_RETURN(page, client::await<Result<kv::LeasePage>>([&](const auto& done) {
+                     db.leases({kNoLease, kLeasesSearched, 3}, {}, done);
+                   }));
   Json answer{{"leases", Json::array()},
               {"locks", Json::array()},
               {"topics", Json::array()},
-              {"more", page->next != kNoLease}};
+              {"more", page.next != kNoLease}};
   std::set<std::string> locks;
-  for (const kv::LeaseInfo& lease : page->leases) {
+  for (const kv::LeaseInfo& lease : page.leases) {
     const auto has_prefix = [&prefix](const std::string& key) { return key.starts_with(prefix); };
     if (!prefix.empty() && std::ranges::none_of(lease.keys, has_prefix)) continue;
     Json keys = Json::array();
@@ -100,9 +99,8 @@ Result<Json> coordination_json(client::Client& db, const std::string& prefix) {
                                 {"key_count", lease.key_count},
                                 {"keys", keys}});
   }
-  auto added = add_locks(db, locks, answer);
-  if (added) added = add_topics(db, prefix, answer);
-  if (!added) return added.error();
+  RETURN_IF_ERROR(add_locks(db, locks, answer));
+  RETURN_IF_ERROR(add_topics(db, prefix, answer));
   return answer;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/keys/reads.hpp"
 #include "client/keys/scan.hpp"
 
@@ -20,12 +21,10 @@ client::Outcome count_keys(client::Client& db, const kv::KeyRange& range,
 }
 
 Result<std::vector<kv::ScanItem>> read_keys(client::Client& db, client::Query query) {
-  const auto scanned = client::scan(db, std::move(query));
-  if (!scanned) return scanned.error();
+  ASSIGN_OR_RETURN(scanned, client::scan(db, std::move(query)));
   std::vector<kv::ScanItem> items;
-  const auto read =
-      scanned->pages->drain([&items](const kv::ScanItem& item) { items.push_back(item); });
-  if (!read) return read.error();
+  RETURN_IF_ERROR(
+      scanned.pages->drain([&items](const kv::ScanItem& item) { items.push_back(item); }));
   return items;
 }
 
@@ -33,13 +32,12 @@ Result<std::vector<kv::ScanItem>> read_keys(client::Client& db, client::Query qu
 Result<std::size_t> common_length(client::Client& db, const KeyListQuery& query) {
   client::Query end{
       .prefix = query.prefix, .limit = 1, .keys_only = true, .revision = query.revision};
-  const auto first = read_keys(db, end);
+  ASSIGN_OR_RETURN(first, read_keys(db, end));
   end.reverse = true;
-  const auto last = first ? read_keys(db, end) : first;
-  if (!last) return last.error();
-  if (first->empty() || last->empty()) return kNoFolders;
-  const std::string_view key = first->front().key.view();
-  return static_cast<std::size_t>(std::ranges::mismatch(key, last->front().key.view()).in1 -
+  ASSIGN_OR_RETURN(last, read_keys(db, end));
+  if (first.empty() || last.empty()) return kNoFolders;
+  const std::string_view key = first.front().key.view();
+  return static_cast<std::size_t>(std::ranges::mismatch(key, last.front().key.view()).in1 -
                                   key.begin());
 }
 
@@ -73,12 +71,11 @@ Result<Json> read_rows(client::Client& db, KeyListQuery& query, std::size_t comm
   Json rows = Json::array();
   for (bool has_skipped = true; std::exchange(has_skipped, false);) {
     const std::size_t left = query.limit - rows.size();
-    const auto items = read_keys(db, {.prefix = query.prefix,
-                                      .limit = std::max(left, left + 1),
-                                      .bounds = {query.from, {}},
-                                      .revision = query.revision});
-    if (!items) return items.error();
-    for (const kv::ScanItem& item : *items) {
+    ASSIGN_OR_RETURN(items, read_keys(db, {.prefix = query.prefix,
+                                           .limit = std::max(left, left + 1),
+                                           .bounds = {query.from, {}},
+                                           .revision = query.revision}));
+    for (const kv::ScanItem& item : items) {
       if (rows.size() == query.limit) return Json{{"entries", std::move(rows)}, {"more", true}};
       const Folder folder = query.folds ? folder_of(item.key.view(), query, common) : Folder();
       const auto range = kv::KeyRange::of_prefix(folder.prefix);
@@ -102,24 +99,25 @@ Result<Json> read_rows(client::Client& db, KeyListQuery& query, std::size_t comm
 Result<Json> list_keys(client::Client& db, KeyListQuery query) {
   const auto range = kv::KeyRange::of_prefix(query.prefix);
   const kv::KeyRange rest = range.intersection({query.from, {}});
-  Result<std::size_t> common = kNoFolders;
+  std::size_t common = kNoFolders;
   if (query.folds) {
     const client::Outcome all = count_keys(db, range, query.revision);
     // Nodes of version 0.1 cannot count.
     if (!all.ok() && !client::is_too_old(all.error())) return all.error();
     query.folds = all.ok();
-    if (all.count > query.limit) common = common_length(db, query);
+    if (all.count > query.limit) {
+      ASSIGN_OR_RETURN(length, common_length(db, query));
+      common = length;
+    }
   }
-  auto answer = common ? read_rows(db, query, *common) : common.error();
-  if (!answer) return answer;
-  Json& json = *answer;
+  ASSIGN_OR_RETURN(json, read_rows(db, query, common));
   const bool has_more = json["more"];
   if (has_more) json["next"] = to_hex(query.from);
-  if (!query.counts) return answer;
+  if (!query.counts) return json;
   const client::Outcome counted = count_keys(db, rest, query.revision);
   json["count"] = counted.ok() ? counted.count : json["entries"].size() + (has_more ? 1 : 0);
   json["counted_all"] = counted.ok() || !has_more;
-  return answer;
+  return json;
 }
 
 }  // namespace paxledger::console

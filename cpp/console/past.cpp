@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
 #include "readable/value_diff.hpp"
@@ -34,10 +35,16 @@ Json difference_json(const kv::Difference& difference, std::size_t& compared_byt
             {"user", printable(last.user)},
             {"lines", Json::array()}};
   Json& lines = json["lines"];
-  if (compared_bytes >= kComparedBytesMax) return lines.push_back({"@", "not shown"}), json;
+  if (compared_bytes >= kComparedBytesMax) {
+    lines.push_back({"@", "not shown"});
+    return json;
+  }
   compared_bytes += before.value_or("").size() + after.value_or("").size();
   for (const readable::Line& line : readable::diff_lines(last.key.view(), before, after)) {
-    if (lines.size() == kLinesShown) return lines.push_back({"@", "more is not shown"}), json;
+    if (lines.size() == kLinesShown) {
+      lines.push_back({"@", "more is not shown"});
+      break;
+    }
     lines.push_back(Json::array({std::string(1, static_cast<char>(line.mark)), line.text}));
   }
   return json;
@@ -46,11 +53,10 @@ Json difference_json(const kv::Difference& difference, std::size_t& compared_byt
 }  // namespace
 
 Result<Json> revision_json(client::Client& db, std::uint64_t time_ms) {
-  const auto revision = client::await<Result<Revision>>([&](const auto& done) {
-    client::find_revision(db, {.time = Timestamp(time_ms * 1000 + 999)}, {}, done);
-  });
-  if (!revision) return revision.error();
-  return Json{{"revision", revision->value()}};
+  ASSIGN_OR_RETURN(revision, client::await<Result<Revision>>([&](const auto& done) {
+                     client::find_revision(db, {.time = Timestamp(time_ms * 1000 + 999)}, {}, done);
+                   }));
+  return Json{{"revision", revision.value()}};
 }
 
 Result<Json> kept_time_json(client::Client& db) {
@@ -60,19 +66,17 @@ Result<Json> kept_time_json(client::Client& db) {
     json["oldest"] = block.header.proposal.timestamp.microseconds() / 1000;
     return Result<void>();
   };
-  const auto first = client::read_first_height(db, {});
-  const auto read = first ? client::read_blocks(db, {}, *first, *first, take) : first.error();
-  if (!read) return read.error();
+  ASSIGN_OR_RETURN(first, client::read_first_height(db, {}));
+  RETURN_IF_ERROR(client::read_blocks(db, {}, first, first, take));
   return json;
 }
 
 Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
-  const auto undo = plan_of(db, query);
-  if (!undo) return undo.error();
-  const recipes::UndoPlan& plan = (*undo)->plan;
-  Json json{{"since", (*undo)->since.value()}, {"until", (*undo)->until.value()},
-            {"steps", plan.steps.size()},      {"count", plan.changes.size()},
-            {"changes", Json::array()},        {"left_alone_count", plan.left_alone.size()},
+  ASSIGN_OR_RETURN(undo, plan_of(db, query));
+  const recipes::UndoPlan& plan = undo->plan;
+  Json json{{"since", undo->since.value()}, {"until", undo->until.value()},
+            {"steps", plan.steps.size()},   {"count", plan.changes.size()},
+            {"changes", Json::array()},     {"left_alone_count", plan.left_alone.size()},
             {"left_alone", Json::array()}};
   std::size_t compared_bytes = 0;
   for (std::size_t i = 0; i < std::min(plan.changes.size(), kDifferencesShown); ++i)
@@ -86,9 +90,8 @@ Result<Json> plan_json(client::Client& db, const client::UndoQuery& query) {
 }
 
 Result<Json> carry_out_undo(client::Client& db, const client::UndoQuery& query) {
-  const auto undo = plan_of(db, query);
-  if (!undo) return undo.error();
-  const auto outcome = client::await([&](const auto& done) { client::undo(db, *undo, {}, done); });
+  ASSIGN_OR_RETURN(undo, plan_of(db, query));
+  const auto outcome = client::await([&](const auto& done) { client::undo(db, undo, {}, done); });
   if (!outcome.ok()) return outcome.error();
   return Json{{"revision", outcome.revision.value()}, {"count", outcome.count}};
 }

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/try.hpp"
 #include "console/page.hpp"
 #include "json/text.hpp"
 
@@ -113,12 +114,11 @@ class WebServer::Impl {
 
   Result<void> open() {
     const std::lock_guard opening(address_mutex_);
-    const auto local = net::resolve_local(address_);
-    if (!local) return local.error();
-    if (const auto name = net::SocketAddress::of(*local)) {
+    ASSIGN_OR_RETURN(local, net::resolve_local(address_));
+    if (const auto name = net::SocketAddress::of(local)) {
       unsigned flags =
           MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL;
-      if (local->is_ipv6()) flags |= MHD_USE_DUAL_STACK;
+      if (local.is_ipv6()) flags |= MHD_USE_DUAL_STACK;
       daemon_.reset(MHD_start_daemon(flags, address_.port, nullptr, nullptr, &on_request, this,
                                      MHD_OPTION_SOCK_ADDR, name->raw(), MHD_OPTION_CONNECTION_LIMIT,
                                      kConnectionsMax, MHD_OPTION_CONNECTION_TIMEOUT,
@@ -232,7 +232,7 @@ WebServer::~WebServer() = default;
 Result<std::unique_ptr<WebServer>> WebServer::open(Source& source, const config::Address& address,
                                                    bool for_audience) {
   auto impl = std::make_unique<Impl>(source, address, for_audience ? make_token() : "");
-  if (auto opened = impl->open(); !opened) return opened.error();
+  RETURN_IF_ERROR(impl->open());
   return std::unique_ptr<WebServer>(new WebServer(std::move(impl)));
 }
 

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "config/credentials.hpp"
 #include "control/process.hpp"
 #include "members/client_options.hpp"
@@ -75,7 +76,8 @@ std::vector<std::string> front_flags(const config::Configuration& configuration,
 // ok, not_found, or why the cluster does not tell.
 ErrorCode look_up_user(const config::Configuration& configuration, const std::string& key) {
   const auto options = members::client_options(configuration);
-  const auto client = options ? client::Client::connect(*options) : options.error();
+  if (!options) return options.error().code;
+  const auto client = client::Client::connect(*options);
   return client ? (*client)->get(key).get().code : client.error().code;
 }
 
@@ -125,7 +127,7 @@ Result<std::filesystem::path> prepare_fronts(const EtcdFronts& fronts) {
                              configuration.file.string(), kEtcdProgram, kEtcdBuildCommand)};
   }
   if (!configuration.has_keys()) return program;
-  if (auto prepared = prepare_credentials(fronts); !prepared) return prepared.error();
+  RETURN_IF_ERROR(prepare_credentials(fronts));
   return program;
 }
 
@@ -159,7 +161,7 @@ Result<void> end_fronts(const EtcdFronts& fronts, const std::vector<std::filesys
     }
     const auto until = steady_clock::now() + kFrontEndTimeout;
     for (; !left.empty() && steady_clock::now() < until; forget_ended()) {
-      if (auto slept = fronts.sleep(); !slept) return slept;
+      RETURN_IF_ERROR(fronts.sleep());
     }
   }
   if (!left.empty()) {
@@ -178,7 +180,7 @@ Result<void> await_front(const EtcdFronts& fronts, NodeId node, const Process& p
   const auto until = steady_clock::now() + kFrontListenTimeout;
   while (process.state() != ProcessState::stopped && steady_clock::now() < until) {
     if (process.listens_on(port)) return {};
-    if (auto slept = fronts.sleep(); !slept) return slept;
+    RETURN_IF_ERROR(fronts.sleep());
   }
   const std::string what = process.state() == ProcessState::stopped
                                ? "ended with " + process.reap().value_or("an error")
@@ -200,20 +202,20 @@ Result<void> start_front(const EtcdFronts& fronts, const std::filesystem::path& 
                             to_string(earlier->state()), earlier->pid));
     return {};
   }
-  if (auto ended = end_fronts(fronts, {pid_file}, false); !ended) return ended;
+  RETURN_IF_ERROR(end_fronts(fronts, {pid_file}, false));
   const auto log = front_file(configuration, node, "log");
   const auto log_begin = rotate_log(log);
-  const auto pid =
-      spawn({program, front_flags(configuration, node), fronts.die_with_parent, pid_file}, log);
-  if (!pid) return pid.error();
-  const Process process = Process::find(*pid);
+  ASSIGN_OR_RETURN(
+      pid,
+      spawn({program, front_flags(configuration, node), fronts.die_with_parent, pid_file}, log));
+  const Process process = Process::find(pid);
   if (auto written = write_pid_file(pid_file, process); !written) {
-    ::kill(*pid, SIGKILL);  // no command could find it again
+    ::kill(pid, SIGKILL);  // no command could find it again
     return Error{ErrorCode::io, fmt::format("cannot start the etcd front of node {}: {}",
                                             node.value(), written.error().message)};
   }
-  if (auto listens = await_front(fronts, node, process, log_begin); !listens) return listens;
-  fronts.tell(fmt::format("started the etcd front of node {} (process {})", node.value(), *pid));
+  RETURN_IF_ERROR(await_front(fronts, node, process, log_begin));
+  fronts.tell(fmt::format("started the etcd front of node {} (process {})", node.value(), pid));
   return {};
 }
 
@@ -260,14 +262,13 @@ Result<void> EtcdFronts::start(bool anew) const {
   if (anew) {
     auto unnamed = front_pid_files(configuration);
     for (const NodeId node : nodes) std::erase(unnamed, front_file(configuration, node, "pid"));
-    if (auto ended = end_fronts(*this, unnamed, false); !ended) return ended;
+    RETURN_IF_ERROR(end_fronts(*this, unnamed, false));
   }
   if (nodes.empty()) return {};
-  const auto found = prepare_fronts(*this);
-  if (!found) return found.error();
+  ASSIGN_OR_RETURN(found, prepare_fronts(*this));
   std::vector<std::string> problems;
   for (const NodeId node : nodes) {
-    auto started = start_front(*this, *found, node, anew);
+    auto started = start_front(*this, found, node, anew);
     if (started) continue;
     // What keeps one front from starting again must not take the others down.
     if (anew || started.error().code == ErrorCode::shutting_down) return started;

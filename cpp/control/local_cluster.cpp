@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "control/voters.hpp"
 #include "json/text.hpp"
 #include "members/client_options.hpp"
@@ -151,7 +152,7 @@ Result<void> LocalCluster::signal(NodeId node, int number) {
   if (!process) {
     return Error{ErrorCode::bad_request, name(node) + " is not running"};
   }
-  if (auto ours = check_identity(node); !ours) return ours;
+  RETURN_IF_ERROR(check_identity(node));
   if (number == SIGTERM || number == SIGKILL) {
     process->stopping = true;
     // A full disk must not prevent a stop.
@@ -168,7 +169,7 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
     for (;;) {
       std::erase_if(left, [&](NodeId node) { return process(node).pid == 0; });
       if (left.empty() || Clock::now() >= until) return {};
-      if (auto slept = sleep(); !slept) return slept;
+      RETURN_IF_ERROR(sleep());
     }
   };
   for (const int number : {SIGTERM, SIGKILL}) {
@@ -180,7 +181,7 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
       (void)signal(node, SIGCONT);  // a paused process does not handle SIGTERM
     }
     const auto timeout = number == SIGTERM ? kTermTimeout : kKillTimeout;
-    if (auto waited = wait_until(Clock::now() + timeout); !waited) return waited;
+    RETURN_IF_ERROR(wait_until(Clock::now() + timeout));
     if (left.empty()) break;
     if (number == SIGTERM) tell(names(left) + " did not stop within 10 s; killing");
   }
@@ -196,12 +197,12 @@ Result<void> LocalCluster::end(const std::set<NodeId>& nodes, bool kill) {
 Result<void> LocalCluster::end_all(bool kill) {
   auto fronts_ended = fronts().stop(kill);
   const auto nodes = configuration_.node_ids();
-  if (auto ended = end({nodes.begin(), nodes.end()}, kill); !ended) return ended;
+  RETURN_IF_ERROR(end({nodes.begin(), nodes.end()}, kill));
   return fronts_ended;
 }
 
 Result<void> LocalCluster::stop(NodeId node) {
-  if (auto known = check_node(configuration_, node); !known) return known;
+  RETURN_IF_ERROR(check_node(configuration_, node));
   return end({node}, false);
 }
 
@@ -215,19 +216,18 @@ Result<void> LocalCluster::finish_stop(NodeId node) {
 Result<std::size_t> LocalCluster::down() {
   std::error_code ignored;
   if (!std::filesystem::exists(configuration_.data_dir, ignored)) return std::size_t{0};
-  const auto control = lock("control.lock");
-  if (!control) return control.error();
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
   std::set<NodeId> running;
   for (const ProcessStatus& each : processes()) {
     if (each.state == ProcessState::stopped) continue;
-    if (auto ours = check_identity(each.node); !ours) return ours.error();
+    RETURN_IF_ERROR(check_identity(each.node));
     running.insert(each.node);
   }
   // Fronts first, so that they can close their sessions. One that stays must not keep the nodes up.
   const auto fronts_ended = fronts().stop(false);
-  if (auto ended = end(running, false); !ended) return ended.error();
+  RETURN_IF_ERROR(end(running, false));
   if (!fronts_ended) return fronts_ended.error();
-  if (auto written = write_fault_record(fault_file(), {}); !written) return written.error();
+  RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
   return running.size();
 }
 
@@ -272,7 +272,7 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
   auto plan = plan_start(nodes, wanted, serves);
   if (!plan.lost.empty() && has_majority()) return plan_start(nodes, wanted, true);
   if (!plan.is_new) return plan;
-  if (auto marked = mark_uninitialized(configuration_); !marked) return marked.error();
+  RETURN_IF_ERROR(mark_uninitialized(configuration_));
   return plan;
 }
 
@@ -305,9 +305,8 @@ std::string LocalCluster::why_not_new() const {
 Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord& record) {
   const NodeId node = step.node;
   if (daemon_.empty()) {
-    auto found = find_program("paxledgerd");
-    if (!found) return found.error();
-    daemon_ = std::move(*found);
+    ASSIGN_OR_RETURN(found, find_program("paxledgerd"));
+    daemon_ = std::move(found);
   }
   DaemonArguments arguments{
       daemon_,
@@ -320,14 +319,13 @@ Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord
     arguments.flags.insert(arguments.flags.end(), {"--fault", fault.admin_argument()});
   }
   const auto log_begin = rotate_log(log_file(node));
-  const auto pid = spawn(arguments, log_file(node));
-  if (!pid) return pid.error();
-  const Process process = Process::find(*pid);
+  ASSIGN_OR_RETURN(pid, spawn(arguments, log_file(node)));
+  const Process process = Process::find(pid);
   started_.push_back({node, process, log_begin});
   const auto written = write_pid_file(pid_file(node), process);
   if (!written) tell("warning: " + written.error().message);
-  if (spawned_) spawned_(node, *pid);
-  tell(fmt::format("started {} (process {}){}", name(node), *pid,
+  if (spawned_) spawned_(node, pid);
+  tell(fmt::format("started {} (process {}){}", name(node), pid,
                    step.founds     ? ", with an empty history"
                    : step.has_data ? ""
                                    : ", which fetches the history from the others"));
@@ -356,11 +354,8 @@ Result<void> LocalCluster::record_running() const {
 }
 
 Result<void> LocalCluster::up(Duration timeout, bool is_new) {
-  const auto control = lock("control.lock");
-  if (!control) return control.error();
-  if (!is_running()) {
-    if (auto cleared = write_fault_record(fault_file(), {}); !cleared) return cleared;
-  }
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  if (!is_running()) RETURN_IF_ERROR(write_fault_record(fault_file(), {}));
   auto served = start_all(configuration_.nodes_here(), Need::ready, timeout, is_new);
   // Fronts are of use if only some of the nodes have a problem.
   const bool may_serve = served || (served.error().code == ErrorCode::io && is_running());
@@ -373,9 +368,8 @@ Result<void> LocalCluster::up(Duration timeout, bool is_new) {
 }
 
 Result<void> LocalCluster::start(NodeId node) {
-  if (auto known = check_node(configuration_, node); !known) return known;
-  const auto control = lock("control.lock");
-  if (!control) return control.error();
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
   return start_all({node}, Need::answer, kAnswerTimeout);
 }
 
@@ -404,13 +398,11 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
     }
   }
   (void)take_ended();
-  const auto planned = plan(startable, is_new);
-  if (!planned) return planned.error();
-  if (!planned->lost.empty()) problems.push_back(planned->problem(configuration_));
-  const auto record = faults();
-  if (!record) return record.error();
-  for (const StartPlan::Step& step : planned->steps) {
-    if (auto launched = launch(step, *record); !launched) {
+  ASSIGN_OR_RETURN(planned, plan(startable, is_new));
+  if (!planned.lost.empty()) problems.push_back(planned.problem(configuration_));
+  ASSIGN_OR_RETURN(record, faults());
+  for (const StartPlan::Step& step : planned.steps) {
+    if (auto launched = launch(step, record); !launched) {
       problems.push_back(launched.error().message);
     }
   }
@@ -434,29 +426,27 @@ Result<void> LocalCluster::start_all(const std::vector<NodeId>& nodes, Need need
 }
 
 Result<void> LocalCluster::restart(NodeId node) {
-  if (auto stopped = stop(node); !stopped) return stopped;
+  RETURN_IF_ERROR(stop(node));
   return start(node);
 }
 
 Result<void> LocalCluster::restart_all(Duration timeout) {
   // Before a node is stopped.
-  const auto client = connect();
-  if (!client) return client.error();
+  ASSIGN_OR_RETURN(client, connect());
   for (const NodeId node : configuration_.node_ids()) {
-    const auto status = await((*client)->admin("status", {}, call_to(node)));
-    if (auto fits = check_peer_protocol(node, status.value.view()); !fits) return fits;
+    const auto status = await(client->admin("status", {}, call_to(node)));
+    RETURN_IF_ERROR(check_peer_protocol(node, status.value.view()));
   }
   for (const NodeId node : configuration_.nodes_here()) {
-    if (auto restarted = restart(node); !restarted) return restarted;
-    if (auto ready = wait_for({node}, Need::ready, timeout, timeout); !ready) return ready;
+    RETURN_IF_ERROR(restart(node));
+    RETURN_IF_ERROR(wait_for({node}, Need::ready, timeout, timeout));
   }
-  const auto control = lock("control.lock");
-  return control ? fronts().start(true) : control.error();
+  ASSIGN_OR_RETURN(control, lock("control.lock"));
+  return fronts().start(true);
 }
 
 Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {
-  const auto client = connect();
-  if (!client) return client.error();
+  ASSIGN_OR_RETURN(client, connect());
   const auto edit = [=](Voters& voters, const Leader&) {
     if (votes) {
       voters.insert(node.value());
@@ -464,8 +454,8 @@ Result<void> LocalCluster::set_vote(NodeId node, bool votes, Duration timeout) {
       voters.erase(node.value());
     }
   };
-  const auto changed = change_voters(**client, timeout, edit, interrupted_);
-  return changed ? Result<void>() : changed.error();
+  RETURN_IF_ERROR(change_voters(*client, timeout, edit, interrupted_));
+  return {};
 }
 
 // --- Waiting ------------------------------------------------------------------------------------
@@ -474,8 +464,7 @@ Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need,
                                     Duration timeout_for_all) {
   constexpr auto kReportInterval = seconds(2);
   constexpr auto kSettleTimeout = seconds(2);  // so that the problems of all nodes are known
-  auto client = connect();
-  if (!client) return client.error();
+  ASSIGN_OR_RETURN(client, connect());
   const std::size_t quorum = need == Need::ready ? nodes.size() / 2 + 1 : 1;
   const auto begin = Clock::now();
   auto next_report = begin + kReportInterval;
@@ -483,23 +472,23 @@ Result<void> LocalCluster::wait_for(const std::vector<NodeId>& nodes, Need need,
     std::vector<std::pair<NodeId, std::future<client::Outcome>>> answers;
     for (const NodeId node : nodes) {
       if (process(node).state != ProcessState::running) continue;
-      answers.emplace_back(node, need == Need::ready
-                                     ? (*client)->get("paxledger/ready",
-                                                      kv::Consistency::linearizable, call_to(node))
-                                     : (*client)->admin("status", {}, call_to(node)));
+      answers.emplace_back(
+          node, need == Need::ready
+                    ? client->get("paxledger/ready", kv::Consistency::linearizable, call_to(node))
+                    : client->admin("status", {}, call_to(node)));
     }
     std::vector<std::string> missing;
     Result<void> refusal;
     for (auto& [node, answer] : answers) {
       const auto outcome = await(std::move(answer));
       if (outcome.ok() || outcome.code == ErrorCode::not_found) continue;
-      if (need == Need::ready && is_spare(**client, node)) continue;
+      if (need == Need::ready && is_spare(*client, node)) continue;
       missing.push_back(fmt::format("{} is not ready: {}", name(node), outcome.error().message));
       const bool refused =
           outcome.code == ErrorCode::bad_request || outcome.code == ErrorCode::unauthorized;
       if (refused) refusal = outcome.error();
     }
-    if (auto slept = sleep(); !slept) return slept;
+    RETURN_IF_ERROR(sleep());
     const auto waited = Clock::now() - begin;
     const bool settled = missing.empty() || waited >= kSettleTimeout;
     if (!refusal && settled) return refusal;
@@ -570,9 +559,8 @@ void LocalCluster::tell(const std::string& line) const {
 }
 
 Result<std::unique_ptr<client::Client>> LocalCluster::connect() const {
-  auto options = members::client_options(configuration_);
-  if (!options) return options.error();
-  return client::Client::connect(std::move(*options));
+  ASSIGN_OR_RETURN(options, members::client_options(configuration_));
+  return client::Client::connect(std::move(options));
 }
 
 client::CallOptions LocalCluster::call_to(NodeId node) const {

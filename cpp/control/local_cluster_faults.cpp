@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "control/local_cluster.hpp"
 
 namespace paxledger::control {
@@ -36,55 +37,51 @@ Result<FaultRecord> LocalCluster::faults() const {
 }
 
 Result<void> LocalCluster::change_faults(const std::function<void(FaultRecord&)>& change) const {
-  const auto locked = lock("faults.lock", true);
-  if (!locked) return locked.error();
-  auto record = faults();
-  if (!record) return record.error();
-  change(*record);
-  return write_fault_record(fault_file(), *record);
+  ASSIGN_OR_RETURN(locked, lock("faults.lock", true));
+  ASSIGN_OR_RETURN(record, faults());
+  change(record);
+  return write_fault_record(fault_file(), record);
 }
 
 Result<void> LocalCluster::kill(NodeId node) {
-  if (auto known = check_node(configuration_, node); !known) return known;
-  if (auto sent = signal(node, SIGKILL); !sent) return sent;
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  RETURN_IF_ERROR(signal(node, SIGKILL));
   // Recorded first, because the wait may be interrupted.
-  auto written = change_faults([node](FaultRecord& record) { record.killed.insert(node); });
-  if (!written) return written;
+  RETURN_IF_ERROR(change_faults([node](FaultRecord& record) { record.killed.insert(node); }));
   return end({node}, true);
 }
 
 Result<void> LocalCluster::pause(NodeId node) {
-  if (auto known = check_node(configuration_, node); !known) return known;
-  if (auto sent = signal(node, SIGSTOP); !sent) return sent;
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  RETURN_IF_ERROR(signal(node, SIGSTOP));
   while (process(node).state == ProcessState::running) {
-    if (auto slept = sleep(); !slept) return slept;
+    RETURN_IF_ERROR(sleep());
   }
   return {};
 }
 
 Result<void> LocalCluster::resume(NodeId node) {
-  if (auto known = check_node(configuration_, node); !known) return known;
-  if (auto sent = signal(node, SIGCONT); !sent) return sent;
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  RETURN_IF_ERROR(signal(node, SIGCONT));
   while (process(node).state == ProcessState::paused) {
-    if (auto slept = sleep(); !slept) return slept;
+    RETURN_IF_ERROR(sleep());
   }
   // It missed the faults that were set while it was paused.
-  auto record = faults();
-  if (!record) return record.error();
+  ASSIGN_OR_RETURN(record, faults());
   std::vector<LinkFaultSetting> missed;
-  std::copy_if(record->links.begin(), record->links.end(), std::back_inserter(missed),
+  std::copy_if(record.links.begin(), record.links.end(), std::back_inserter(missed),
                [node](const LinkFaultSetting& fault) { return fault.from == node; });
   return missed.empty() ? Result<void>() : inject(missed);
 }
 
 Result<void> LocalCluster::wipe(NodeId node) {
-  if (auto known = check_node(configuration_, node); !known) return known;
-  if (auto finished = finish_stop(node); !finished) return finished;
+  RETURN_IF_ERROR(check_node(configuration_, node));
+  RETURN_IF_ERROR(finish_stop(node));
   if (process(node).pid != 0) {
     return Error{ErrorCode::bad_request,
                  names({node}) + " is running; stop it before its data is removed"};
   }
-  if (auto ours = check_identity(node); !ours) return ours;
+  RETURN_IF_ERROR(check_identity(node));
   std::error_code error;
   const auto directory = configuration_.node_directory(node);
   std::filesystem::remove_all(directory, error);
@@ -108,13 +105,12 @@ client::Outcome LocalCluster::send_fault(client::Client& client, NodeId node,
 
 Result<void> LocalCluster::inject(const std::vector<LinkFaultSetting>& all) {
   for (const LinkFaultSetting& fault : all) {
-    if (auto checked = check(fault); !checked) return checked;
+    RETURN_IF_ERROR(check(fault));
     for (const NodeId node : {fault.from, fault.to}) {
       if (configuration_.find(node) == nullptr) return check_node(configuration_, node);
     }
   }
-  auto client = connect();
-  if (!client) return client.error();
+  ASSIGN_OR_RETURN(client, connect());
   std::vector<const LinkFaultSetting*> done;
   std::vector<std::pair<const LinkFaultSetting*, std::future<client::Outcome>>> sent;
   for (const LinkFaultSetting& fault : all) {
@@ -123,14 +119,14 @@ Result<void> LocalCluster::inject(const std::vector<LinkFaultSetting>& all) {
       continue;
     }
     // Without a pid file a node may still run, e.g. as a service.
-    sent.emplace_back(&fault, (*client)->admin("fault", fault.admin_argument(),
-                                               with_fault_timeout(call_to(fault.from))));
+    sent.emplace_back(&fault, client->admin("fault", fault.admin_argument(),
+                                            with_fault_timeout(call_to(fault.from))));
   }
   Result<void> first_error;
   for (auto& [fault, answer] : sent) {
     auto outcome = await(std::move(answer));
     if (outcome.code == ErrorCode::io) {
-      outcome = send_fault(**client, fault->from, fault->admin_argument());
+      outcome = send_fault(*client, fault->from, fault->admin_argument());
     }
     const bool is_stopped = outcome.code == ErrorCode::io && configuration_.fault_injection &&
                             check_node(configuration_, fault->from) &&
@@ -152,33 +148,32 @@ Result<void> LocalCluster::inject(const std::vector<LinkFaultSetting>& all) {
       }
     }
   });
-  return first_error ? written : first_error;
+  if (!first_error) return first_error;
+  return written;
 }
 
 Result<void> LocalCluster::heal(Duration timeout) {
-  auto record = faults();
-  if (!record) return record.error();
+  ASSIGN_OR_RETURN(record, faults());
   for (const ProcessStatus& each : processes()) {
     if (each.pid == 0) continue;
-    if (auto ours = check_identity(each.node); !ours) return ours;
+    RETURN_IF_ERROR(check_identity(each.node));
   }
-  auto client = connect();
-  if (!client) return client.error();
+  ASSIGN_OR_RETURN(client, connect());
   std::vector<std::string> problems;
   std::set<NodeId> healed;
   bool has_services = false;
   for (const NodeId node : configuration_.node_ids()) {
-    if (auto finished = finish_stop(node); !finished) return finished;
+    RETURN_IF_ERROR(finish_stop(node));
     if (process(node).state == ProcessState::paused) {
-      if (auto resumed = signal(node, SIGCONT); !resumed) return resumed;
+      RETURN_IF_ERROR(signal(node, SIGCONT));
       tell("resumed " + names({node}));
     }
     // Any node may have faults that are not in the record, also one without a pid file: it may run
     // as a service.
     if (configuration_.fault_injection &&
-        (!record->killed.contains(node) || process(node).pid != 0)) {
-      const auto answer = send_fault(**client, node, R"({"heal": true})");
-      if (auto slept = sleep(); !slept) return slept;
+        (!record.killed.contains(node) || process(node).pid != 0)) {
+      const auto answer = send_fault(*client, node, R"({"heal": true})");
+      RETURN_IF_ERROR(sleep());
       const bool is_stopped = process(node).pid == 0;
       has_services |= is_stopped && answer.ok();
       if (!answer.ok() && !(is_stopped && answer.code == ErrorCode::io)) {
@@ -188,12 +183,11 @@ Result<void> LocalCluster::heal(Duration timeout) {
     }
     healed.insert(node);
   }
-  auto written = change_faults([&](FaultRecord& changed) {
+  RETURN_IF_ERROR(change_faults([&](FaultRecord& changed) {
     std::erase_if(changed.links,
                   [&](const LinkFaultSetting& fault) { return healed.contains(fault.from); });
-  });
-  if (!written) return written;
-  for (const NodeId node : record->killed) {
+  }));
+  for (const NodeId node : record.killed) {
     if (auto started = start(node); !started) {
       if (started.error().code == ErrorCode::shutting_down) return started;
       problems.push_back(started.error().message);

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "base/try.hpp"
 #include "control/process.hpp"
 #include "json/text.hpp"
 #include "storage/directory.hpp"
@@ -69,10 +70,9 @@ Result<void> mark_uninitialized(const config::Configuration& configuration) {
     const std::string path = paths_of(configuration, node).never_started();
     std::error_code ignored;
     std::filesystem::remove(path, ignored);
-    auto file = disk.open(path, storage::Disk::Access::create);
-    if (!file) return file.error();
-    if (auto written = (*file)->write_at(0, mark_of(configuration, node)); !written) return written;
-    if (auto synced = (*file)->sync(); !synced) return synced;
+    ASSIGN_OR_RETURN(file, disk.open(path, storage::Disk::Access::create));
+    RETURN_IF_ERROR(file->write_at(0, mark_of(configuration, node)));
+    RETURN_IF_ERROR(file->sync());
   }
   return disk.sync_directory(configuration.data_dir.string());
 }

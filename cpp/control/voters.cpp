@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 
+#include "base/try.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::control {
@@ -77,16 +78,15 @@ Result<Voters> change_voters(client::Client& client, Duration timeout, const Edi
                              const Interrupted& interrupted) {
   const auto until = Clock::now() + timeout;
   for (;;) {
-    const auto leader =
-        find_leader_within(std::min<Duration>(timeout, kElectionTimeout), client, interrupted);
-    if (!leader) return leader.error();
-    Voters voters = leader->voters;
-    edit(voters, *leader);
-    if (voters == leader->voters) return voters;
-    const Json wanted = {{"epoch", leader->epoch}, {"voters", voters}};
+    ASSIGN_OR_RETURN(leader, find_leader_within(std::min<Duration>(timeout, kElectionTimeout),
+                                                client, interrupted));
+    Voters voters = leader.voters;
+    edit(voters, leader);
+    if (voters == leader.voters) return voters;
+    const Json wanted = {{"epoch", leader.epoch}, {"voters", voters}};
     const auto outcome = client
                              .admin("voters", json::to_text(wanted),
-                                    {.deadline = kCallTimeout, .endpoint = leader->endpoint})
+                                    {.deadline = kCallTimeout, .endpoint = leader.endpoint})
                              .get();
     if (outcome.ok()) return voters;
     if (!may_work_later(outcome.code) || Clock::now() >= until) return outcome.error();

@@ -95,16 +95,14 @@ Result<Base> Base::open(storage::Disk& disk, const std::string& directory, Heigh
   if (!size) return as_damage(size.error());
   if (*size < kTrailerBytes + 2 * kCrcBytes) return damage_in(path, 0);
   const std::uint64_t listing_end = *size - kTrailerBytes - 2 * kCrcBytes;
-  const auto trailer = read_checked(**file, path, listing_end + kCrcBytes, kTrailerBytes);
-  if (!trailer) return trailer.error();
-  const auto listing_at = read_le<std::uint64_t>(*trailer, kBaseMagicAndFormat.size());
-  if (!trailer->starts_with(kBaseMagicAndFormat) || listing_at > listing_end) {
+  ASSIGN_OR_RETURN(trailer, read_checked(**file, path, listing_end + kCrcBytes, kTrailerBytes));
+  const auto listing_at = read_le<std::uint64_t>(trailer, kBaseMagicAndFormat.size());
+  if (!trailer.starts_with(kBaseMagicAndFormat) || listing_at > listing_end) {
     return damage_in(path, listing_end);
   }
-  const auto listing = read_checked(**file, path, listing_at, listing_end - listing_at);
-  if (!listing) return listing.error();
+  ASSIGN_OR_RETURN(listing, read_checked(**file, path, listing_at, listing_end - listing_at));
   Base base(std::move(*file), path, height);
-  ByteReader in(*listing);
+  ByteReader in(listing);
   for (std::uint64_t at = 0; !in.empty(); at += base.pages_.back().bytes + kCrcBytes) {
     const std::uint64_t bytes = in.varint();
     base.pages_.push_back({std::string(in.varint_sized()), at, bytes});
@@ -128,9 +126,8 @@ Result<std::optional<kv::Entry>> Base::find(std::string_view key) {
   const auto later = std::ranges::partition_point(
       pages_, [key](const Page& each) { return each.first_key <= key; });
   if (later == pages_.begin()) return std::optional<kv::Entry>();
-  const auto entries = page(static_cast<std::size_t>(later - pages_.begin()) - 1);
-  if (!entries) return entries.error();
-  for (ByteReader in(*entries); !in.empty();) {
+  ASSIGN_OR_RETURN(entries, page(static_cast<std::size_t>(later - pages_.begin()) - 1));
+  for (ByteReader in(entries); !in.empty();) {
     const kv::Entry entry = kv::read_entry(in);
     if (entry.key == key && !in.failed()) return std::optional(entry);
   }

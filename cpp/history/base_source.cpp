@@ -24,27 +24,23 @@ Result<std::vector<BaseSource::Item>> BaseSource::next_items(Reader& reader, con
   if (!wants_keys_ && unread_.empty()) return take_items();
   const std::size_t bytes_max =
       std::max<std::size_t>(batch_bytes_min_, present.tree.memory_bytes() / kBatchesPerState);
-  const auto done =
-      wants_keys_ ? find_keys(reader, present, bytes_max) : read_values(reader, present, bytes_max);
-  if (!done) return done.error();
+  RETURN_IF_ERROR(wants_keys_ ? find_keys(reader, present, bytes_max)
+                              : read_values(reader, present, bytes_max));
   return std::vector<Item>();
 }
 
 Result<void> BaseSource::find_keys(Reader& reader, const State& present, std::size_t bytes_max) {
   if (!page_) {
-    const auto at = reader.revision_after(height_);
-    if (!at) return at.error();
+    ASSIGN_OR_RETURN(at, reader.revision_after(height_));
     page_keys_ = std::clamp<std::size_t>(bytes_max / item_bytes_, 1, kKeysPerTurn);
-    page_.emplace(present, *at, rest_.value_or(kv::KeyRange()), page_keys_, false);
+    page_.emplace(present, at, rest_.value_or(kv::KeyRange()), page_keys_, false);
   }
-  const auto is_found = page_->find(reader);
-  if (!is_found) return is_found.error();
-  if (!*is_found) return {};
+  ASSIGN_OR_RETURN(is_found, page_->find(reader));
+  if (!is_found) return {};
   // The values up to here are in the base before, which is best read by keys.
-  const auto floor = reader.find_floor();
-  if (!floor) return floor.error();
+  ASSIGN_OR_RETURN(floor, reader.find_floor());
   for (const auto& key : page_->found()) {
-    unread_.emplace(std::max(key.second.previous, *floor), batch_.size());
+    unread_.emplace(std::max(key.second.previous, floor), batch_.size());
     bytes_ += batch_.emplace_back(Item{key, {}}).memory_bytes();
   }
   rest_.reset();

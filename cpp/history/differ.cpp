@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "kv/user.hpp"
 
 namespace paxledger::history {
@@ -13,16 +14,15 @@ constexpr std::uint32_t kRowsMax = 4096;
 }  // namespace
 
 Result<void> Differ::begin(Reader& reader) {
-  const auto since = reader.revision_of(query_.since, newest_);
-  const auto until = since ? reader.revision_of(query_.until, newest_) : since;
-  if (!until) return until.error();
-  if (*since > *until) {
+  ASSIGN_OR_RETURN(since, reader.revision_of(query_.since, newest_));
+  ASSIGN_OR_RETURN(until, reader.revision_of(query_.until, newest_));
+  if (since > until) {
     return Error{ErrorCode::bad_request,
-                 "the first moment, revision " + std::to_string(since->value()) +
-                     ", is after the second, revision " + std::to_string(until->value())};
+                 "the first moment, revision " + std::to_string(since.value()) +
+                     ", is after the second, revision " + std::to_string(until.value())};
   }
-  page_ = {*since, *until};
-  if (query_.signs) digest_.emplace(query_, *since, *until);
+  page_ = {since, until};
+  if (query_.signs) digest_.emplace(query_, since, until);
   for (const auto& [key, name] : names_) {
     const kv::Author asked = query_.user ? kv::Author::parse(*query_.user) : kv::Author();
     if (asked.user == name) query_.user = kv::Author{asked.client, key}.text();
@@ -31,13 +31,12 @@ Result<void> Differ::begin(Reader& reader) {
 }
 
 Result<std::optional<kv::DiffPage>> Differ::advance(Reader& reader) {
-  auto begun = page_ ? Result<void>() : begin(reader);
-  if (begun) begun = reader.check_kept(page_->since);
-  if (!begun) return begun.error();
+  RETURN_IF_ERROR(page_ ? Result<void>() : begin(reader));
+  RETURN_IF_ERROR(reader.check_kept(page_->since));
   if (query_.limit > 0) {
-    const auto is_page = query_.every_change ? list_changes(reader) : list_differences(reader);
-    if (!is_page) return is_page.error();
-    if (!*is_page) return std::optional<kv::DiffPage>();
+    ASSIGN_OR_RETURN(is_page,
+                     query_.every_change ? list_changes(reader) : list_differences(reader));
+    if (!is_page) return std::optional<kv::DiffPage>();
   }
   if (query_.limit == 0) query_.from.reset();
   if (digest_ && query_.from) return std::optional<kv::DiffPage>();
@@ -58,14 +57,14 @@ void Differ::add(kv::Difference row) {
 
 Result<bool> Differ::list_changes(Reader& reader) {
   const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(query_.limit, kRowsMax));
-  auto page = reader.answer({.range = query_.range,
-                             .from = query_.from.value_or(kv::PastPlace{page_->until, {}}),
-                             .after = page_->since,
-                             .count_max = count},
-                            {page_->until, {}});
-  if (!page) return page.error();
-  for (kv::PastChange& change : page->changes) add({{}, std::move(change)});
-  query_.from = std::move(page->next);
+  ASSIGN_OR_RETURN(page,
+                   reader.answer({.range = query_.range,
+                                  .from = query_.from.value_or(kv::PastPlace{page_->until, {}}),
+                                  .after = page_->since,
+                                  .count_max = count},
+                                 {page_->until, {}}));
+  for (kv::PastChange& change : page.changes) add({{}, std::move(change)});
+  query_.from = std::move(page.next);
   return true;
 }
 
@@ -91,14 +90,13 @@ void Differ::note(const KeyChange& change, bool is_wanted) {
 Result<bool> Differ::search(Reader& reader) {
   while (through_ < page_->until) {
     if (reader.is_spent()) return false;
-    const auto own =
-        query_.user ? reader.revisions_by(*query_.user, through_.next()) : std::vector<Revision>();
-    if (!own) return own.error();
-    const auto swept = reader.sweep(*window_, through_, page_->until, [&](const KeyChange& change) {
-      note(change, !query_.user || std::ranges::binary_search(*own, change.revision));
-    });
-    if (!swept) return swept.error();
-    through_ = *swept;
+    ASSIGN_OR_RETURN(own, query_.user ? reader.revisions_by(*query_.user, through_.next())
+                                      : std::vector<Revision>());
+    ASSIGN_OR_RETURN(
+        swept, reader.sweep(*window_, through_, page_->until, [&](const KeyChange& change) {
+          note(change, !query_.user || std::ranges::binary_search(own, change.revision));
+        }));
+    through_ = swept;
   }
   return true;
 }
@@ -128,13 +126,11 @@ Result<bool> Differ::list_differences(Reader& reader) {
     const bool existed = changed.first.previous != Revision(0);
     if (!existed && changed.last.deleted) continue;
     auto last = reader.describe(changed.last);
-    const auto before = last && existed ? reader.describe_previous(changed.first) : last;
-    if (!before) return before.error();
-    if (existed && before->value == last->value && before->lease == last->lease) continue;
+    ASSIGN_OR_RETURN(before, last && existed ? reader.describe_previous(changed.first) : last);
+    if (existed && before.value == last->value && before.lease == last->lease) continue;
     kv::Difference row{{}, std::move(*last)};
     if (existed) {
-      row.before = {*before->value, before->created, before->revision, before->version,
-                    before->lease};
+      row.before = {*before.value, before.created, before.revision, before.version, before.lease};
       bytes_ += row.before->value.size();
     }
     bytes_ += key.size() + row.last.value.value_or(SharedBytes()).size() + row.last.user.size();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "kv/commands/command.hpp"
 #include "kv/user.hpp"
 #include "ledger/block.hpp"
@@ -14,23 +15,22 @@ Error mismatch(Height height) {
 }
 
 Result<OpenBlock> OpenBlock::open(const BlockSummary& summary, SharedBytes bytes) {
-  auto outcomes = kv::decode_outcomes(summary.outcomes);
-  if (!outcomes) return outcomes.error();
+  ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes(summary.outcomes));
   const auto commands =
       ledger::split_ops(bytes.view().substr(std::min(bytes.size(), ledger::kHeaderBytes)),
-                        static_cast<std::uint32_t>(outcomes->size()));
+                        static_cast<std::uint32_t>(outcomes.size()));
   if (!commands) return mismatch(summary.height);
   OpenBlock block;
   block.height_ = summary.height;
   block.time_ = summary.time;
   block.before_ = kv::revision_before(summary.outcomes);
-  block.commands_.reserve(outcomes->size());
-  for (std::size_t i = 0; i < outcomes->size(); ++i) {
-    kv::Outcome& outcome = (*outcomes)[i];
+  block.commands_.reserve(outcomes.size());
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    kv::Outcome& outcome = outcomes[i];
     if (outcome.revision != Revision(0))
       block.commands_.push_back({(*commands)[i], std::move(outcome)});
   }
-  block.memory_bytes_ = bytes.size() + outcomes->size() * sizeof(Command);
+  block.memory_bytes_ = bytes.size() + outcomes.size() * sizeof(Command);
   block.bytes_ = std::move(bytes);
   return block;
 }

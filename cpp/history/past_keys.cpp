@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
+
 namespace paxledger::history {
 namespace {
 
@@ -69,7 +71,7 @@ void PastKeys::add(std::string_view key, const KeyChange& change) {
 }
 
 Result<bool> PastKeys::find(Reader& reader) {
-  if (auto kept = reader.check_kept(at_); !kept) return kept.error();
+  RETURN_IF_ERROR(reader.check_kept(at_));
   const auto take = [this](const KeyChange& change) {
     if (change.previous != Revision(0) && change.previous <= at_) add(change.key, change);
   };
@@ -94,9 +96,8 @@ Result<kv::Entry> past_entry(Reader& reader, const State& present,
   if (entry && entry->revision == key.second.previous) return *entry;
   KeyChange change = key.second;
   change.key = key.first;
-  auto replaced = reader.describe_previous(change);
-  if (!replaced) return replaced.error();
-  return entry_of(read = std::move(*replaced));
+  ASSIGN_OR_RETURN(replaced, reader.describe_previous(change));
+  return entry_of(read = std::move(replaced));
 }
 
 // Each later creation added a key to the present ones, and each delete took one away.

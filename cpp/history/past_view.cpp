@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "kv/commands/refusal.hpp"
 #include "kv/transactions/evaluation.hpp"
 
@@ -54,11 +55,11 @@ Result<void> PastView::get(Reader& reader, const kv::Step& step, Got& got) {
     if (got.count == most && page_bytes_ == 0) return too_much(Reason::too_many_keys_read);
     if (got.count == most || is_full(reader)) break;
     kv::PastChange read;
-    auto entry = past_entry(reader, keys_.present(), step.reverse ? *--end : *first++, read);
-    if (!entry) return entry.error();
-    if (step.keys_only) entry->value = {};
-    kv::append_entry(got.entries, *entry);
-    bytes_ += entry->encoded_size();
+    ASSIGN_OR_RETURN(entry,
+                     past_entry(reader, keys_.present(), step.reverse ? *--end : *first++, read));
+    if (step.keys_only) entry.value = {};
+    kv::append_entry(got.entries, entry);
+    bytes_ += entry.encoded_size();
   }
   if (page_bytes_ == 0 && is_full(reader)) return too_much(Reason::too_many_bytes_read);
   got.more = first != end;
@@ -78,7 +79,7 @@ Result<std::optional<std::string>> PastView::advance(Reader& reader) {
   for (const kv::Step& step : steps_) {
     if (is_full(reader)) break;
     Got got;
-    if (auto done = get(reader, step, got); !done) return done.error();
+    RETURN_IF_ERROR(get(reader, step, got));
     append_le(results, got.count);
     results += static_cast<char>(got.more);
     append_sized(results, got.entries);

@@ -42,20 +42,18 @@ Result<Segment*> Reader::segment(std::size_t part) {
   constexpr std::size_t kOpenMax = 4;
   if (const auto open = segments_.find(part); open != segments_.end()) return &open->second;
   if (segments_.size() == kOpenMax) segments_.clear();
-  auto opened = from_part(part, store_.segment(part));
-  if (!opened) return opened.error();
-  return &segments_.emplace(part, std::move(*opened)).first->second;
+  ASSIGN_OR_RETURN(opened, from_part(part, store_.segment(part)));
+  return &segments_.emplace(part, std::move(opened)).first->second;
 }
 
 Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
                            const ChangeVisitor& visit, const bool& has_enough) {
   if (part + 1 < store_.part_count()) {
-    const auto opened = segment(part);
-    if (!opened) return opened.error();
-    const std::size_t before = (*opened)->bytes_read();
+    ASSIGN_OR_RETURN(opened, segment(part));
+    const std::size_t before = opened->bytes_read();
     note_use(part);
-    auto visited = from_part(part, (*opened)->visit(range, visit));
-    searched_bytes_ += (*opened)->bytes_read() - before;
+    auto visited = from_part(part, opened->visit(range, visit));
+    searched_bytes_ += opened->bytes_read() - before;
     return visited;
   }
   const Table& table = store_.table();
@@ -75,15 +73,14 @@ Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const St
 
 Result<Revision> Reader::sweep(const kv::KeyRange& range, Revision after, Revision until,
                                const ChangeVisitor& visit) {
-  if (auto kept = check_kept(after); !kept) return kept.error();
+  RETURN_IF_ERROR(check_kept(after));
   ++sweeps_;
   const std::size_t part = part_of(after.next());
-  const auto visited = this->visit(
+  RETURN_IF_ERROR(this->visit(
       part, range, {{after.next(), {}}, until.next(), true}, [&](const KeyChange& change) {
         if (change.revision > after && change.revision <= until && range.contains(change.key))
           visit(change);
-      });
-  if (!visited) return visited.error();
+      }));
   return part + 1 == store_.part_count() ? until : std::min(store_.span(part).revision, until);
 }
 
@@ -93,9 +90,8 @@ Result<Revision> Reader::pass_unless_replacing(Revision at, Revision after) {
     // One for each reader, so that no question pays for all.
     if (!known && !std::exchange(has_read_whole_segment_, true)) {
       Revision oldest(UINT64_MAX);
-      const auto read =
-          visit(part, {}, {}, [&](const KeyChange& change) { note_replaced(oldest, change); });
-      if (!read) return read.error();
+      RETURN_IF_ERROR(
+          visit(part, {}, {}, [&](const KeyChange& change) { note_replaced(oldest, change); }));
       known = oldest;
     }
     if (known <= at) break;
@@ -106,8 +102,8 @@ Result<Revision> Reader::pass_unless_replacing(Revision at, Revision after) {
 
 Result<std::vector<Span>> Reader::spans(std::size_t part) {
   if (part + 1 < store_.part_count()) {
-    const auto opened = segment(part);
-    return opened ? from_part(part, (*opened)->spans()) : opened.error();
+    ASSIGN_OR_RETURN(opened, segment(part));
+    return from_part(part, opened->spans());
   }
   std::vector<Span> spans;
   for (const BlockPage& page : store_.table().pages()) spans.push_back(page.span);
@@ -116,28 +112,25 @@ Result<std::vector<Span>> Reader::spans(std::size_t part) {
 
 // Precondition: spans() was just called for this part.
 Result<void> Reader::load_page(std::size_t part, std::size_t index) {
-  auto page = part + 1 == store_.part_count()
-                  ? store_.table().pages()[index]
-                  : from_part(part, segments_.at(part).block_page(index));
-  if (!page) return page.error();
-  page_ = std::move(*page);
+  ASSIGN_OR_RETURN(page, part + 1 == store_.part_count()
+                             ? store_.table().pages()[index]
+                             : from_part(part, segments_.at(part).block_page(index)));
+  page_ = std::move(page);
   page_blocks_ = page_.blocks();
   return {};
 }
 
 Result<std::vector<Revision>> Reader::revisions_by(std::string_view user, Revision revision) {
   const std::size_t part = part_of(revision);
-  const auto pages = spans(part);
-  if (!pages) return pages.error();
+  ASSIGN_OR_RETURN(pages, spans(part));
   std::vector<Revision> revisions;
-  for (std::size_t index = 0; index < pages->size(); ++index) {
-    if (auto loaded = load_page(part, index); !loaded) return loaded.error();
+  for (std::size_t index = 0; index < pages.size(); ++index) {
+    RETURN_IF_ERROR(load_page(part, index));
     searched_bytes_ += page_.bytes.size();
     for (const BlockSummary& block : page_blocks_) {
       if (block.outcomes.find(user) == std::string_view::npos) continue;
-      const auto outcomes = kv::decode_outcomes(block.outcomes);
-      if (!outcomes) return outcomes.error();
-      for (const kv::Outcome& outcome : *outcomes) {
+      ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes(block.outcomes));
+      for (const kv::Outcome& outcome : outcomes) {
         if (outcome.changes > 0 && kv::Author::parse(outcome.user).matches(user))
           revisions.push_back(outcome.revision);
       }
@@ -148,13 +141,12 @@ Result<std::vector<Revision>> Reader::revisions_by(std::string_view user, Revisi
 
 Result<std::optional<BlockSummary>> Reader::find_block(
     std::size_t part, const std::function<bool(const Span&)>& has) {
-  const auto pages = spans(part);
-  if (!pages) return pages.error();
-  std::size_t end = pages->size();
-  while (end > 0 && !has((*pages)[end - 1])) --end;
+  ASSIGN_OR_RETURN(pages, spans(part));
+  std::size_t end = pages.size();
+  while (end > 0 && !has(pages[end - 1])) --end;
   if (end == 0) return std::optional<BlockSummary>();
-  if (page_blocks_.empty() || page_.span.first != (*pages)[end - 1].first) {
-    if (auto loaded = load_page(part, end - 1); !loaded) return loaded.error();
+  if (page_blocks_.empty() || page_.span.first != pages[end - 1].first) {
+    RETURN_IF_ERROR(load_page(part, end - 1));
   }
   for (const BlockSummary& block : page_blocks_ | std::views::reverse) {
     const Revision before = kv::revision_before(block.outcomes);
@@ -192,9 +184,8 @@ Result<std::string> Reader::outcomes(Height height) {
 Result<Revision> Reader::revision_after(Height height) {
   if (height < store_.first()) return store_.span(0).before;
   if (height >= store_.last()) return store_.table().span().revision;
-  const auto next = outcomes(height.next());
-  if (!next) return next.error();
-  return kv::revision_before(*next);
+  ASSIGN_OR_RETURN(next, outcomes(height.next()));
+  return kv::revision_before(next);
 }
 
 Result<Revision> Reader::find_floor() {
@@ -209,18 +200,17 @@ Result<Revision> Reader::find_floor() {
 }
 
 Result<void> Reader::check_kept(Revision revision) {
-  const auto floor = find_floor();
-  if (!floor) return floor.error();
-  return revision < *floor ? pruned_through(*floor) : Result<void>();
+  ASSIGN_OR_RETURN(floor, find_floor());
+  return revision < floor ? pruned_through(floor) : Result<void>();
 }
 
 Result<Revision> Reader::revision_of(const kv::Moment& moment, Revision newest) {
   const Revision latest = moment.revision.value_or(newest);
   if (latest > newest) return in_the_future(latest, newest);
   if (!moment.time) return latest;
-  const auto floor = find_floor();
-  const auto reached = floor ? revision_at(*moment.time, *floor) : floor;
-  return reached ? std::min(*reached, latest) : reached;
+  ASSIGN_OR_RETURN(floor, find_floor());
+  ASSIGN_OR_RETURN(reached, revision_at(*moment.time, floor));
+  return std::min(reached, latest);
 }
 
 Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
@@ -228,9 +218,8 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
   for (std::size_t part = store_.part_count(); part-- > 0;) {
     if (!has(store_.span(part))) continue;
     note_use(part);
-    const auto block = find_block(part, has);
-    if (!block) return block.error();
-    if (*block) return (*block)->revision;
+    ASSIGN_OR_RETURN(block, find_block(part, has));
+    if (block) return block->revision;
   }
   if (floor == Revision(0)) return floor;
   return pruned_through(floor);
@@ -270,8 +259,7 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
   for (const kv::KeyRange& keys : range.visible_parts()) {
     taken = 0;
     has_enough = false;
-    if (auto visited = visit(part, keys, stretch, take, has_enough); !visited)
-      return visited.error();
+    RETURN_IF_ERROR(visit(part, keys, stretch, take, has_enough));
   }
   cut();
   return found;
@@ -285,41 +273,36 @@ Result<OpenBlock*> Reader::block_of(Revision revision) {
   const auto open = open_blocks.lower_bound(revision);
   if (open != open_blocks.end() && open->second.before() < revision) return &open->second;
   const std::size_t part = part_of(revision);
-  const auto summary =
-      find_block(part, [revision](const Span& span) { return span.before < revision; });
-  if (!summary) return summary.error();
-  if (!*summary) return mismatch(store_.span(part).first);
-  auto bytes = blocks_.read((*summary)->height);
-  auto block = bytes ? OpenBlock::open(**summary, std::move(*bytes)) : bytes.error();
-  if (!block) return block.error();
-  block_bytes_ += block->memory_bytes();
-  open_bytes += block->memory_bytes() + kReadBytesMin;
-  return &open_blocks.insert_or_assign((*summary)->revision, std::move(*block)).first->second;
+  ASSIGN_OR_RETURN(
+      summary, find_block(part, [revision](const Span& span) { return span.before < revision; }));
+  if (!summary) return mismatch(store_.span(part).first);
+  ASSIGN_OR_RETURN(bytes, blocks_.read(summary->height));
+  ASSIGN_OR_RETURN(block, OpenBlock::open(*summary, std::move(bytes)));
+  block_bytes_ += block.memory_bytes();
+  open_bytes += block.memory_bytes() + kReadBytesMin;
+  return &open_blocks.insert_or_assign(summary->revision, std::move(block)).first->second;
 }
 
 Result<OpenBlock::Described> Reader::describe_in_order(const KeyChange& change) {
   note_use(part_of(change.revision));
-  const auto block = block_of(change.revision);
-  if (!block) return block.error();
-  const std::size_t before = (*block)->memory_bytes();
-  auto described = (*block)->describe(change);
-  block_bytes_ += (*block)->memory_bytes() - before;
-  blocks_.open->memory_bytes += (*block)->memory_bytes() - before;
+  ASSIGN_OR_RETURN(block, block_of(change.revision));
+  const std::size_t before = block->memory_bytes();
+  auto described = block->describe(change);
+  block_bytes_ += block->memory_bytes() - before;
+  blocks_.open->memory_bytes += block->memory_bytes() - before;
   return described;
 }
 
 Result<kv::PastChange> Reader::describe(const KeyChange& change) {
-  auto described = describe_in_order(change);
-  if (!described) return described.error();
-  return std::move(described->change);
+  ASSIGN_OR_RETURN(described, describe_in_order(change));
+  return std::move(described.change);
 }
 
 Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
   constexpr std::size_t kBytesPerBaseRead = 1024;
-  const auto floor = find_floor();
-  if (!floor) return floor.error();
+  ASSIGN_OR_RETURN(floor, find_floor());
   std::optional<Error> hole;
-  if (change.previous > *floor) {
+  if (change.previous > floor) {
     auto described = describe({.key = change.key,
                                .revision = change.previous,
                                .created = change.created,
@@ -329,16 +312,16 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
     hole = described.error();
   }
   block_bytes_ += kBytesPerBaseRead;
-  const auto found = store_.base() ? store_.base()->find(change.key) : std::optional<kv::Entry>();
-  if (!found) return found.error();
-  if (*found && (*found)->revision == change.previous) {
+  ASSIGN_OR_RETURN(found,
+                   store_.base() ? store_.base()->find(change.key) : std::optional<kv::Entry>());
+  if (found && found->revision == change.previous) {
     if (store_.base_doubts().is_unconfirmed(change.previous)) has_used_unconfirmed_ = true;
     return kv::PastChange{.key = SharedBytes::copy_of(change.key),
-                          .value = SharedBytes::copy_of((*found)->value),
+                          .value = SharedBytes::copy_of(found->value),
                           .revision = change.previous,
                           .created = change.created,
                           .version = change.version,
-                          .lease = (*found)->lease};
+                          .lease = found->lease};
   }
   if (hole) return *hole;
   return Error{ErrorCode::pruned, "the value that \"" + printable(change.key) +
@@ -351,16 +334,14 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
 Result<kv::PastPage> Reader::answer(const kv::PastQuery& query, const Present& present) {
   const Revision named = std::max(query.from ? query.from->revision : Revision(0), query.after);
   if (named > present.revision) return in_the_future(named, present.revision);
-  const auto floor = find_floor();
-  if (!floor) return floor.error();
+  ASSIGN_OR_RETURN(floor, find_floor());
   kv::PastPlace from = query.from.value_or(kv::PastPlace{present.revision, {}});
   if (query.time) {
-    const auto revision = revision_at(*query.time, *floor);
-    if (!revision) return revision.error();
-    from = {std::min(*revision, present.revision), {}};
+    ASSIGN_OR_RETURN(revision, revision_at(*query.time, floor));
+    from = {std::min(revision, present.revision), {}};
   }
-  if (query.is_lookup) return look_up(query.range, from.revision, *floor, present);
-  return list(query, std::move(from), *floor);
+  if (query.is_lookup) return look_up(query.range, from.revision, floor, present);
+  return list(query, std::move(from), floor);
 }
 
 Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from, Revision floor) {
@@ -373,22 +354,20 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
   std::size_t parts = 0;
   for (; from.revision > after && may_search_after(parts) && !is_full(); ++parts) {
     const std::size_t part = part_of(from.revision);
-    const auto found =
-        search(part, query.range, {from, after}, query.count_max - page.changes.size());
-    if (!found) return found.error();
-    for (const Found& each : *found) {
-      auto change = describe(each.whole());
-      if (!change) return change.error();
-      bytes += each.key.size() + change->value.value_or(SharedBytes()).size() + change->user.size();
-      page.changes.push_back(std::move(*change));
+    ASSIGN_OR_RETURN(
+        found, search(part, query.range, {from, after}, query.count_max - page.changes.size()));
+    for (const Found& each : found) {
+      ASSIGN_OR_RETURN(change, describe(each.whole()));
+      bytes += each.key.size() + change.value.value_or(SharedBytes()).size() + change.user.size();
+      page.changes.push_back(std::move(change));
       from = {each.change.revision, each.key + '\0'};
       if (is_full()) break;
     }
     if (!is_full()) from = {std::max(store_.span(part).before, after), {}};
     // The change of a key names the one before, unless that was a delete.
-    if (!is_full() && query.range.is_one_key() && !found->empty() &&
-        found->back().change.previous != Revision(0)) {
-      from = {found->back().change.previous, {}};
+    if (!is_full() && query.range.is_one_key() && !found.empty() &&
+        found.back().change.previous != Revision(0)) {
+      from = {found.back().change.previous, {}};
     }
   }
   if (from.revision <= query.after) return page;
@@ -420,17 +399,15 @@ Result<kv::PastPage> Reader::look_up(const kv::KeyRange& key, Revision at, Revis
   // The key has not changed between the floor and `at`. Its next change tells whether it existed.
   std::optional<KeyChange> next;
   for (Revision through = at; !next && through < present.revision;) {
-    const auto swept = sweep(key, through, present.revision, [&next](const KeyChange& change) {
-      if (!next) next = change;
-    });
-    if (!swept) return swept.error();
-    through = *swept;
+    ASSIGN_OR_RETURN(swept, sweep(key, through, present.revision, [&next](const KeyChange& change) {
+                       if (!next) next = change;
+                     }));
+    through = swept;
   }
   if (next && next->previous != Revision(0)) {
     next->key = key.from;
-    auto replaced = describe_previous(*next);
-    if (!replaced) return replaced.error();
-    return kv::PastPage{{std::move(*replaced)}};
+    ASSIGN_OR_RETURN(replaced, describe_previous(*next));
+    return kv::PastPage{{std::move(replaced)}};
   }
   return kv::PastPage();
 }

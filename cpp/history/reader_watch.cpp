@@ -1,6 +1,7 @@
 // Reader::follow(): the changes for a watch that the memory of the node no longer has.
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "history/reader.hpp"
 
 namespace paxledger::history {
@@ -8,21 +9,19 @@ namespace paxledger::history {
 Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision newest,
                                       std::size_t bytes_goal) {
   constexpr std::size_t kChangesMax = 4096;
-  const auto floor = find_floor();
-  if (!floor) return floor.error();
+  ASSIGN_OR_RETURN(floor, find_floor());
   const kv::PastPlace& from = *query.from;
-  if (from.revision <= *floor) return pruned_through(*floor);
+  if (from.revision <= floor) return pruned_through(floor);
 
   kv::ChangePageWriter writer(bytes_goal);
   Revision through(from.revision.value() - 1);
   for (std::size_t parts = 0; through < newest && may_search_after(parts) && writer.empty();
        ++parts) {
     const std::size_t part = part_of(through.next());
-    const auto found = search(part, query.range, {from, newest.next(), true}, kChangesMax);
-    if (!found) return found.error();
+    ASSIGN_OR_RETURN(found, search(part, query.range, {from, newest.next(), true}, kChangesMax));
     through = std::min(store_.span(part).revision, newest);
-    for (const Found& each : *found) {
-      const bool is_last = &each == &found->back() && found->size() == kChangesMax;
+    for (const Found& each : found) {
+      const bool is_last = &each == &found.back() && found.size() == kChangesMax;
       const bool has_previous = query.previous && each.change.previous != Revision(0);
       const bool ends = is_last || is_full();
       const auto before = has_previous && (writer.empty() || !ends)
@@ -33,9 +32,8 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
         writer.end_before(each.change.revision, each.key);
         break;
       }
-      const auto described = before ? describe_in_order(each.whole()) : before.error();
-      if (!described) return described.error();
-      const auto& [change, order] = *described;
+      ASSIGN_OR_RETURN(described, before ? describe_in_order(each.whole()) : before.error());
+      const auto& [change, order] = described;
       kv::WatchedChange watched{entry_of(change), !change.value, change.expired, {}, order};
       if (has_previous) watched.previous = entry_of(*before);
       if (!writer.add(watched)) break;

@@ -216,10 +216,9 @@ Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& dire
   const auto encoded = encode_segment(table);
   const SegmentHeader& header = encoded.first;
   const std::string path = segment_path(directory, header.span.first);
-  const auto written = storage::write_atomically(
+  RETURN_IF_ERROR(storage::write_atomically(
       disk, path + ".new", path,
-      [&encoded](storage::File& out) { return out.write_at(0, encoded.second); });
-  if (!written) return written.error();
+      [&encoded](storage::File& out) { return out.write_at(0, encoded.second); }));
   return header;
 }
 
@@ -304,18 +303,16 @@ Result<std::string> Segment::read(Place place) {
 
 Result<bool> Segment::may_have(std::string_view key) {
   const auto [bucket, bits] = place_of(hash_of(key), header_.buckets);
-  const auto bytes =
-      read({kHeaderBytes + kCrcBytes + bucket * (kBucketBytes + kCrcBytes), kBucketBytes});
-  if (!bytes) return bytes.error();
+  ASSIGN_OR_RETURN(
+      bytes, read({kHeaderBytes + kCrcBytes + bucket * (kBucketBytes + kCrcBytes), kBucketBytes}));
   return std::ranges::all_of(bits,
-                             [&](unsigned bit) { return ((*bytes)[bit / 8] >> bit % 8 & 1) != 0; });
+                             [&](unsigned bit) { return (bytes[bit / 8] >> bit % 8 & 1) != 0; });
 }
 
 Result<void> Segment::read_directory() {
   if (directory_) return {};
-  auto bytes = read({header_.directory_at, header_.directory_bytes});
-  if (!bytes) return bytes.error();
-  directory_ = std::make_unique<std::string>(std::move(*bytes));
+  ASSIGN_OR_RETURN(bytes, read({header_.directory_at, header_.directory_bytes}));
+  directory_ = std::make_unique<std::string>(std::move(bytes));
   ByteReader in(*directory_);
   for (std::uint64_t key_pages = in.varint(); !in.empty();) {
     const Place place{in.varint(), in.varint()};
@@ -332,25 +329,23 @@ Result<void> Segment::read_directory() {
 
 Result<void> Segment::visit(const kv::KeyRange& range, const ChangeVisitor& visit) {
   if (range.is_one_key()) {
-    const auto possible = may_have(range.from);
-    if (!possible) return possible.error();
-    if (!*possible) return {};
+    ASSIGN_OR_RETURN(possible, may_have(range.from));
+    if (!possible) return {};
   }
-  if (auto listed = read_directory(); !listed) return listed;
+  RETURN_IF_ERROR(read_directory());
   auto page = std::ranges::partition_point(
       key_pages_, [&range](const auto& each) { return each.first <= range.from; });
   if (page != key_pages_.begin()) --page;
   for (; page != key_pages_.end() && range.ends_after(page->first); ++page) {
-    const auto bytes = read(page->second);
-    if (!bytes) return bytes.error();
-    if (!visit_page(*bytes, header_.span.before, range, visit))
+    ASSIGN_OR_RETURN(bytes, read(page->second));
+    if (!visit_page(bytes, header_.span.before, range, visit))
       return damage_in(path_, page->second.at);
   }
   return {};
 }
 
 Result<std::vector<Span>> Segment::spans() {
-  if (auto listed = read_directory(); !listed) return listed.error();
+  RETURN_IF_ERROR(read_directory());
   std::vector<Span> spans;
   spans.reserve(block_pages_.size());
   for (const auto& [span, place] : block_pages_) spans.push_back(span);
@@ -358,27 +353,24 @@ Result<std::vector<Span>> Segment::spans() {
 }
 
 Result<BlockPage> Segment::block_page(std::size_t index) {
-  auto bytes = read(block_pages_[index].second);
-  if (!bytes) return bytes.error();
-  return BlockPage{block_pages_[index].first, std::move(*bytes)};
+  ASSIGN_OR_RETURN(bytes, read(block_pages_[index].second));
+  return BlockPage{block_pages_[index].first, std::move(bytes)};
 }
 
 Result<Table> Segment::load(Height last) {
-  if (auto listed = read_directory(); !listed) return listed.error();
+  RETURN_IF_ERROR(read_directory());
   const Span& all = header_.span;
   Table table({all.first, Height(all.first.value() - 1), all.before, all.before});
   for (std::size_t index = 0; index < block_pages_.size(); ++index) {
-    const auto page = block_page(index);
-    if (!page) return page.error();
-    for (const BlockSummary& block : page->blocks()) {
+    ASSIGN_OR_RETURN(page, block_page(index));
+    for (const BlockSummary& block : page.blocks()) {
       if (block.height <= last) table.add(block);
     }
   }
   kv::KeyChanges changes;
-  const auto visited = visit({}, [&](const KeyChange& change) {
+  RETURN_IF_ERROR(visit({}, [&](const KeyChange& change) {
     if (change.revision <= table.span().revision) changes.add(change);
-  });
-  if (!visited) return visited.error();
+  }));
   std::vector<std::uint32_t> order(changes.size());
   std::iota(order.begin(), order.end(), 0U);
   std::ranges::stable_sort(order, {}, [&changes](std::uint32_t i) { return changes[i].revision; });
@@ -387,9 +379,8 @@ Result<Table> Segment::load(Height last) {
 }
 
 Result<Table> Segment::load_checked() {
-  auto table = load(header_.span.last);
-  if (!table) return table;
-  const std::string expected = encode_segment(*table).second;
+  ASSIGN_OR_RETURN(table, load(header_.span.last));
+  const std::string expected = encode_segment(table).second;
   std::string found(expected.size() + 1, '\0');
   const auto count = file_->read_at(0, found);
   if (!count) return as_damage(count.error());

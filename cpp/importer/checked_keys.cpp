@@ -1,5 +1,6 @@
 #include "importer/checked_keys.hpp"
 
+#include "base/try.hpp"
 #include "client/transport/request.hpp"
 #include "client/transport/spool.hpp"
 
@@ -19,14 +20,12 @@ class CheckedKeys {
   }
 
   Result<void> drain(const KeySink& sink) {
-    if (auto ended = end_page(); !ended) return ended;
+    RETURN_IF_ERROR(end_page());
     while (!spool_.empty()) {
-      const auto page = spool_.pop();
-      if (!page) return page.error();
-      for (const kv::ScanItem& item : page->items) {
-        auto taken =
-            sink({item.version, std::string(item.key.view()), std::string(item.value.view())});
-        if (!taken) return taken;
+      ASSIGN_OR_RETURN(page, spool_.pop());
+      for (const kv::ScanItem& item : page.items) {
+        RETURN_IF_ERROR(
+            sink({item.version, std::string(item.key.view()), std::string(item.value.view())}));
       }
     }
     return {};
@@ -53,14 +52,16 @@ Result<void> read_checked_keys(net::InputFile& file, const ImportPlan& plan, Imp
   const auto take = [&](ImportedKey each) -> Result<void> {
     if (!each.key.empty()) each.key.insert(0, plan.prefix);
     const auto fits = client::check_sizes(each.key, each.value);
-    const auto admitted = fits ? filter.admit(each.key, each.value, each.has_lease) : fits.error();
+    if (!fits) return line_error(each.line, fits.error().message, fits.error().code);
+    const auto admitted = filter.admit(each.key, each.value, each.has_lease);
     if (!admitted) return line_error(each.line, admitted.error().message, admitted.error().code);
     if (!*admitted) return {};
     return plan.stream ? sink(std::move(each)) : checked.add(each);
   };
   auto read = read_import_file(file, plan.format, take, observer);
   if (read || plan.stream) filter.warn(observer);
-  return read ? checked.drain(sink) : read;
+  if (!read) return read;
+  return checked.drain(sink);
 }
 
 }  // namespace paxledger::importer

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/try.hpp"
 #include "config/quantities.hpp"
 
 namespace paxledger::importer {
@@ -48,9 +49,8 @@ struct CsvTable {
       CsvRow row{.line = in.line};
       do {
         if (row.cells.size() == kCellsMax) return line_error(row.line, "it has too many cells");
-        auto cell = take_cell();
-        if (!cell) return cell.error();
-        if (!row.cells.emplace_back(std::move(*cell)).empty()) row.filled = row.cells.size();
+        ASSIGN_OR_RETURN(cell, take_cell());
+        if (!row.cells.emplace_back(std::move(cell)).empty()) row.filled = row.cells.size();
       } while (in.skip({&separator, 1}));
       in.skip("\n");
       const bool is_comment = row.cells.size() == 1 && row.cells.front().starts_with('#');
@@ -156,27 +156,21 @@ bool has_csv_header(std::string_view text) {
 
 Result<void> read_csv(std::string_view text, const std::vector<std::string>& columns,
                       const KeySink& sink, const Observer& observer) {
-  auto table = find_table(text, columns);
-  if (!table) return table.error();
-  if (!table->header.empty()) {
-    if (auto checked = check_header(*table, observer); !checked) return checked;
-  }
+  ASSIGN_OR_RETURN(table, find_table(text, columns));
+  if (!table.header.empty()) RETURN_IF_ERROR(check_header(table, observer));
   for (;;) {
-    const auto row = table->take_row();
-    if (!row) return row.error();
-    if (row->filled == 0) return {};
-    const Cells& cells = row->cells;
-    if (cells == table->header) continue;  // files were joined
-    const bool is_long = row->filled > table->width;
-    if (is_long || cells.size() <= std::max(table->key_column, table->value_column)) {
+    ASSIGN_OR_RETURN(row, table.take_row());
+    if (row.filled == 0) return {};
+    const Cells& cells = row.cells;
+    if (cells == table.header) continue;  // files were joined
+    const bool is_long = row.filled > table.width;
+    if (is_long || cells.size() <= std::max(table.key_column, table.value_column)) {
       return line_error(
-          row->line,
-          fmt::format("expected {} cells with '{}' between them, found {}{}", table->width,
-                      terminal::escape({&table->separator, 1}), cells.size(),
-                      is_long ? "; quote a value that contains the separator" : ""));
+          row.line, fmt::format("expected {} cells with '{}' between them, found {}{}", table.width,
+                                terminal::escape({&table.separator, 1}), cells.size(),
+                                is_long ? "; quote a value that contains the separator" : ""));
     }
-    auto taken = sink({row->line, cells[table->key_column], cells[table->value_column]});
-    if (!taken) return taken;
+    RETURN_IF_ERROR(sink({row.line, cells[table.key_column], cells[table.value_column]}));
   }
 }
 

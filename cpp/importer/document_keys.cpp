@@ -57,9 +57,8 @@ Result<void> read_settings(const Element& map, const std::string& path, const Ke
   for (const Element& member : map.children) {
     const std::string key = path + member.name;
     const bool is_section = member.kind == Element::Kind::map && !member.children.empty();
-    auto read = is_section ? read_settings(member, key.ends_with('/') ? key : key + '/', sink)
-                           : sink({member.line, key, member.value()});
-    if (!read) return read;
+    RETURN_IF_ERROR(is_section ? read_settings(member, key.ends_with('/') ? key : key + '/', sink)
+                               : sink({member.line, key, member.value()}));
   }
   return {};
 }

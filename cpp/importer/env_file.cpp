@@ -2,6 +2,8 @@
 
 #include <cctype>
 
+#include "base/try.hpp"
+
 namespace paxledger::importer {
 namespace {
 
@@ -93,14 +95,13 @@ Result<void> read_env(std::string_view text, KnownBy known_by, const KeySink& si
                         "a .env file and Java's properties read this line differently; pass "
                         "--format env or properties");
     }
-    auto value = take_env_value(in);
-    if (!value) return value.error();
-    if (value->has_reference && known_by != KnownBy::option) {
+    ASSIGN_OR_RETURN(value, take_env_value(in));
+    if (value.has_reference && known_by != KnownBy::option) {
       return line_error(line, "the $ in " + shorten(name) +
                                   " may refer to a variable; to import it as it is, use single "
                                   "quotes or pass --format env");
     }
-    if (auto taken = sink({line, name, std::move(value->text)}); !taken) return taken;
+    RETURN_IF_ERROR(sink({line, name, std::move(value.text)}));
   }
   return {};
 }

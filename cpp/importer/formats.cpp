@@ -23,14 +23,13 @@ constexpr std::size_t kImportLineBytesMax = 6 * (kv::kKeyBytesMax + kv::kValueBy
 // Holds one line at a time.
 Result<void> read_json_lines(ImportSource& source, ExportItems& items) {
   for (TextCursor in;;) {
-    const auto text = source.peek_line(kImportLineBytesMax);
-    if (!text) return text.error();
-    if (text->empty()) return {};
-    source.skip(text->size());
-    in.rest = *text;
+    ASSIGN_OR_RETURN(text, source.peek_line(kImportLineBytesMax));
+    if (text.empty()) return {};
+    source.skip(text.size());
+    in.rest = text;
     in.take_while(" \t\n");
     if (trimmed(in.rest).empty()) continue;
-    if (text->size() > kImportLineBytesMax)
+    if (text.size() > kImportLineBytesMax)
       return line_error(in.line, "it is longer than any key with its value", ErrorCode::too_large);
     RETURN_IF_ERROR(source.check_decoded(in.rest, in.line));
     RETURN_IF_ERROR(items.add_line(in.rest, in.line));

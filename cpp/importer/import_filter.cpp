@@ -44,7 +44,7 @@ Result<bool> ImportFilter::admit(std::string_view key, std::string_view value, b
     return false;
   }
   if (kind.is_of_topic && choices_.topics.empty()) {
-    if (auto checked = check_message_number(key, kind.message); !checked) return checked.error();
+    RETURN_IF_ERROR(check_message_number(key, kind.message));
     topics_.add(key);
   }
   if (has_lease && choices_.leased.empty()) leased_.add(key);

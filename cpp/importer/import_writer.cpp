@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include "base/try.hpp"
+
 namespace paxledger::importer {
 
 Result<void> ImportWriter::add(const ImportedKey& each) {
   auto added = batch_.add(each.key, each.value);
   if (added && !*added) {
-    if (auto sent = send(); !sent) return sent;
+    RETURN_IF_ERROR(send());
     added = batch_.add(each.key, each.value);
   }
   if (!added) return added.error();

@@ -29,24 +29,22 @@ Result<std::string_view> ImportSource::peek(std::size_t size) {
 
 Result<std::string_view> ImportSource::peek_line(std::size_t size_max) {
   for (std::size_t size = 1;;) {
-    const auto text = peek(size);
-    if (!text) return text.error();
-    const std::size_t end = text->find('\n', text->find_first_not_of(" \t\n"));
-    if (end != std::string_view::npos || text->size() < size || size > size_max)
-      return text->substr(0, end);
-    size = std::min(2 * text->size(), size_max + 1);
+    ASSIGN_OR_RETURN(text, peek(size));
+    const std::size_t end = text.find('\n', text.find_first_not_of(" \t\n"));
+    if (end != std::string_view::npos || text.size() < size || size > size_max)
+      return text.substr(0, end);
+    size = std::min(2 * text.size(), size_max + 1);
   }
 }
 
 Result<std::string_view> ImportSource::whole() {
-  auto text = peek(kDocumentBytesMax + 1);
-  if (!text) return text;
-  if (text->size() > kDocumentBytesMax) {
+  ASSIGN_OR_RETURN(text, peek(kDocumentBytesMax + 1));
+  if (text.size() > kDocumentBytesMax) {
     return Error{ErrorCode::too_large,
                  fmt::format("it is larger than {}; split it, or convert it to JSON lines",
                              terminal::format_size(kDocumentBytesMax))};
   }
-  RETURN_IF_ERROR(check_decoded(*text, 1));
+  RETURN_IF_ERROR(check_decoded(text, 1));
   return text;
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "base/utf8.hpp"
 #include "ledger/merkle.hpp"
 #include "ledger/sha256.hpp"
@@ -266,15 +267,14 @@ std::vector<NodeId> signers_of(std::string_view note, const ClusterKeys& keys, s
 }
 
 Result<Checkpoint> verify_note(std::string_view note, const ClusterKeys& keys) {
-  auto checkpoint = parse_note(note);
-  if (!checkpoint) return checkpoint;
-  if (checkpoint->cluster != keys.cluster) {
+  ASSIGN_OR_RETURN(checkpoint, parse_note(note));
+  if (checkpoint.cluster != keys.cluster) {
     return unverified("the checkpoint belongs to another cluster than the keys");
   }
   const std::size_t needed = keys.keys.size() / 2 + 1;
   const std::vector<NodeId> signers = signers_of(note, keys, needed);
   if (signers.size() == needed) return checkpoint;
-  return unverified("checkpoint " + std::to_string(checkpoint->height.value()) + " is signed by " +
+  return unverified("checkpoint " + std::to_string(checkpoint.height.value()) + " is signed by " +
                     std::to_string(signers.size()) + " of the " + std::to_string(keys.keys.size()) +
                     " known keys, expected at least " + std::to_string(needed));
 }

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/try.hpp"
 #include "config/replace_file.hpp"
 #include "kv/user.hpp"
 
@@ -36,21 +37,20 @@ Result<config::Configuration> change_nodes(client::Client& client, config::Confi
     const auto current = client.get(kv::kNodesKey).get();
     if (!current.ok() && current.code != ErrorCode::not_found) return current.error();
     if (current.ok()) {
-      auto newest = config::parse_configuration(current.value.view(), known.nodes_file());
-      if (!newest) return newest.error();
-      known.nodes = std::move(newest->nodes);
-      known.nodes_version = newest->nodes_version;
+      ASSIGN_OR_RETURN(newest,
+                       config::parse_configuration(current.value.view(), known.nodes_file()));
+      known.nodes = std::move(newest.nodes);
+      known.nodes_version = newest.nodes_version;
     }
     // An invitation has written them. Without, a machine that joins would found a second cluster.
     if (known.nodes.empty()) return Error{ErrorCode::not_found, "the cluster has no list of nodes"};
     const std::string before = known.nodes_text();
-    if (auto edited = edit(known); !edited) return edited.error();
+    RETURN_IF_ERROR(edit(known));
     if (current.ok() && known.nodes_text() == before) return known;
     ++known.nodes_version;
     const std::string text = known.nodes_text();
-    auto valid = config::parse_configuration(text, "the new list of nodes");
-    if (!valid) return valid.error();
-    known.nodes = std::move(valid->nodes);  // in order
+    ASSIGN_OR_RETURN(valid, config::parse_configuration(text, "the new list of nodes"));
+    known.nodes = std::move(valid.nodes);  // in order
     const auto written = client.execute(kv::Put{kv::kNodesKey, text, current.revision}).get();
     if (written.ok()) return known;
     if (written.code != ErrorCode::compare_failed) return written.error();

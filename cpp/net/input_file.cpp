@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/try.hpp"
+
 namespace paxledger::net {
 namespace {
 
@@ -87,10 +89,9 @@ Result<std::size_t> InputFile::read_some(std::span<char> buffer) {
 Result<std::size_t> InputFile::read(std::span<char> buffer) {
   std::size_t filled = 0;
   while (filled < buffer.size()) {
-    const auto count = read_some(buffer.subspan(filled));
-    if (!count) return count.error();
-    if (*count == 0) break;
-    filled += *count;
+    ASSIGN_OR_RETURN(count, read_some(buffer.subspan(filled)));
+    if (count == 0) break;
+    filled += count;
   }
   offset_ += filled;
   return filled;
@@ -101,19 +102,17 @@ Result<std::string> InputFile::read(std::size_t size) {
   std::string bytes;
   for (std::size_t filled = 0; filled == bytes.size() && filled < size;) {
     bytes.resize(filled + std::min(kStepBytes, size - filled));
-    const auto count = read(std::span(bytes).subspan(filled));
-    if (!count) return count.error();
-    filled += *count;
+    ASSIGN_OR_RETURN(count, read(std::span(bytes).subspan(filled)));
+    filled += count;
     if (filled < bytes.size()) return bytes.substr(0, filled);
   }
   return bytes;
 }
 
 Result<std::string> InputFile::peek(std::size_t size) {
-  auto bytes = read(size);
-  if (!bytes) return bytes;
-  peeked_.insert(0, *bytes);
-  offset_ -= bytes->size();
+  ASSIGN_OR_RETURN(bytes, read(size));
+  peeked_.insert(0, bytes);
+  offset_ -= bytes.size();
   return bytes;
 }
 
@@ -140,11 +139,10 @@ Result<std::string> InputFile::read_at(std::uint64_t offset, std::size_t size) c
 
 Result<std::string> read_whole_file(const std::filesystem::path& path) {
   constexpr std::size_t kBytesMax = std::size_t{64} << 20U;
-  auto file = InputFile::open(path);
-  if (!file) return file.error();
-  auto bytes = file->read(kBytesMax + 1);
+  ASSIGN_OR_RETURN(file, InputFile::open(path));
+  auto bytes = file.read(kBytesMax + 1);
   if (!bytes || bytes->size() <= kBytesMax) return bytes;
-  return Error{ErrorCode::io, "cannot read " + file->name() + ": it is larger than 64 MiB"};
+  return Error{ErrorCode::io, "cannot read " + file.name() + ": it is larger than 64 MiB"};
 }
 
 std::string temporary_folder() {

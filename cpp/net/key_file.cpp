@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "net/input_file.hpp"
 
 namespace paxledger::net {
@@ -29,7 +30,7 @@ Result<void> sync_folder_of(const std::filesystem::path& file) {
 Result<void> make_folder_durably(const std::filesystem::path& folder) {
   std::error_code error;
   if (folder.empty() || std::filesystem::exists(folder, error)) return {};
-  if (auto made = make_folder_durably(folder.parent_path()); !made) return made;
+  RETURN_IF_ERROR(make_folder_durably(folder.parent_path()));
   std::filesystem::create_directory(folder, error);
   if (!error) return sync_folder_of(folder);
   return Error{ErrorCode::io, "cannot create " + folder.string() + ": " + error.message()};
@@ -44,9 +45,8 @@ Result<KeyPair> read_or_make_key(const std::string& file) {
   if (std::filesystem::file_size(file, ignored) == 0) std::filesystem::remove(file, ignored);
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0 && errno == EEXIST) {
-    const auto text = read_whole_file(file);
-    if (!text) return text.error();
-    auto keys = key_pair_of(first_word(*text));
+    ASSIGN_OR_RETURN(text, read_whole_file(file));
+    auto keys = key_pair_of(first_word(text));
     if (!keys) return Error{keys.error().code, file + ": " + keys.error().message};
     return keys;
   }
@@ -58,7 +58,7 @@ Result<KeyPair> read_or_make_key(const std::string& file) {
   const int reason = errno;
   if (descriptor >= 0) ::close(descriptor);
   if (!written) return Error{ErrorCode::io, "cannot write " + file + ": " + std::strerror(reason)};
-  if (auto synced = sync_folder_of(file); !synced) return synced.error();
+  RETURN_IF_ERROR(sync_folder_of(file));
   return keys;
 }
 

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/try.hpp"
 #include "compat/old_node.hpp"
 #include "config/configuration.hpp"
 #include "logging/log.hpp"
@@ -122,9 +123,8 @@ Result<std::vector<node::FaultRequest>> faults_of(const Options& options,
 Result<void> resolve_own(std::string& host) {
   const net::Address address{host, 0};
   if (host.empty() || !address.is_name()) return {};
-  const auto local = net::resolve_local(address);
-  if (!local) return local.error();
-  host = local->host;
+  ASSIGN_OR_RETURN(local, net::resolve_local(address));
+  host = local.host;
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.hpp"
+#include "base/try.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/recovery/quarantine.hpp"
 #include "storage/stored_formats.hpp"
@@ -103,32 +104,22 @@ bool parse(std::string_view text, std::vector<NodeId>& nodes) {
 Result<bool> has_content(Disk& disk, const DirectoryPaths& paths) {
   for (const std::string& part :
        {paths.log(), paths.blocks(), paths.snapshots(), paths.quarantine()}) {
-    const auto there = disk.exists(part);
-    if (!there) return there.error();
-    if (!*there) continue;
-    const auto names = disk.list(part);
-    if (!names) return names.error();
-    if (!names->empty()) return true;
+    ASSIGN_OR_RETURN(there, disk.exists(part));
+    if (!there) continue;
+    ASSIGN_OR_RETURN(names, disk.list(part));
+    if (!names.empty()) return true;
   }
   return false;
 }
 
 Result<void> write_identity(Disk& disk, const DirectoryPaths& paths, const Identity& identity) {
   const std::string fresh = paths.identity() + ".new";
-  const auto there = disk.exists(fresh);
-  if (!there) return there.error();
-  if (*there) {
-    const auto removed = disk.remove(fresh);
-    if (!removed) return removed.error();
-  }
-  auto file = disk.open(fresh, Disk::Access::create);
-  if (!file) return file.error();
-  const auto written = (*file)->write_at(0, encode_identity(identity));
-  if (!written) return written.error();
-  const auto synced = (*file)->sync();
-  if (!synced) return synced.error();
-  const auto renamed = disk.rename(fresh, paths.identity());
-  if (!renamed) return renamed.error();
+  ASSIGN_OR_RETURN(there, disk.exists(fresh));
+  if (there) RETURN_IF_ERROR(disk.remove(fresh));
+  ASSIGN_OR_RETURN(file, disk.open(fresh, Disk::Access::create));
+  RETURN_IF_ERROR(file->write_at(0, encode_identity(identity)));
+  RETURN_IF_ERROR(file->sync());
+  RETURN_IF_ERROR(disk.rename(fresh, paths.identity()));
   return disk.sync_directory(paths.root);
 }
 
@@ -196,28 +187,22 @@ Result<DataDirectory> DataDirectory::open(Disk& disk, const std::string& root,
                                           const Identity& wanted, OpenMode mode) {
   DataDirectory directory;
   directory.paths_.root = root;
-  const auto made = disk.make_directories(root);
-  if (!made) return made.error();
-  auto lock = disk.lock(directory.paths_.lock());
-  if (!lock) return lock.error();
-  directory.lock_ = std::move(*lock);
-  const auto adopted = directory.adopt(disk, wanted, mode);
-  if (!adopted) return adopted.error();
+  RETURN_IF_ERROR(disk.make_directories(root));
+  ASSIGN_OR_RETURN(lock, disk.lock(directory.paths_.lock()));
+  directory.lock_ = std::move(lock);
+  RETURN_IF_ERROR(directory.adopt(disk, wanted, mode));
   return directory;
 }
 
 Result<DataDirectory> DataDirectory::inspect(Disk& disk, const std::string& root) {
   DataDirectory directory;
   directory.paths_.root = root;
-  const auto there = disk.exists(directory.paths_.identity());
-  if (!there) return there.error();
-  if (!*there) return refusal(root + " is not a data directory: it has no file `identity`");
-  auto lock = disk.lock_to_read(directory.paths_.lock());
-  if (!lock) return lock.error();
-  directory.lock_ = std::move(*lock);
-  const auto data = read_file(disk, directory.paths_.identity(), kIdentityBytesMax);
-  if (!data) return data.error();
-  auto identity = decode_identity(*data);
+  ASSIGN_OR_RETURN(there, disk.exists(directory.paths_.identity()));
+  if (!there) return refusal(root + " is not a data directory: it has no file `identity`");
+  ASSIGN_OR_RETURN(lock, disk.lock_to_read(directory.paths_.lock()));
+  directory.lock_ = std::move(lock);
+  ASSIGN_OR_RETURN(data, read_file(disk, directory.paths_.identity(), kIdentityBytesMax));
+  auto identity = decode_identity(data);
   if (!identity) {
     return Error{identity.error().code,
                  directory.paths_.identity() + ": " + identity.error().message};
@@ -233,24 +218,22 @@ std::string never_started_text(NodeId node, std::string_view cluster_name) {
 
 Result<void> DataDirectory::adopt(Disk& disk, const Identity& wanted, OpenMode mode) {
   const std::string path = paths_.identity();
-  const auto there = disk.exists(path);
-  if (!there) return there.error();
+  ASSIGN_OR_RETURN(there, disk.exists(path));
   // Without an identity, files of another format would be taken for damaged ones.
-  if (!*there) {
-    const auto checked = check_stored_formats(disk, paths_.root);
-    return checked ? adopt_without_identity(disk, wanted, mode) : checked;
+  if (!there) {
+    RETURN_IF_ERROR(check_stored_formats(disk, paths_.root));
+    return adopt_without_identity(disk, wanted, mode);
   }
 
-  const auto data = read_file(disk, path, kIdentityBytesMax);
-  if (!data) return data.error();
-  const auto found = decode_identity(*data);
+  ASSIGN_OR_RETURN(data, read_file(disk, path, kIdentityBytesMax));
+  const auto found = decode_identity(data);
   if (!found) {
     if (found.error().code != ErrorCode::damaged) {
       return Error{found.error().code, path + ": " + found.error().message};
     }
-    auto moved = check_stored_formats(disk, paths_.root);
-    if (moved) moved = quarantine_identity(disk);
-    return moved ? adopt_without_identity(disk, wanted, mode) : moved;
+    RETURN_IF_ERROR(check_stored_formats(disk, paths_.root));
+    RETURN_IF_ERROR(quarantine_identity(disk));
+    return adopt_without_identity(disk, wanted, mode);
   }
   if (found->cluster != wanted.cluster || found->cluster_name != wanted.cluster_name ||
       found->node != wanted.node) {
@@ -268,17 +251,15 @@ Result<void> DataDirectory::adopt(Disk& disk, const Identity& wanted, OpenMode m
   }
   identity_ = *found;
   // The process before may have ended between renaming the identity and syncing that.
-  if (auto synced = disk.sync_directory(paths_.root); !synced) return synced;
+  RETURN_IF_ERROR(disk.sync_directory(paths_.root));
   return remove_never_started(disk);  // only a copy of another directory can have brought it
 }
 
 Result<void> DataDirectory::adopt_without_identity(Disk& disk, Identity wanted, OpenMode mode) {
-  const auto content = has_content(disk, paths_);
-  if (!content) return content.error();
-  const auto is_marked = has_never_started(disk, wanted);
-  if (!is_marked) return is_marked.error();
-  if (mode == OpenMode::initialise || (*is_marked && !*content)) {
-    if (*content) {
+  ASSIGN_OR_RETURN(content, has_content(disk, paths_));
+  ASSIGN_OR_RETURN(is_marked, has_never_started(disk, wanted));
+  if (mode == OpenMode::initialise || (is_marked && !content)) {
+    if (content) {
       return refusal("the data directory " + paths_.root +
                      " is not empty, but its file `identity` is missing: a new cluster needs an "
                      "empty one");
@@ -288,7 +269,7 @@ Result<void> DataDirectory::adopt_without_identity(Disk& disk, Identity wanted, 
     wanted.founders.clear();
     notices_.push_back({Notice::Level::warning,
                         "the data directory " + paths_.root +
-                            (*content ? " has no identity" : " is empty") +
+                            (content ? " has no identity" : " is empty") +
                             ": this node fetches what it lacks from the others, and votes once the "
                             "leader has made it a voter. The nodes of a new cluster start with "
                             "--initialise"});
@@ -297,26 +278,21 @@ Result<void> DataDirectory::adopt_without_identity(Disk& disk, Identity wanted, 
 }
 
 Result<void> DataDirectory::quarantine_identity(Disk& disk) {
-  const auto made = disk.make_directories(paths_.quarantine());
-  if (!made) return made.error();
-  const auto moved = move_to_quarantine(disk, paths_.root, "identity", paths_.quarantine());
-  if (!moved) return moved.error();
-  notices_.push_back({Notice::Level::warning, "the damaged identity file was moved to " + *moved});
+  RETURN_IF_ERROR(disk.make_directories(paths_.quarantine()));
+  ASSIGN_OR_RETURN(moved, move_to_quarantine(disk, paths_.root, "identity", paths_.quarantine()));
+  notices_.push_back({Notice::Level::warning, "the damaged identity file was moved to " + moved});
   return disk.sync_directory(paths_.quarantine());
 }
 
 Result<void> DataDirectory::create(Disk& disk, const Identity& identity) {
   for (const std::string& part :
        {paths_.log(), paths_.blocks(), paths_.snapshots(), paths_.quarantine()}) {
-    const auto made = disk.make_directories(part);
-    if (!made) return made.error();
+    RETURN_IF_ERROR(disk.make_directories(part));
   }
-  const auto removed = remove_never_started(disk);
-  if (!removed) return removed.error();
+  RETURN_IF_ERROR(remove_never_started(disk));
   identity_ = identity;
   identity_.state = Identity::State::initialising;
-  const auto written = write_identity(disk, paths_, identity_);
-  if (!written) return written.error();
+  RETURN_IF_ERROR(write_identity(disk, paths_, identity_));
   return disk.sync_directory(parent_of(paths_.root));
 }
 
@@ -327,29 +303,25 @@ Result<void> DataDirectory::renew(Disk& disk, Incarnation fresh) {
 }
 
 Result<bool> DataDirectory::has_never_started(Disk& disk, const Identity& wanted) const {
-  const auto there = disk.exists(paths_.never_started());
-  if (!there) return there.error();
-  if (!*there) return false;
+  ASSIGN_OR_RETURN(there, disk.exists(paths_.never_started()));
+  if (!there) return false;
   const std::string expected = never_started_text(wanted.node, wanted.cluster_name);
-  const auto text = read_file(disk, paths_.never_started(), expected.size());
-  if (!text) return text.error();
-  return *text == expected;
+  ASSIGN_OR_RETURN(text, read_file(disk, paths_.never_started(), expected.size()));
+  return text == expected;
 }
 
 // Makes the removal durable before there is an identity, after which the node may vote.
 Result<void> DataDirectory::remove_never_started(Disk& disk) {
-  const auto there = disk.exists(paths_.never_started());
-  if (!there) return there.error();
-  if (!*there) return {};
-  const auto removed = disk.remove(paths_.never_started());
-  if (!removed) return removed.error();
+  ASSIGN_OR_RETURN(there, disk.exists(paths_.never_started()));
+  if (!there) return {};
+  RETURN_IF_ERROR(disk.remove(paths_.never_started()));
   return disk.sync_directory(parent_of(paths_.root));
 }
 
 Result<void> DataDirectory::raise_version(Disk& disk, Version version) {
   Identity raised = identity_;
   raised.version = std::max(raised.version, version);
-  if (auto written = write_identity(disk, paths_, raised); !written) return written;
+  RETURN_IF_ERROR(write_identity(disk, paths_, raised));
   identity_.version = raised.version;
   return {};
 }

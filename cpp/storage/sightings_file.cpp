@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/byte_reader.hpp"
+#include "base/try.hpp"
 #include "storage/disk/crc32c.hpp"
 
 namespace paxledger::storage {
@@ -46,12 +47,10 @@ Result<void> write_sightings(Disk& disk, const DirectoryPaths& paths,
     append_le(bytes, each->second.log_position);
   }
   append_le(bytes, crc32c(bytes));
-  const auto there = disk.exists(paths.sightings());
-  if (!there) return there.error();
-  const auto file =
-      disk.open(paths.sightings(), *there ? Disk::Access::write : Disk::Access::create);
-  if (!file) return file.error();
-  return (*file)->write_at(0, bytes);
+  ASSIGN_OR_RETURN(there, disk.exists(paths.sightings()));
+  ASSIGN_OR_RETURN(
+      file, disk.open(paths.sightings(), there ? Disk::Access::write : Disk::Access::create));
+  return file->write_at(0, bytes);
 }
 
 }  // namespace paxledger::storage

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "config/restore_files.hpp"
 #include "members/client_options.hpp"
 #include "terminal/escape.hpp"
@@ -17,7 +18,8 @@ std::vector<net::Address> addresses_of(std::string_view endpoint) {
   constexpr std::string_view kScheme = "tcp://";
   if (!endpoint.starts_with(kScheme)) return {};
   const auto address = net::parse_address(endpoint.substr(kScheme.size()));
-  const auto found = address ? net::resolve(*address) : address.error();
+  if (!address) return {};
+  const auto found = net::resolve(*address);
   return found ? *found : std::vector<net::Address>();
 }
 
@@ -44,11 +46,10 @@ bool is_piped(const CommonOptions& options) {
 
 Result<config::Configuration> read_configuration(const CommonOptions& options) {
   if (is_piped(options)) {
-    const auto bytes = net::read_whole_file(options.file);
-    if (!bytes) return bytes.error();
+    ASSIGN_OR_RETURN(bytes, net::read_whole_file(options.file));
     // As if it were a file of this folder.
     return config::read_configuration(
-        options.file == kStandardInput ? "(standard input)" : "(pipe)", *bytes);
+        options.file == kStandardInput ? "(standard input)" : "(pipe)", bytes);
   }
   std::error_code ignored;
   if (options.file.empty() && !std::filesystem::exists("cluster.yaml", ignored)) {
@@ -57,10 +58,9 @@ Result<config::Configuration> read_configuration(const CommonOptions& options) {
         "no cluster.yaml in this directory. `paxledger up --nodes 3` creates a cluster here; "
         "-f FILE names another configuration, and --endpoint HOST:PORT a node"};
   }
-  auto configuration =
-      config::read_configuration(options.file.empty() ? "cluster.yaml" : options.file);
-  if (!configuration) return configuration;
-  if (auto complete = check_complete(*configuration); !complete) return complete.error();
+  ASSIGN_OR_RETURN(configuration, config::read_configuration(options.file.empty() ? "cluster.yaml"
+                                                                                  : options.file));
+  RETURN_IF_ERROR(check_complete(configuration));
   return configuration;
 }
 
@@ -68,13 +68,11 @@ Result<NamedCluster> find_cluster(const CommonOptions& options) {
   NamedCluster cluster;
   client::Options& to = cluster.options;
   if (options.endpoints.empty() || !options.file.empty()) {
-    auto configuration = read_configuration(options);
-    if (!configuration) return configuration.error();
-    auto its_options = members::client_options(*configuration);
-    if (!its_options) return its_options.error();
-    to = std::move(*its_options);
-    if (configuration->secret_key.empty()) cluster.data_dir = configuration->data_dir;
-    if (options.endpoints.empty()) cluster.configuration = std::move(*configuration);
+    ASSIGN_OR_RETURN(configuration, read_configuration(options));
+    ASSIGN_OR_RETURN(its_options, members::client_options(configuration));
+    to = std::move(its_options);
+    if (configuration.secret_key.empty()) cluster.data_dir = configuration.data_dir;
+    if (options.endpoints.empty()) cluster.configuration = std::move(configuration);
   }
   if (!options.endpoints.empty()) to.endpoints.clear();
   if (options.timeout > Duration::zero()) to.deadline = options.timeout;

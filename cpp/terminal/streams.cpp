@@ -10,6 +10,7 @@
 #include <iostream>
 #include <system_error>
 
+#include "base/try.hpp"
 #include "net/key_file.hpp"
 #include "terminal/format.hpp"
 #include "terminal/progress.hpp"
@@ -41,7 +42,7 @@ Result<void> check_not_terminal(const std::string& file, std::string_view what) 
 Result<Output> Output::open(const std::string& file) {
   Output output(file);
   if (!output.is_standard_) output.opened_.open(file, std::ios::binary | std::ios::trunc);
-  if (auto opened = output.check(); !opened) return opened.error();
+  RETURN_IF_ERROR(output.check());
   return output;
 }
 
@@ -61,18 +62,17 @@ Result<void> Output::check() {
 
 Result<void> Output::finish() {
   stream().flush();
-  if (auto written = check(); !written) return written;
+  RETURN_IF_ERROR(check());
   if (is_standard_ || is_stream(file_)) return {};
-  if (auto synced = net::sync_path(file_); !synced) return synced;
+  RETURN_IF_ERROR(net::sync_path(file_));
   (void)net::sync_folder_of(file_);  // a folder may be writable but not readable
   return {};
 }
 
 Result<void> write_output(const std::string& file, std::string_view bytes) {
-  auto output = Output::open(file);
-  if (!output) return output.error();
-  output->stream() << bytes;
-  return output->finish();
+  ASSIGN_OR_RETURN(output, Output::open(file));
+  output.stream() << bytes;
+  return output.finish();
 }
 
 TextBuffer::int_type TextBuffer::underflow() {

@@ -7,6 +7,7 @@
 #include <iostream>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/cluster/first_configuration.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/cluster/upgrade_command.hpp"
@@ -47,17 +48,16 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
     wrote = write_local_configuration(options, *arguments.nodes, arguments.is_secure);
   if (!wrote) return wrote.error();
   if (*wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const auto& configuration = (*cluster)->configuration();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  const auto& configuration = cluster->configuration();
   for (const auto& warning : configuration.warnings) std::cerr << "warning: " << warning << "\n";
-  if (auto upgraded = upgrade_if_due(configuration); !upgraded) return upgraded.error();
+  RETURN_IF_ERROR(upgrade_if_due(configuration));
   // No node can have run with keys that were drawn just now.
   const bool is_new = arguments.is_new || (*wrote && arguments.is_secure);
-  RETURN_IF_ERROR((*cluster)->up(arguments.wait, is_new));
+  RETURN_IF_ERROR(cluster->up(arguments.wait, is_new));
   Json nodes = Json::array();
   std::size_t running = 0;
-  for (const auto& process : (*cluster)->processes()) {
+  for (const auto& process : cluster->processes()) {
     const auto* entry = configuration.find(process.node);
     running += process.state == control::ProcessState::running ? 1 : 0;
     nodes.push_back({{"node", process.node.value()},
@@ -80,36 +80,32 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
 }
 
 Result<ExitCode> down(const CommonOptions& options) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const auto stopped = (*cluster)->down();
-  if (!stopped) return stopped.error();
-  return print(options, {{"stopped", *stopped}}, fmt::format("stopped {} nodes", *stopped));
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(stopped, cluster->down());
+  return print(options, {{"stopped", stopped}}, fmt::format("stopped {} nodes", stopped));
 }
 
 Result<ExitCode> restart(const CommonOptions& options, Duration wait) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  for (const auto& warning : (*cluster)->configuration().warnings) {
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  for (const auto& warning : cluster->configuration().warnings) {
     std::cerr << "warning: " << warning << "\n";
   }
-  if (auto checked = check_upgraded((*cluster)->configuration()); !checked) return checked.error();
-  if (auto restarted = (*cluster)->restart_all(wait); !restarted) return restarted.error();
-  const std::size_t nodes = (*cluster)->processes().size();
+  RETURN_IF_ERROR(check_upgraded(cluster->configuration()));
+  RETURN_IF_ERROR(cluster->restart_all(wait));
+  const std::size_t nodes = cluster->processes().size();
   return print(options, {{"restarted", nodes}}, fmt::format("restarted {} nodes", nodes));
 }
 
 Result<ExitCode> queue(const CommonOptions& options, Connection& connection,
                        const std::optional<std::uint32_t>& node) {
-  const auto endpoints = connection.select(node);
-  if (!endpoints) return endpoints.error();
-  const auto answers = connection.ask("queue", *endpoints);
+  ASSIGN_OR_RETURN(endpoints, connection.select(node));
+  const auto answers = connection.ask("queue", endpoints);
   Rows rows = {{"NODE", "STAGE", "SLOT", "SESSION", "SEQUENCE", "WHAT"}};
   Json nodes = Json::array();
   bool complete = true;
-  for (std::size_t i = 0; i < endpoints->size(); ++i) {
-    const std::string name = connection.name((*endpoints)[i]);
-    Json& each = nodes.emplace_back(connection.identity((*endpoints)[i]));
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
+    const std::string name = connection.name(endpoints[i]);
+    Json& each = nodes.emplace_back(connection.identity(endpoints[i]));
     if (!answers[i].ok()) {
       complete = false;
       each["error"] = no_answer_reason(answers[i].error());

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "console/console.hpp"
@@ -45,28 +46,24 @@ Result<config::Address> audience_address(std::string_view text) {
 }
 
 Result<ExitCode> run_console(const CommonOptions& options, const ConsoleArguments& arguments) {
-  const auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
   std::optional<config::Address> audience;
   if (!arguments.listen.empty()) {
-    const auto address = audience_address(arguments.listen);
-    if (!address) return address.error();
-    audience = *address;
+    ASSIGN_OR_RETURN(address, audience_address(arguments.listen));
+    audience = address;
   }
   const EndSignals signals;
   std::signal(SIGCHLD, SIG_IGN);  // nodes that it starts leave no zombies
 
-  const auto console = console::Console::open((*cluster)->configuration());
-  if (!console) return console.error();
-  const auto server = console::WebServer::open(**console, {"127.0.0.1", arguments.port}, false);
-  if (!server) return server.error();
-  Json urls{{"url", (*server)->url()}};
-  std::string text = "console: " + (*server)->url();
+  ASSIGN_OR_RETURN(console, console::Console::open(cluster->configuration()));
+  ASSIGN_OR_RETURN(server,
+                   console::WebServer::open(*console, {"127.0.0.1", arguments.port}, false));
+  Json urls{{"url", server->url()}};
+  std::string text = "console: " + server->url();
   std::unique_ptr<console::WebServer> watched;
   if (audience) {
-    auto opened = console::WebServer::open(**console, *audience, true);
-    if (!opened) return opened.error();
-    watched = std::move(*opened);
+    ASSIGN_OR_RETURN(opened, console::WebServer::open(*console, *audience, true));
+    watched = std::move(opened);
     urls["audience_url"] = watched->url();
     text += "\nfor an audience, which can only watch: " + watched->url();
   }

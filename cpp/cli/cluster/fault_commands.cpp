@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/commands.hpp"
 #include "config/quantities.hpp"
@@ -27,11 +28,9 @@ Result<NodeId> find_node(const CommonOptions& options, const std::string& name) 
     return Error{ErrorCode::configuration,
                  fmt::format("invalid node '{}': expected an id or 'leader'", name)};
   }
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto leader = control::find_leader(*connection->client);
-  if (!leader) return leader.error();
-  return connection->configuration->nodes[leader->endpoint].id;
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  return connection.configuration->nodes[leader.endpoint].id;
 }
 
 // Calls a method of LocalCluster for a node: an id, or "leader".
@@ -39,14 +38,12 @@ using NodeAction = Result<void> (control::LocalCluster::*)(NodeId);
 
 Result<ExitCode> fault_node(const CommonOptions& options, const std::string& name,
                             NodeAction action) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const auto node = find_node(options, name);
-  if (!node) return node.error();
-  if (auto done = ((**cluster).*action)(*node); !done) return done.error();
-  const auto state = control::to_string((*cluster)->process(*node).state);
-  return print(options, {{"node", node->value()}, {"process", state}},
-               fmt::format("node {} is {}", node->value(), state));
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(node, find_node(options, name));
+  RETURN_IF_ERROR(((*cluster).*action)(node));
+  const auto state = control::to_string(cluster->process(node).state);
+  return print(options, {{"node", node.value()}, {"process", state}},
+               fmt::format("node {} is {}", node.value(), state));
 }
 
 struct LinkArguments {
@@ -67,53 +64,46 @@ void cut_link(control::LinkFaultSetting& setting) {
 Result<ExitCode> change_links(const CommonOptions& options, control::LocalCluster& cluster,
                               std::vector<control::LinkFaultSetting> directions,
                               const LinkChange& change) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto nodes = node_status(*connection);
+  ASSIGN_OR_RETURN(connection, connect(options));
+  const auto nodes = node_status(connection);
   if (std::all_of(nodes.begin(), nodes.end(), is_stopped)) {
     return Error{ErrorCode::bad_request, "no node is running; start them with `paxledger up`"};
   }
-  const auto record = cluster.faults();
-  if (!record) return record.error();
+  ASSIGN_OR_RETURN(record, cluster.faults());
   Rows rows = {{"LINK", "FAULT"}};
   for (control::LinkFaultSetting& direction : directions) {
-    for (const control::LinkFaultSetting& present : record->links) {
+    for (const control::LinkFaultSetting& present : record.links) {
       if (present.from == direction.from && present.to == direction.to) direction = present;
     }
     change(direction);
     rows.push_back(
         {fmt::format("{} → {}", direction.from.value(), direction.to.value()), direction.text()});
   }
-  if (auto injected = cluster.inject(directions); !injected) return injected.error();
-  const auto now = cluster.faults();
-  if (!now) return now.error();
-  return print(options, parse(control::to_json(*now)), format_table(rows));
+  RETURN_IF_ERROR(cluster.inject(directions));
+  ASSIGN_OR_RETURN(now, cluster.faults());
+  return print(options, parse(control::to_json(now)), format_table(rows));
 }
 
 Result<ExitCode> fault_link(const CommonOptions& options, const LinkArguments& arguments,
                             const LinkChange& change) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const auto a = find_node(options, arguments.a);
-  if (!a) return a.error();
-  std::vector<NodeId> others = (*cluster)->configuration().node_ids();
-  std::erase(others, *a);
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(a, find_node(options, arguments.a));
+  std::vector<NodeId> others = cluster->configuration().node_ids();
+  std::erase(others, a);
   if (others.empty()) return Error{ErrorCode::bad_request, "the cluster has no other node"};
   if (!arguments.b.empty()) {
-    const auto b = find_node(options, arguments.b);
-    if (!b) return b.error();
-    others = {*b};
+    ASSIGN_OR_RETURN(b, find_node(options, arguments.b));
+    others = {b};
   }
-  for (const NodeId node : {*a, others.front()}) {
-    const auto known = control::check_node((*cluster)->configuration(), node);
-    if (!known) return known.error();
+  for (const NodeId node : {a, others.front()}) {
+    RETURN_IF_ERROR(control::check_node(cluster->configuration(), node));
   }
   std::vector<control::LinkFaultSetting> directions;
   for (const NodeId other : others) {
-    directions.push_back({*a, other});
-    if (!arguments.one_way) directions.push_back({other, *a});
+    directions.push_back({a, other});
+    if (!arguments.one_way) directions.push_back({other, a});
   }
-  return change_links(options, **cluster, std::move(directions), change);
+  return change_links(options, *cluster, std::move(directions), change);
 }
 
 struct PartitionArguments {
@@ -176,14 +166,12 @@ Result<ExitCode> fault_partition(const CommonOptions& options,
 }
 
 Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  if (auto healed = (*cluster)->heal(wait); !healed) return healed.error();
-  auto connection = connect(options);
-  if (!connection) return connection.error();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  RETURN_IF_ERROR(cluster->heal(wait));
+  ASSIGN_OR_RETURN(connection, connect(options));
   // LocalCluster waits only for nodes that `up` started.
   const auto until = steady_clock::now() + wait;
-  std::vector<Json> nodes = node_status(*connection);
+  std::vector<Json> nodes = node_status(connection);
   // Of the nodes that do not vote, nothing is expected.
   const auto votes = [&](const Json& node) {
     const auto ready = std::find_if(nodes.begin(), nodes.end(), is_ready);
@@ -201,7 +189,7 @@ Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
                    "healed, but not all nodes are ready; see `paxledger status`"};
     }
     std::this_thread::sleep_for(kPollInterval);
-    nodes = node_status(*connection);
+    nodes = node_status(connection);
   }
   std::vector<NodeId> stopped;
   for (const Json& node : nodes) {
@@ -216,23 +204,21 @@ Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
 }
 
 Result<ExitCode> fault_list(const CommonOptions& options) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  auto record = (*cluster)->faults();
-  if (!record) return record.error();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(record, cluster->faults());
   // A cleared link stays in the record until a paused node has been told.
-  std::erase_if(record->links,
+  std::erase_if(record.links,
                 [](const control::LinkFaultSetting& link) { return link.is_clear(); });
-  Json json = parse(control::to_json(*record));
+  Json json = parse(control::to_json(record));
   json["paused"] = Json::array();
   Rows rows = {{"WHERE", "FAULT"}};
-  for (const auto& link : record->links) {
+  for (const auto& link : record.links) {
     rows.push_back({fmt::format("link {} → {}", link.from.value(), link.to.value()), link.text()});
   }
-  for (const NodeId node : record->killed) {
+  for (const NodeId node : record.killed) {
     rows.push_back({fmt::format("node {}", node.value()), "killed"});
   }
-  for (const auto& process : (*cluster)->processes()) {
+  for (const auto& process : cluster->processes()) {
     if (process.state != control::ProcessState::paused) continue;
     json["paused"].push_back(process.node.value());
     rows.push_back({fmt::format("node {}", process.node.value()), "paused"});

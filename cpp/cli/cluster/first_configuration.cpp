@@ -54,7 +54,7 @@ Result<std::string> local_nodes_text(const config::Configuration& wanted, std::s
 }  // namespace
 
 Result<config::Configuration> new_configuration(const CommonOptions& options) {
-  if (auto checked = check_is_file(options); !checked) return checked.error();
+  RETURN_IF_ERROR(check_is_file(options));
   config::Configuration configuration;
   configuration.file =
       std::filesystem::absolute(options.file.empty() ? "cluster.yaml" : options.file);
@@ -79,26 +79,23 @@ Result<void> check_no_node(const config::Configuration& configuration, bool keys
 
 Result<bool> write_local_configuration(const CommonOptions& options, std::size_t nodes,
                                        bool is_secure) {
-  const auto wanted = new_configuration(options);
-  if (!wanted) return wanted.error();
-  if (std::filesystem::exists(std::filesystem::symlink_status(wanted->file))) {
-    const auto present = config::read_configuration(wanted->file);
-    if (!present) return present.error();
-    if (is_secure && !present->has_keys()) {
+  ASSIGN_OR_RETURN(wanted, new_configuration(options));
+  if (std::filesystem::exists(std::filesystem::symlink_status(wanted.file))) {
+    ASSIGN_OR_RETURN(present, config::read_configuration(wanted.file));
+    if (is_secure && !present.has_keys()) {
       return Error{
           ErrorCode::configuration,
-          wanted->file.string() +
+          wanted.file.string() +
               " exists, and its cluster is not secured; for --secure, use an empty folder"};
     }
-    if (present->nodes.size() == nodes) return false;
+    if (present.nodes.size() == nodes) return false;
     return Error{ErrorCode::configuration,
                  fmt::format("{} has {} nodes, not {}. `paxledger up` starts those; for another "
                              "cluster, use an empty folder",
-                             wanted->file.string(), present->nodes.size(), nodes)};
+                             wanted.file.string(), present.nodes.size(), nodes)};
   }
-  if (auto empty = check_no_node(*wanted, true); !empty) return empty.error();
-  const auto list = local_nodes_text(*wanted, nodes, is_secure);
-  if (!list) return list.error();
+  RETURN_IF_ERROR(check_no_node(wanted, true));
+  ASSIGN_OR_RETURN(list, local_nodes_text(wanted, nodes, is_secure));
   // By the random name, commands notice another cluster that runs on the same ports.
   const std::string text = fmt::format(
       "# A cluster on this machine. `paxledger up` starts it, `paxledger down` stops it.\n"
@@ -106,10 +103,9 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
       "data_dir: data         # counts from the folder of this file\n"
       "nodes:\n{}"
       "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n",
-      std::random_device()(), *list);
-  auto written = net::make_folder_durably(wanted->file.parent_path());
-  if (written) written = config::replace_file_durably(wanted->file, text);
-  if (!written) return written.error();
+      std::random_device()(), list);
+  RETURN_IF_ERROR(net::make_folder_durably(wanted.file.parent_path()));
+  RETURN_IF_ERROR(config::replace_file_durably(wanted.file, text));
   return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/terminal.hpp"
@@ -54,32 +55,29 @@ std::string upgrade_text(const compat::UpgradeReport& done) {
 }
 
 Result<ExitCode> upgrade(const CommonOptions& options, bool accepts_loss) {
-  const auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const auto done = run_upgrade((*cluster)->configuration(), accepts_loss);
-  if (!done) return done.error();
-  Json json{{"upgraded", done->outcome != UpgradeOutcome::not_needed}};
-  if (done->outcome != UpgradeOutcome::not_needed) json["history"] = done->history;
-  if (done->outcome == UpgradeOutcome::upgraded) {
-    json["height"] = done->height.value();
-    json["head"] = done->head.hex();
-    json["blocks_from_logs"] = done->blocks_from_logs;
-    json["keys"] = done->keys;
-    json["revision"] = done->revision.value();
-    json["warnings"] = done->warnings;
-    if (!done->renamed_prefix.empty()) set_bytes(json, "renamed_prefix", done->renamed_prefix);
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  ASSIGN_OR_RETURN(done, run_upgrade(cluster->configuration(), accepts_loss));
+  Json json{{"upgraded", done.outcome != UpgradeOutcome::not_needed}};
+  if (done.outcome != UpgradeOutcome::not_needed) json["history"] = done.history;
+  if (done.outcome == UpgradeOutcome::upgraded) {
+    json["height"] = done.height.value();
+    json["head"] = done.head.hex();
+    json["blocks_from_logs"] = done.blocks_from_logs;
+    json["keys"] = done.keys;
+    json["revision"] = done.revision.value();
+    json["warnings"] = done.warnings;
+    if (!done.renamed_prefix.empty()) set_bytes(json, "renamed_prefix", done.renamed_prefix);
   }
-  return print(options, json, upgrade_text(*done));
+  return print(options, json, upgrade_text(done));
 }
 
 }  // namespace
 
 Result<void> upgrade_if_due(const config::Configuration& configuration) {
   if (!compat::is_upgrade_due(upgrade_options(configuration))) return {};
-  const auto done = run_upgrade(configuration, false);
-  if (!done) return done.error();
+  ASSIGN_OR_RETURN(done, run_upgrade(configuration, false));
   end_progress();
-  say(upgrade_text(*done));
+  say(upgrade_text(done));
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/connection.hpp"
 #include "cli/terminal.hpp"
@@ -30,9 +31,8 @@ struct NodeKeys {
   // Null after the last key. Errors: io.
   Result<const kv::ScanItem*> peek() {
     while (scanned.pages && at == items.size() && !scanned.pages->empty()) {
-      auto page = scanned.pages->pop();
-      if (!page) return page.error();
-      items = std::move(page->items);
+      ASSIGN_OR_RETURN(page, scanned.pages->pop());
+      items = std::move(page.items);
       at = 0;
     }
     return at < items.size() ? &items[at] : static_cast<const kv::ScanItem*>(nullptr);
@@ -48,15 +48,14 @@ Result<void> list_node_keys(Json identity, NodeKeys& keys, Listing& listing) {
   identity["height"] = keys.scanned.height.value();
   listing.open(identity, "items");
   for (;; ++keys.at) {
-    const auto item = keys.peek();
-    if (!item) return item.error();
-    if (*item == nullptr) break;
+    ASSIGN_OR_RETURN(item, keys.peek());
+    if (item == nullptr) break;
     Json json;
-    set_bytes(json, "key", (*item)->key.view());
-    set_bytes(json, "value", (*item)->value.view());
-    json["revision"] = (*item)->revision.value();
+    set_bytes(json, "key", item->key.view());
+    set_bytes(json, "value", item->value.view());
+    json["revision"] = item->revision.value();
     listing.add_item(json);
-    if (auto flushed = listing.flush_if_large(); !flushed) return flushed;
+    RETURN_IF_ERROR(listing.flush_if_large());
   }
   listing.close();
   return {};
@@ -71,11 +70,10 @@ Result<void> list_side_by_side(std::vector<NodeKeys>& nodes, bool full, Listing&
     std::vector<const kv::ScanItem*> next;
     const kv::ScanItem* lowest = nullptr;
     for (NodeKeys& node : nodes) {
-      const auto item = node.peek();
-      if (!item) return item.error();
-      next.push_back(*item);
-      if (*item != nullptr && (lowest == nullptr || (*item)->key.view() < lowest->key.view())) {
-        lowest = *item;
+      ASSIGN_OR_RETURN(item, node.peek());
+      next.push_back(item);
+      if (item != nullptr && (lowest == nullptr || item->key.view() < lowest->key.view())) {
+        lowest = item;
       }
     }
     if (lowest == nullptr) return {};
@@ -89,35 +87,32 @@ Result<void> list_side_by_side(std::vector<NodeKeys>& nodes, bool full, Listing&
       ++nodes[i].at;
     }
     listing.add_row(std::move(row));
-    if (auto flushed = listing.flush_if_large(); !flushed) return flushed;
+    RETURN_IF_ERROR(listing.flush_if_large());
   }
 }
 
 Result<ExitCode> show_old_kv(const CommonOptions& options, const OldKvArguments& arguments,
                              Duration deadline) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto endpoints = connection->select(arguments.node);
-  if (!endpoints) return endpoints.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(endpoints, connection.select(arguments.node));
   // --timeout is for a node that is silent, --deadline for the keys of one that is not.
-  const auto answers = connection->ask("status", *endpoints);
+  const auto answers = connection.ask("status", endpoints);
   if (deadline == Duration::zero()) deadline = std::chrono::seconds(5);
   std::vector<NodeKeys> nodes;
   std::vector<std::string> titles{"KEY"};
   bool is_complete = true;
-  for (std::size_t i = 0; i < endpoints->size(); ++i) {
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
     NodeKeys& node = nodes.emplace_back();
     if (!answers[i].ok()) {
       node.problem = no_answer_reason(answers[i].error());
-    } else if (const auto scanned =
-                   client::scan(*connection->client,
-                                {.prefix = arguments.prefix, .mode = kv::Consistency::local},
-                                {.deadline = deadline, .endpoint = (*endpoints)[i]})) {
+    } else if (const auto scanned = client::scan(
+                   *connection.client, {.prefix = arguments.prefix, .mode = kv::Consistency::local},
+                   {.deadline = deadline, .endpoint = endpoints[i]})) {
       node.scanned = *scanned;
     } else {
       node.problem = no_answer_reason(scanned.error());
     }
-    titles.push_back(connection->name((*endpoints)[i]));
+    titles.push_back(connection.name(endpoints[i]));
     if (node.problem.empty()) {
       titles.back() += fmt::format(" @{}", node.scanned.height.value());
       continue;
@@ -130,7 +125,7 @@ Result<ExitCode> show_old_kv(const CommonOptions& options, const OldKvArguments&
   listing.add_row(std::move(titles));
   auto listed = options.json() ? Result<void>() : list_side_by_side(nodes, arguments.full, listing);
   for (std::size_t i = 0; options.json() && listed && i < nodes.size(); ++i) {
-    listed = list_node_keys(connection->identity((*endpoints)[i]), nodes[i], listing);
+    listed = list_node_keys(connection.identity(endpoints[i]), nodes[i], listing);
   }
   if (!listed) return listing.fail(listed.error());
   listing.close();
@@ -148,8 +143,7 @@ struct OldLinkArguments {
 };
 
 Result<ExitCode> set_old_link(const CommonOptions& options, const OldLinkArguments& arguments) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
   control::LinkFaultSetting setting = arguments.setting;
   setting.from = NodeId(arguments.a);
   setting.to = NodeId(arguments.b);
@@ -159,17 +153,15 @@ Result<ExitCode> set_old_link(const CommonOptions& options, const OldLinkArgumen
     return Error{ErrorCode::configuration, checked.error().message};
   }
   for (const NodeId node : {setting.from, setting.to}) {
-    const auto known = control::check_node((*cluster)->configuration(), node);
-    if (!known) return known.error();
+    RETURN_IF_ERROR(control::check_node(cluster->configuration(), node));
   }
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  if (std::ranges::all_of(node_status(*connection), is_stopped)) {
+  ASSIGN_OR_RETURN(connection, connect(options));
+  if (std::ranges::all_of(node_status(connection), is_stopped)) {
     return Error{ErrorCode::bad_request, "no node is running; start them with `paxledger up`"};
   }
   std::vector<control::LinkFaultSetting> directions(arguments.one_way ? 1 : 2, setting);
   if (!arguments.one_way) std::swap(directions.back().from, directions.back().to);
-  if (auto injected = (*cluster)->inject(directions); !injected) return injected.error();
+  RETURN_IF_ERROR(cluster->inject(directions));
   return print(options, Json::object(),
                fmt::format("link {} {} {}: {}", arguments.a, arguments.one_way ? "→" : "↔",
                            arguments.b, setting.text()));

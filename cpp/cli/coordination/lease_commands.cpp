@@ -1,6 +1,7 @@
 // lease grant, renew, revoke and list.
 #include <fmt/format.h>
 
+#include "base/try.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "config/quantities.hpp"
@@ -26,9 +27,8 @@ Result<ExitCode> grant_lease(const CommonOptions& options, Connection& connectio
 
 Result<ExitCode> use_lease(const CommonOptions& options, const LeaseArguments& arguments,
                            bool revokes) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  client::Client& client = *connection->client;
+  ASSIGN_OR_RETURN(connection, connect(options));
+  client::Client& client = *connection.client;
   const LeaseId id(arguments.id);
   const auto outcome = client::await([&](const auto& done) {
     revokes ? client.execute(kv::RevokeLease(id), {}, done) : client.renew(id, {}, done);

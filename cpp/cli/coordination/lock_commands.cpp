@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "base/try.hpp"
 #include "cli/coordination/supervisor.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
@@ -59,7 +60,7 @@ Result<ExitCode> keep_lock(const CommonOptions& options, const LockArguments& ar
   Json json{{"token", claim.token.value()}, {"lease", claim.lease.value()}};
   set_bytes(json, "key", claim.key);
   print(options, json, escape(claim.key));
-  if (auto flushed = flush_output(); !flushed) return flushed.error();
+  RETURN_IF_ERROR(flush_output());
   const auto ended =
       client::as_future<bool>([&](const auto& done) { hold.when_ended([done] { done(true); }); });
   if (await_unless_signalled(ended, signals)) return lock_lost(arguments, hold, "");
@@ -67,19 +68,17 @@ Result<ExitCode> keep_lock(const CommonOptions& options, const LockArguments& ar
 }
 
 Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& arguments) {
-  if (auto checked = recipes::check_name("lock", arguments.name); !checked) return checked.error();
+  RETURN_IF_ERROR(recipes::check_name("lock", arguments.name));
   EndSignals signals{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
   std::optional<Supervisor> supervisor;
   if (!arguments.command.empty()) {
     const Duration grace = std::min<Duration>(std::chrono::milliseconds(arguments.ttl_ms) / 10,
                                               std::chrono::seconds(10));
-    auto started = Supervisor::start(arguments.command, grace);
-    if (!started) return started.error();
-    supervisor.emplace(std::move(*started));
+    ASSIGN_OR_RETURN(started, Supervisor::start(arguments.command, grace));
+    supervisor.emplace(std::move(started));
   }
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto hold = std::make_shared<client::Hold>(*connection->client);
+  ASSIGN_OR_RETURN(connection, connect(options));
+  const auto hold = std::make_shared<client::Hold>(*connection.client);
   const auto patience =
       arguments.wait == Duration::max() ? std::nullopt : std::optional(arguments.wait);
   const client::Outcome outcome = await_hold(*hold, signals, [&](const auto& done) {
@@ -87,7 +86,7 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
   });
   if (const int signal = signals.arrived()) {
     if (outcome.ok()) release_hold(*hold);
-    if (signal == SIGINT && signals.is_from_terminal()) die_of_interrupt(*connection->client);
+    if (signal == SIGINT && signals.is_from_terminal()) die_of_interrupt(*connection.client);
     return exit_code_for_signal(signal);
   }
   if (outcome.code == ErrorCode::not_found) {
@@ -100,7 +99,7 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
   if (end.was_stopped) ended = lock_lost(arguments, *hold, "; the command was stopped");
   if (!supervisor) ended = keep_lock(options, arguments, *hold, signals);
   release_hold(*hold);
-  if (ended && end.signal == SIGINT) die_of_interrupt(*connection->client);
+  if (ended && end.signal == SIGINT) die_of_interrupt(*connection.client);
   return ended;
 }
 
@@ -112,17 +111,15 @@ void print_leader(const CommonOptions& options, std::optional<std::string_view> 
 }
 
 Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& arguments) {
-  if (auto checked = recipes::check_name("lock", arguments.name); !checked) return checked.error();
+  RETURN_IF_ERROR(recipes::check_name("lock", arguments.name));
   EndSignals signals{SIGINT, SIGTERM};
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto status = client::lock_status(*connection->client, arguments.name);
-  if (!status) return status.error();
-  if (!status->holder && !arguments.follow)
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(status, client::lock_status(*connection.client, arguments.name));
+  if (!status.holder && !arguments.follow)
     return Error{ErrorCode::not_found, "nobody holds " + shorten(arguments.name)};
-  Revision token = status->holder ? status->holder->created : Revision(0);
-  print_leader(options, status->holder ? std::optional(status->holder->value.view()) : std::nullopt,
-               token, {{"waiting", status->waiting}});
+  Revision token = status.holder ? status.holder->created : Revision(0);
+  print_leader(options, status.holder ? std::optional(status.holder->value.view()) : std::nullopt,
+               token, {{"waiting", status.waiting}});
   if (!arguments.follow) return ExitCode::ok;
 
   const auto tell = [&](const client::Change& leader) {
@@ -131,7 +128,7 @@ Result<ExitCode> show_leader(const CommonOptions& options, const LockArguments& 
   };
   const Following leaders{
       .query = client::leaders_of(arguments.name), .print = tell, .whole = true};
-  return follow_watch(*connection->client, leaders, signals);
+  return follow_watch(*connection.client, leaders, signals);
 }
 
 }  // namespace

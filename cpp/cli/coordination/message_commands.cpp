@@ -5,6 +5,7 @@
 #include <cstring>
 #include <iostream>
 
+#include "base/try.hpp"
 #include "cli/coordination/topic_arguments.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/keys/key_options.hpp"
@@ -58,17 +59,15 @@ client::Outcome publish_lines(client::Client& client, kv::Publication message,
 Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& arguments) {
   if (!arguments.value && !arguments.has_lines)
     return Error{ErrorCode::configuration, "value is required, or --lines"};
-  const auto connection = connect_to_topic(options, arguments);
-  if (!connection) return connection.error();
-  const auto value = value_or_input(arguments.value.value_or(""));
-  if (!value) return value.error();
+  ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
+  ASSIGN_OR_RETURN(value, value_or_input(arguments.value.value_or("")));
   const client::Topic topic(arguments.name);
   const auto delay_ms = std::chrono::ceil<std::chrono::milliseconds>(arguments.delay).count();
-  const kv::Publication message{topic.prefix(), *value, static_cast<std::uint64_t>(delay_ms),
+  const kv::Publication message{topic.prefix(), value, static_cast<std::uint64_t>(delay_ms),
                                 arguments.id, arguments.id.empty() ? 0 : arguments.id_ms};
   if (arguments.has_lines) {
     std::uint64_t count = 0;
-    const client::Outcome outcome = publish_lines(*connection->client, message, count);
+    const client::Outcome outcome = publish_lines(*connection.client, message, count);
     const std::string text = fmt::format("published {} message{} to {}", count,
                                          count == 1 ? "" : "s", shorten(arguments.name));
     if (outcome.ok()) return print(options, {{"published", count}}, text);
@@ -76,7 +75,7 @@ Result<ExitCode> publish(const CommonOptions& options, const MessageArguments& a
                   outcome.outcome_unknown);
   }
   const client::Outcome outcome = client::await(
-      [&](const auto& done) { topic.publish(*connection->client, message, {}, done); });
+      [&](const auto& done) { topic.publish(*connection.client, message, {}, done); });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   return print(options, {{"revision", outcome.revision.value()}},
                fmt::format("published to {}, revision {}", shorten(arguments.name),
@@ -118,17 +117,16 @@ Result<ExitCode> subscribe(const CommonOptions& options, const MessageArguments&
   // A member of a group may have a message to give back.
   auto signals =
       arguments.group ? EndSignals{SIGINT, SIGTERM, SIGHUP} : EndSignals{SIGINT, SIGTERM};
-  const auto connection = connect_to_topic(options, arguments);
-  if (!connection) return connection.error();
+  ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
   if (!arguments.group) {
     const auto print_change = [&](const client::Change& message) {
       print_message(options, message.entry.revision, message.entry.value, 0);
     };
     const auto messages = client::Topic(arguments.name).messages(arguments.member.skips_old);
-    return follow_watch(*connection->client, {messages, print_change, arguments.limit}, signals);
+    return follow_watch(*connection.client, {messages, print_change, arguments.limit}, signals);
   }
   const auto member =
-      client::Member::open(*connection->client, arguments.name, *arguments.group, arguments.member);
+      client::Member::open(*connection.client, arguments.name, *arguments.group, arguments.member);
   const auto read = read_in_group(options, arguments.limit.value_or(SIZE_MAX), *member, signals);
   client::as_future<client::Outcome>([&](const auto& done) {
     member->close(done);

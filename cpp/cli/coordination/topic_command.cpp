@@ -3,6 +3,7 @@
 
 #include <iostream>
 
+#include "base/try.hpp"
 #include "cli/coordination/topic_arguments.hpp"
 #include "config/quantities.hpp"
 
@@ -98,11 +99,10 @@ Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client
   std::vector<std::size_t> widths;
   std::size_t left = arguments.limit.value_or(SIZE_MAX);
   for (Revision from(1); from != Revision(0) && left > 0;) {
-    const auto page = client::await<Result<client::DeadPage>>([&](const auto& done) {
-      client::Topic(arguments.name).dead(client, *arguments.group, from, done);
-    });
-    if (!page) return page.error();
-    for (const auto& [number, value, attempt, error] : page->messages) {
+    ASSIGN_OR_RETURN(page, client::await<Result<client::DeadPage>>([&](const auto& done) {
+                       client::Topic(arguments.name).dead(client, *arguments.group, from, done);
+                     }));
+    for (const auto& [number, value, attempt, error] : page.messages) {
       if (left == 0) break;
       --left;
       Json json{{"revision", number.value()}, {"attempt", attempt}, {"error", error}};
@@ -113,7 +113,7 @@ Result<ExitCode> print_dead(const CommonOptions& options, client::Client& client
     }
     if (!options.json() && !rows.empty()) std::cout << trimmed(format_table(rows, widths)) << '\n';
     rows.clear();
-    from = page->next;
+    from = page.next;
   }
   return ExitCode::ok;
 }
@@ -140,22 +140,21 @@ client::Outcome edit_topic(client::Client& client, const TopicEdits& arguments) 
 
 Result<ExitCode> show_topic(const CommonOptions& options, const TopicEdits& arguments) {
   const bool lists = arguments.name.empty();
-  const auto connection = lists ? connect(options) : connect_to_topic(options, arguments);
-  if (!connection) return connection.error();
-  client::Client& client = *connection->client;
+  ASSIGN_OR_RETURN(connection, lists ? connect(options) : connect_to_topic(options, arguments));
+  client::Client& client = *connection.client;
   if (const auto edited = edit_topic(client, arguments); !edited.ok())
     return report(options, edited.error(), edited.outcome_unknown);
   if (arguments.lists_dead) return print_dead(options, client, arguments);
-  auto page = client::await<Result<kv::TopicPage>>([&](const auto& done) {
-    client::list_topics(client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix, {},
-                        done);
-  });
-  if (!page) return page.error();
-  if (arguments.limit && page->topics.size() > *arguments.limit)
-    page->topics.resize(*arguments.limit);
-  if (lists) return print_topics(options, page->topics);
+  ASSIGN_OR_RETURN(page, client::await<Result<kv::TopicPage>>([&](const auto& done) {
+                     client::list_topics(
+                         client, lists ? arguments.prefix : kv::TopicKeys(arguments.name).prefix,
+                         {}, done);
+                   }));
+  if (arguments.limit && page.topics.size() > *arguments.limit)
+    page.topics.resize(*arguments.limit);
+  if (lists) return print_topics(options, page.topics);
   return print_topic(options,
-                     page->topics.empty() ? kv::TopicStatus{arguments.name} : page->topics.front());
+                     page.topics.empty() ? kv::TopicStatus{arguments.name} : page.topics.front());
 }
 
 }  // namespace

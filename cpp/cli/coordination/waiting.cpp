@@ -5,6 +5,8 @@
 
 #include <iostream>
 
+#include "base/try.hpp"
+
 namespace paxledger::cli {
 
 client::Outcome await_hold(client::Hold& hold, EndSignals& signals,
@@ -41,7 +43,7 @@ Result<ExitCode> follow_watch(client::Client& client, const Following& following
       following.print(next->front());
       if (--left % 1024 == 0) break;
     }
-    if (auto flushed = flush_output(); !flushed) return flushed.error();
+    RETURN_IF_ERROR(flush_output());
     if (!next) return next.error();
   }
   return ExitCode::ok;

@@ -3,6 +3,7 @@
 
 #include <iostream>
 
+#include "base/try.hpp"
 #include "cli/coordination/waiting.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/keys/key_options.hpp"
@@ -53,10 +54,8 @@ std::string watched_text(const kv::WatchedChange& change, bool full) {
 Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& arguments) {
   ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
   EndSignals signals{SIGINT, SIGTERM};
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.node);
-  if (!call) return call.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
   client::WatchQuery query{
       arguments.key ? kv::KeyRange::of_key(*arguments.key)
                     : kv::KeyRange::of_prefix(arguments.prefix).intersection(arguments.bounds),
@@ -65,14 +64,14 @@ Result<ExitCode> watch_keys(const CommonOptions& options, const WatchArguments& 
       arguments.previous};
   if (arguments.after) query.after = Revision(*arguments.after);
   if (arguments.since) {
-    ASSIGN_OR_RETURN(revision, revision_at(*connection->client, *call, since));
+    ASSIGN_OR_RETURN(revision, revision_at(*connection.client, call, since));
     query.after = revision;
   }
   const auto print_change = [&](const client::Change& change) {
     std::cout << (options.json() ? watched_json(change) : watched_text(change, arguments.full))
               << '\n';
   };
-  return follow_watch(*connection->client, {query, print_change, arguments.limit, *call}, signals);
+  return follow_watch(*connection.client, {query, print_change, arguments.limit, call}, signals);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // work: runs a command for each message of a group.
 #include <fmt/format.h>
 
+#include "base/try.hpp"
 #include "cli/coordination/job.hpp"
 #include "cli/coordination/topic_arguments.hpp"
 #include "cli/coordination/waiting.hpp"
@@ -16,22 +17,20 @@ struct WorkArguments : TopicArguments {
 
 Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments& arguments) {
   // Else a typing error would set every message aside.
-  if (const auto found = find_command(arguments.command.front()); !found) return found.error();
+  RETURN_IF_ERROR(find_command(arguments.command.front()));
   std::ignore = std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit codes are lost
   EndSignals signals{SIGINT, SIGTERM, SIGHUP};
-  const auto connection = connect_to_topic(options, arguments);
-  if (!connection) return connection.error();
+  ASSIGN_OR_RETURN(connection, connect_to_topic(options, arguments));
   client::MemberSettings settings = arguments.member;
   settings.backoff_ms_max = std::max(settings.backoff_ms, settings.backoff_ms_max);
   const auto member =
-      client::Member::open(*connection->client, arguments.name, *arguments.group, settings);
+      client::Member::open(*connection.client, arguments.name, *arguments.group, settings);
   client::Work work{settings.concurrency};
   work.handle = [&](const std::shared_ptr<client::Message>& message) {
-    auto error = run_job(arguments.command, *message);
-    if (!error) return error;
+    ASSIGN_OR_RETURN(error, run_job(arguments.command, *message));
     const recipes::Claim claim = message->claim();
     const std::string line = fmt::format("paxledger: message {} failed in attempt {}: {}\n",
-                                         claim.message.value(), claim.attempt, escape(*error));
+                                         claim.message.value(), claim.attempt, escape(error));
     std::ignore = net::write_fully(STDERR_FILENO, line);
     return error;
   };
@@ -42,7 +41,7 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
     return received > 0;
   };
   if (arguments.idle > Duration::zero()) work.idle = arguments.idle;
-  if (const auto worked = client::work(*member, work); !worked) return worked.error();
+  RETURN_IF_ERROR(client::work(*member, work));
   return ExitCode::ok;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 
 namespace paxledger::cli {
@@ -17,20 +18,18 @@ Result<bool> is_before(client::Client& client, const client::CallOptions& call, 
     return {};
   };
   if (moment.time) {
-    const auto read = client::read_blocks(client, call, height, height, judge);
-    return read ? Result<bool>(is_earlier) : read.error();
+    RETURN_IF_ERROR(client::read_blocks(client, call, height, height, judge));
+    return is_earlier;
   }
-  const auto page = client.chain(height, call).get();
-  if (!page) return page.error();
-  if (!page->outcomes || page->outcomes->empty() || page->outcomes->front().empty()) {
+  ASSIGN_OR_RETURN(page, client.chain(height, call).get());
+  if (!page.outcomes || page.outcomes->empty() || page.outcomes->front().empty()) {
     return Error{ErrorCode::pruned, "the node does not know the revisions of block " +
                                         std::to_string(height.value()) + "; name a time instead"};
   }
-  const std::string_view encoded = page->outcomes->front().view();
-  const auto outcomes = kv::decode_outcomes(encoded);
-  if (!outcomes) return outcomes.error();
+  const std::string_view encoded = page.outcomes->front().view();
+  ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes(encoded));
   return kv::revision_before(encoded) < *moment.revision &&
-         std::ranges::all_of(*outcomes, [&](const kv::Outcome& outcome) {
+         std::ranges::all_of(outcomes, [&](const kv::Outcome& outcome) {
            return outcome.revision <= *moment.revision;
          });
 }
@@ -43,9 +42,8 @@ Result<Height> first_block_after(client::Client& client, const client::CallOptio
   Height high = last.next();
   while (low < high) {
     const Height middle((low.value() + high.value()) / 2);
-    const auto is_earlier = is_before(client, call, middle, moment);
-    if (!is_earlier) return is_earlier.error();
-    if (*is_earlier) {
+    ASSIGN_OR_RETURN(is_earlier, is_before(client, call, middle, moment));
+    if (is_earlier) {
       low = middle.next();
     } else {
       high = middle;

@@ -1,6 +1,7 @@
 // diff: the keys that differ between two moments.
 #include <memory>
 
+#include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/recovery/backup_commands.hpp"
@@ -22,56 +23,53 @@ struct DiffArguments {
 };
 
 Result<kv::DiffQuery> question_of(const DiffArguments& arguments) {
-  const auto since = moment_of("--since", arguments.since);
-  const auto until = since ? moment_of("--until", arguments.until) : since;
-  if (!until) return until.error();
+  ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+  ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
   return kv::DiffQuery{.range = arguments.key ? kv::KeyRange::of_key(*arguments.key)
                                               : kv::KeyRange::of_prefix(arguments.prefix),
-                       .since = *since,
-                       .until = *until,
+                       .since = since,
+                       .until = until,
                        .user = arguments.user,
                        .limit = arguments.limit.value_or(UINT64_MAX)};
 }
 
 Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArguments& arguments,
                                   const kv::DiffQuery& question) {
-  const auto answer =
-      ask_backup(options, arguments.verification.backup, arguments.verification.keys, question);
-  if (!answer) return answer.error();
+  ASSIGN_OR_RETURN(answer, ask_backup(options, arguments.verification.backup,
+                                      arguments.verification.keys, question));
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "changes");
   const DifferenceList list(options, listing, arguments.style);
-  for (const kv::Difference& difference : answer->rows) {
+  for (const kv::Difference& difference : answer.rows) {
     if (auto added = list.add(difference); !added) return listing.fail(added.error());
   }
-  listing.close({{"since", answer->since.value()}, {"until", answer->until.value()}});
-  if (answer->rows.empty()) listing.add_text("no differences\n");
+  listing.close({{"since", answer.since.value()}, {"until", answer.until.value()}});
+  if (answer.rows.empty()) listing.add_text("no differences\n");
   return listing.finish();
 }
 
 Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& arguments) {
-  if (auto checked = arguments.verification.check(); !checked) return checked.error();
+  RETURN_IF_ERROR(arguments.verification.check());
   const auto question = question_of(arguments);
   if (question && !arguments.verification.backup.empty()) {
     return show_backup_diff(options, arguments, *question);
   }
-  auto connection = question ? connect(options) : question.error();
-  const auto call = connection ? connection->call_to(arguments.node) : connection.error();
-  if (!call) return call.error();
+  ASSIGN_OR_RETURN(connection, question ? connect(options) : question.error());
+  ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
 
   Json members = Json::object();
   const auto diff = std::make_shared<client::Diff>(*question);
   const auto next_page = [&]() -> Result<client::Diff::Page> {
     if (!arguments.verification.verify) {
       auto page = client::await<Result<client::Diff::Page>>(
-          [&](const auto& done) { diff->next(*connection->client, *call, done); });
+          [&](const auto& done) { diff->next(*connection.client, call, done); });
       members = {{"since", diff->since().value()}, {"until", diff->until().value()}};
       return page;
     }
-    auto answer = ask_verified(options, *connection, arguments.verification, *question, members);
-    if (!answer) return answer.error();
-    members.update({{"since", answer->since.value()}, {"until", answer->until.value()}});
-    return std::move(answer->rows);
+    ASSIGN_OR_RETURN(answer,
+                     ask_verified(options, connection, arguments.verification, *question, members));
+    members.update({{"since", answer.since.value()}, {"until", answer.until.value()}});
+    return std::move(answer.rows);
   };
   Listing listing(options, Listing::Lines::allowed);
   listing.open(Json::object(), "changes");

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
+
 namespace paxledger::cli {
 namespace {
 
@@ -13,15 +15,13 @@ Result<std::optional<Divergence>> compare(const std::vector<ComparedChain>& chai
   std::uint64_t same = std::max(chains[a].first, chains[b].first) - 1;
   std::uint64_t different = std::min(chains[a].height, chains[b].height) + 1;
   for (std::uint64_t at = different - 1; at > same; at = same + (different - same) / 2) {
-    const auto hash = chains[a].hash_at(at);
-    if (!hash) return hash.error();
-    const auto other_hash = chains[b].hash_at(at);
-    if (!other_hash) return other_hash.error();
-    if (*hash == *other_hash) {
+    ASSIGN_OR_RETURN(hash, chains[a].hash_at(at));
+    ASSIGN_OR_RETURN(other_hash, chains[b].hash_at(at));
+    if (hash == other_hash) {
       same = at;
     } else {
       different = at;
-      found = Divergence{b, at, *hash, *other_hash};
+      found = Divergence{b, at, hash, other_hash};
     }
   }
   return found;
@@ -35,9 +35,8 @@ Result<std::vector<std::optional<Divergence>>> find_divergences(
   std::vector<std::vector<std::optional<Divergence>>> conflicts(count);
   for (std::size_t a = 0; a < count; ++a) {
     for (std::size_t b = 0; b < count; ++b) {
-      auto conflict = a == b ? std::optional<Divergence>() : compare(chains, a, b);
-      if (!conflict) return conflict.error();
-      conflicts[a].push_back(std::move(*conflict));
+      ASSIGN_OR_RETURN(conflict, a == b ? std::optional<Divergence>() : compare(chains, a, b));
+      conflicts[a].push_back(std::move(conflict));
     }
   }
   std::vector<std::optional<Divergence>> found(count);

@@ -8,6 +8,7 @@
 
 #include "base/bytes.hpp"
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/history/block_view.hpp"
 #include "cli/history/outcome_check.hpp"
 #include "compat/old_export.hpp"
@@ -44,12 +45,11 @@ Result<std::uint64_t> append_line(ledger::Chain& chain, OutcomeCheck* check, Exp
   if (!json.is_object()) return Error{ErrorCode::damaged, "it is not one JSON object"};
   const auto bytes = from_hex(get_or(json, "bytes", std::string()));
   if (!bytes) return Error{ErrorCode::damaged, "`bytes` is not hexadecimal"};
-  const auto block = ledger::decode_block(SharedBytes(*bytes));
-  if (!block) return block.error();
+  ASSIGN_OR_RETURN(block, ledger::decode_block(SharedBytes(*bytes)));
   // People read the other fields, so none may tell something else than the block.
   const Json told = json.value("operations", Json());
   const bool has_outcomes = take_outcomes(json) > 0;
-  const Json expected = block_json(*block);
+  const Json expected = block_json(block);
   for (const auto& [name, value] : expected.items()) {
     const auto member = json.find(name);
     if (member == json.end() || nlohmann::json(*member) != nlohmann::json(value)) {
@@ -57,13 +57,12 @@ Result<std::uint64_t> append_line(ledger::Chain& chain, OutcomeCheck* check, Exp
     }
   }
   ledger::Chain longer = chain;
-  if (auto linked = link_exported(longer, summary.first, *block); !linked) return linked.error();
-  if (!has_outcomes) summary.outcomes_missing += block->header.op_count;
-  if (has_outcomes && check == nullptr) summary.outcomes_unchecked += block->header.op_count;
-  const auto derived = check == nullptr ? client::Outcomes() : check->derive(*block);
-  if (!derived) return derived.error();
-  if (has_outcomes && *derived &&
-      nlohmann::json(told) != nlohmann::json(block_json(*block, *derived)["operations"])) {
+  RETURN_IF_ERROR(link_exported(longer, summary.first, block));
+  if (!has_outcomes) summary.outcomes_missing += block.header.op_count;
+  if (has_outcomes && check == nullptr) summary.outcomes_unchecked += block.header.op_count;
+  ASSIGN_OR_RETURN(derived, check == nullptr ? client::Outcomes() : check->derive(block));
+  if (has_outcomes && derived &&
+      nlohmann::json(told) != nlohmann::json(block_json(block, derived)["operations"])) {
     return Error{ErrorCode::damaged, "an `outcome` is not what follows from the blocks"};
   }
   chain = longer;

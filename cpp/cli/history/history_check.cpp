@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "engine/state/applied_state.hpp"
 #include "history/audit.hpp"
@@ -155,16 +156,15 @@ class HistoryCheck {
           fmt::format("applying block {} of {}", block.header.height.value(), last.value()));
       history::Table table({block.header.height, state.height(), state.store().revision(),
                             state.store().revision()});
-      auto applied = state.apply_block(block);
-      if (!applied) return applied.error();
+      ASSIGN_OR_RETURN(applied, state.apply_block(block));
       state.drop_trees_below(Height(UINT64_MAX));
-      table.add(std::move(applied->record));
+      table.add(std::move(applied.record));
       history::add_to_digest(digest, table, first, last);
       return {};
     };
-    const auto read =
-        read_blocks(*connection_.client, {.endpoint = endpoint}, Height(1), last, apply);
-    return read ? Result<Digest>(digest) : read.error();
+    RETURN_IF_ERROR(
+        read_blocks(*connection_.client, {.endpoint = endpoint}, Height(1), last, apply));
+    return digest;
   }
 
   Connection& connection_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/diff_view.hpp"
@@ -127,10 +128,10 @@ Result<client::History::Page> next_changes(const CommonOptions& options,
     return client::await<Result<client::History::Page>>(
         [&](const auto& done) { history.next(*connection.client, call, done); });
   }
-  auto answer = ask_verified(options, connection, arguments.verification, question, members);
-  if (!answer) return answer.error();
+  ASSIGN_OR_RETURN(answer,
+                   ask_verified(options, connection, arguments.verification, question, members));
   client::History::Page changes;
-  for (kv::Difference& row : answer->rows) changes.push_back(std::move(row.last));
+  for (kv::Difference& row : answer.rows) changes.push_back(std::move(row.last));
   return changes;
 }
 
@@ -182,18 +183,17 @@ class HistoryList {
 Result<ExitCode> show_backup_history(const CommonOptions& options,
                                      const HistoryArguments& arguments,
                                      const kv::DiffQuery& question) {
-  const auto answer =
-      ask_backup(options, arguments.verification.backup, arguments.verification.keys, question);
-  if (!answer) return answer.error();
+  ASSIGN_OR_RETURN(answer, ask_backup(options, arguments.verification.backup,
+                                      arguments.verification.keys, question));
   HistoryList list(options, arguments);
-  for (const auto& [before, change] : answer->rows) {
-    const bool is_lost = answer->lost.contains({change.revision, std::string(change.key.view())});
+  for (const auto& [before, change] : answer.rows) {
+    const bool is_lost = answer.lost.contains({change.revision, std::string(change.key.view())});
     const auto added =
         list.add({change, before ? std::optional(before->value) : std::nullopt, is_lost});
     if (!added) return list.fail(added.error());
   }
-  return answer->is_complete ? list.finish(Json::object())
-                             : list.end_with(backup::before_backup(answer->since));
+  return answer.is_complete ? list.finish(Json::object())
+                            : list.end_with(backup::before_backup(answer.since));
 }
 
 Result<kv::DiffQuery> history_question(const HistoryArguments& arguments) {
@@ -228,26 +228,25 @@ Result<ExitCode> show_history(const CommonOptions& options, const HistoryArgumen
   if (!arguments.prefix && arguments.key.value_or("").empty()) {
     return Error{ErrorCode::configuration, "name a key that is not empty, or --prefix"};
   }
-  if (auto checked = arguments.verification.check(); !checked) return checked.error();
+  RETURN_IF_ERROR(arguments.verification.check());
   ASSIGN_OR_RETURN(question, history_question(arguments));
   if (!arguments.verification.backup.empty()) {
     return show_backup_history(options, arguments, question);
   }
-  auto connection = connect(options);
-  const auto call = connection ? connection->call_to(arguments.node) : connection.error();
-  if (!call) return call.error();
-  ASSIGN_OR_RETURN(history, open_history(*connection->client, *call, question));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
+  ASSIGN_OR_RETURN(history, open_history(*connection.client, call, question));
   HistoryList list(options, arguments);
   Json members = Json::object();
   for (bool has_more = true; has_more;
        has_more = !arguments.verification.verify && history->has_more()) {
     const auto reply =
-        next_changes(options, arguments, *connection, *call, question, *history, members);
+        next_changes(options, arguments, connection, call, question, *history, members);
     if (!reply) return list.end_with(reply.error());
     for (const kv::PastChange& change : *reply) {
       ListedChange listed{change};
       const auto read =
-          arguments.diff ? read_before(*connection->client, *call, listed) : Result<void>();
+          arguments.diff ? read_before(*connection.client, call, listed) : Result<void>();
       if (!read) return list.end_with(read.error());
       if (auto added = list.add(listed); !added) return list.fail(added.error());
     }

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <memory>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/block_search.hpp"
@@ -41,17 +42,15 @@ struct LogArguments {
 
 // From the files of this machine, which are read twice: first to check them, and for the height.
 Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& arguments) {
-  const auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const std::string data_dir = (*cluster)->configuration().data_dir;
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  const std::string data_dir = cluster->configuration().data_dir;
   storage::PosixDisk disk;
-  const auto head =
-      compat::read_old_history(disk, data_dir, [](const ledger::Block&) { return Result<void>(); });
-  if (!head) return head.error();
-  const std::uint64_t last = std::min(arguments.to.value_or(head->value()), head->value());
+  ASSIGN_OR_RETURN(head, compat::read_old_history(
+                             disk, data_dir, [](const ledger::Block&) { return Result<void>(); }));
+  const std::uint64_t last = std::min(arguments.to.value_or(head.value()), head.value());
   const std::uint64_t first = arguments.from.value_or(last - std::min(last, arguments.count()) + 1);
   Listing listing(options, Listing::Lines::allowed);
-  listing.open({{"head", head->value()}}, "blocks");
+  listing.open({{"head", head.value()}}, "blocks");
   BlockLister lister{&listing, options.json(), arguments.full};
   const auto read = compat::read_old_history(disk, data_dir, [&](const ledger::Block& block) {
     const std::uint64_t height = block.header.height.value();
@@ -60,7 +59,7 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
   if (!read) return listing.fail(read.error());
   listing.close();
   if (lister.blocks == 0) {
-    listing.add_text(fmt::format("no blocks; the height is {}\n", head->value()));
+    listing.add_text(fmt::format("no blocks; the height is {}\n", head.value()));
   }
   return listing.finish();
 }
@@ -84,13 +83,12 @@ Result<std::uint64_t> find_first_shown(client::Client& client, const client::Cal
        step = std::min(2 * step, kStepMax)) {
     const std::uint64_t first = std::max(lowest, last - std::min(last, step) + 1);
     std::vector<std::uint64_t> shown;
-    const auto read = read_blocks(client, call, Height(first), Height(last),
-                                  [&](const ledger::Block& block, const auto& /*outcomes*/) {
-                                    if (!is_housekeeping(block))
-                                      shown.push_back(block.header.height.value());
-                                    return Result<void>();
-                                  });
-    if (!read) return read.error();
+    RETURN_IF_ERROR(read_blocks(client, call, Height(first), Height(last),
+                                [&](const ledger::Block& block, const auto& /*outcomes*/) {
+                                  if (!is_housekeeping(block))
+                                    shown.push_back(block.header.height.value());
+                                  return Result<void>();
+                                }));
     if (shown.size() >= count) return shown[shown.size() - count];
     count -= shown.size();
     last = first - 1;
@@ -134,87 +132,77 @@ Result<ShownBlocks> choose_blocks(client::Client& client, const client::CallOpti
 
 Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
   if (arguments.before_upgrade) return show_old_log(options, arguments);
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  auto call = connection->call_to(arguments.node);
+  ASSIGN_OR_RETURN(connection, connect(options));
+  auto call = connection.call_to(arguments.node);
   if (!call) return call.error();
-  client::Client& client = *connection->client;
+  client::Client& client = *connection.client;
   call = fresh_source(client, *call);
-  const auto head = read_height(client, *call);
-  if (!head) return head.error();
-  ASSIGN_OR_RETURN(shown, choose_blocks(client, *call, arguments, *head));
+  ASSIGN_OR_RETURN(head, read_height(client, *call));
+  ASSIGN_OR_RETURN(shown, choose_blocks(client, *call, arguments, head));
   Listing listing(options, Listing::Lines::allowed);
-  listing.open({{"head", head->value()}}, "blocks");
+  listing.open({{"head", head.value()}}, "blocks");
   BlockLister lister{&listing,
                      options.json(),
                      arguments.full,
                      true,
                      arguments.hides_housekeeping,
-                     connection->configuration ? &*connection->configuration : nullptr};
+                     connection.configuration ? &*connection.configuration : nullptr};
   const auto read = read_blocks(client, *call, shown.first, shown.last, std::ref(lister));
   if (!read) return listing.fail(read.error());
   listing.close();
   if (lister.blocks == 0) {
-    listing.add_text(fmt::format("no blocks; the height is {}\n", head->value()));
+    listing.add_text(fmt::format("no blocks; the height is {}\n", head.value()));
   }
   return listing.finish();
 }
 
 Result<ExitCode> export_chain(const CommonOptions& options, const std::string& file,
                               const std::optional<std::uint32_t>& node) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto any = connection->call_to(node);
-  if (!any) return any.error();
-  auto endpoints = connection->select(node);
-  if (!endpoints) return endpoints.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(any, connection.call_to(node));
+  ASSIGN_OR_RETURN(endpoints, connection.select(node));
   // All blocks come from one node, so that they belong to one history.
-  const client::CallOptions source = fresh_source(*connection->client, *any);
-  if (source.endpoint) *endpoints = {*source.endpoint};
-  const auto answers = connection->ask(
-      "status", *endpoints,
-      std::min(connection->status_timeout, source.deadline.value_or(Duration::max())));
+  const client::CallOptions source = fresh_source(*connection.client, any);
+  if (source.endpoint) endpoints = {*source.endpoint};
+  const auto answers = connection.ask(
+      "status", endpoints,
+      std::min(connection.status_timeout, source.deadline.value_or(Duration::max())));
   const auto found = std::find_if(answers.begin(), answers.end(),
                                   [](const client::Outcome& answer) { return answer.ok(); });
   if (found == answers.end()) return answers.front().error();
-  const client::CallOptions call{
-      .endpoint = (*endpoints)[static_cast<std::size_t>(found - answers.begin())]};
+  const client::CallOptions call{.endpoint =
+                                     endpoints[static_cast<std::size_t>(found - answers.begin())]};
   const std::string cluster = get_or(parse(found->value.view()), "cluster", std::string());
-  const auto head = read_height(*connection->client, call);
-  if (!head) return head.error();
-  const auto first = read_first_height(*connection->client, call);
-  if (!first) return first.error();
-  if (*first > std::max(*head, Height(1)))
+  ASSIGN_OR_RETURN(head, read_height(*connection.client, call));
+  ASSIGN_OR_RETURN(first, read_first_height(*connection.client, call));
+  if (first > std::max(head, Height(1)))
     return Error{ErrorCode::pruned,
                  "the node has only a snapshot yet; choose another one with --node"};
 
-  auto output = Output::open(file);
-  if (!output) return output.error();
-  write_export_header(output->stream(), cluster, *first, *head);
+  ASSIGN_OR_RETURN(output, Output::open(file));
+  write_export_header(output.stream(), cluster, first, head);
   ledger::Chain chain(ledger::cluster_id(cluster));
   const bool fills_terminal = options.is_output_taken && ::isatty(STDOUT_FILENO) == 1;
   const auto write = [&](const ledger::Block& block,
                          const client::Outcomes& outcomes) -> Result<void> {
-    if (auto linked = link_exported(chain, *first, block); !linked) return linked;
+    RETURN_IF_ERROR(link_exported(chain, first, block));
     if (!fills_terminal) {
-      show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head->value()));
+      show_progress(fmt::format("exporting block {} of {}", chain.height().value(), head.value()));
     }
-    write_export_block(output->stream(), block, outcomes);
-    return output->check();
+    write_export_block(output.stream(), block, outcomes);
+    return output.check();
   };
-  auto done = read_blocks(*connection->client, call, *first, *head, write);
-  if (done) done = output->finish();
-  if (!done) return done.error();
+  RETURN_IF_ERROR(read_blocks(*connection.client, call, first, head, write));
+  RETURN_IF_ERROR(output.finish());
   const std::string pruned =
-      *first > Height(1) ? fmt::format("; those below {} are pruned", first->value()) : "";
-  return print(
-      options,
-      {{"file", file},
-       {"first_block", first->value()},
-       {"height", chain.height().value()},
-       {"head", chain.hash().hex()}},
-      fmt::format("exported {} blocks to {}{}; head {}", head->value() + 1 - first->value(),
-                  output->name(), pruned, chain.hash().hex()));
+      first > Height(1) ? fmt::format("; those below {} are pruned", first.value()) : "";
+  return print(options,
+               {{"file", file},
+                {"first_block", first.value()},
+                {"height", chain.height().value()},
+                {"head", chain.hash().hex()}},
+               fmt::format("exported {} blocks to {}{}; head {}", head.value() + 1 - first.value(),
+                           output.name(), pruned, chain.hash().hex()));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "cli/history/longest_chain.hpp"
 
+#include "base/try.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "client/keys/block_reader.hpp"
 
@@ -28,10 +29,9 @@ Result<LongestChain> find_longest_chain(Connection& connection) {
       client::await([&](const auto& done) { client.catch_up(call, done); });
   if (!fresh.ok()) return fresh.error();
   call.endpoint = fresh.endpoint;
-  const auto first = find_first_height(client, call);
-  const auto last = first ? client::read_height(client, call) : first;
-  if (!last) return last.error();
-  return LongestChain{call, *first, *last};
+  ASSIGN_OR_RETURN(first, find_first_height(client, call));
+  ASSIGN_OR_RETURN(last, client::read_height(client, call));
+  return LongestChain{call, first, last};
 }
 
 }  // namespace paxledger::cli

@@ -6,6 +6,7 @@
 #include <memory>
 #include <set>
 
+#include "base/try.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
@@ -41,12 +42,11 @@ bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
 Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
                           const std::vector<Json>& nodes, NodeId node, Listing& listing) {
   storage::PosixDisk disk;
-  const auto files =
-      storage::list_lost_blocks(disk, {connection.configuration->node_directory(node).string()});
-  if (!files) return files.error();
-  if (files->empty()) return false;
+  ASSIGN_OR_RETURN(files, storage::list_lost_blocks(
+                              disk, {connection.configuration->node_directory(node).string()}));
+  if (files.empty()) return false;
   Json members{{"node", node.value()}, {"files", Json::array()}};
-  for (const storage::LostFile& file : *files) members["files"].push_back(file.path);
+  for (const storage::LostFile& file : files) members["files"].push_back(file.path);
   listing.open(members, "blocks");
   listing.add_text(fmt::format(
       "Node {} had blocks that the majority lacks. Either other nodes were put back to an older "
@@ -54,15 +54,14 @@ Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
       node.value()));
   BlockLister lister{&listing, options.json(), true};
   std::set<Digest> left_out;
-  for (const storage::LostFile& file : *files) {
+  for (const storage::LostFile& file : files) {
     if (!add_agreed_hashes(connection, nodes, file, left_out)) {
       std::cerr << "warning: cannot compare " << escape(file.path)
                 << " with the history of the leader; the cluster may have its first blocks\n";
     }
-    const auto read = storage::read_lost_blocks(disk, file, [&](const ledger::Block& block) {
+    RETURN_IF_ERROR(storage::read_lost_blocks(disk, file, [&](const ledger::Block& block) {
       return left_out.insert(block.hash).second ? lister(block) : Result<void>();
-    });
-    if (!read) return read.error();
+    }));
   }
   listing.close();
   listing.add_text(

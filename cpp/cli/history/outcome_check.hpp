@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "base/try.hpp"
 #include "client/keys/block_reader.hpp"
 #include "engine/state/applied_state.hpp"
 
@@ -16,9 +17,9 @@ class OutcomeCheck {
   Result<client::Outcomes> derive(const ledger::Block& block) {
     const auto applied = state_.apply_block(block);
     state_.drop_trees_below(Height(UINT64_MAX));
-    auto outcomes = applied ? kv::decode_outcomes(applied->record.outcomes) : applied.error();
-    if (!outcomes) return outcomes.error();
-    return client::Outcomes(std::move(*outcomes));
+    ASSIGN_OR_RETURN(outcomes,
+                     applied ? kv::decode_outcomes(applied->record.outcomes) : applied.error());
+    return client::Outcomes(std::move(outcomes));
   }
 
  private:

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
 #include "client/keys/diff.hpp"
 #include "config/moments.hpp"
@@ -94,22 +95,21 @@ Result<client::SignedAnswer> ask_verified(const CommonOptions& options,
                                           const Connection& connection,
                                           const VerifyAnswerArguments& arguments,
                                           const kv::DiffQuery& question, Json& json) {
-  const auto verifier = connection.verifier(arguments.keys);
-  if (!verifier) return verifier.error();
+  ASSIGN_OR_RETURN(verifier, connection.verifier(arguments.keys));
   std::optional<std::filesystem::path> file;
   if (!arguments.save.empty()) file = arguments.save;
-  auto verified = client::await<Result<client::VerifiedDiff>>(
-      [&](const auto& done) { client::verify_diff(*verifier, question, file, {}, done); });
-  if (!verified) return verified.error();
+  ASSIGN_OR_RETURN(verified, client::await<Result<client::VerifiedDiff>>([&](const auto& done) {
+                     client::verify_diff(verifier, question, file, {}, done);
+                   }));
   json["verified"] = true;
-  const std::string signers = add_signers(json, verified->signers);
-  json["dissent"] = verified->dissent;
-  for (const std::string& sentence : verified->dissent) say("warning: " + sentence);
+  const std::string signers = add_signers(json, verified.signers);
+  json["dissent"] = verified.dissent;
+  for (const std::string& sentence : verified.dissent) say("warning: " + sentence);
   if (!options.json()) {
-    say(fmt::format("verified up to revision {}: signed by {}", verified->answer.until.value(),
+    say(fmt::format("verified up to revision {}: signed by {}", verified.answer.until.value(),
                     signers));
   }
-  return std::move(verified->answer);
+  return std::move(verified.answer);
 }
 
 Result<ExitCode> verify_answer_file(const CommonOptions& options, net::InputFile& file,
@@ -119,22 +119,20 @@ Result<ExitCode> verify_answer_file(const CommonOptions& options, net::InputFile
     return Error{ErrorCode::configuration,
                  "a proof requires --keys, with what `paxledger member keys` printed"};
   }
-  const auto keys = client::read_keys(keys_file);
-  auto bytes = keys ? file.read(kProofBytesMax) : keys.error();
-  const auto answer =
-      bytes ? client::SignedAnswer::decode(SharedBytes(std::move(*bytes))) : bytes.error();
-  const auto signers = answer ? answer->verify(*keys) : answer.error();
-  if (!signers) return signers.error();
+  ASSIGN_OR_RETURN(keys, client::read_keys(keys_file));
+  ASSIGN_OR_RETURN(bytes, file.read(kProofBytesMax));
+  ASSIGN_OR_RETURN(answer, client::SignedAnswer::decode(SharedBytes(std::move(bytes))));
+  ASSIGN_OR_RETURN(signers, answer.verify(keys));
   Json json{{"ok", true},
-            {"question", question_text(*answer)},
-            {"since", answer->since.value()},
-            {"until", answer->until.value()}};
-  const std::string names = add_signers(json, *signers);
+            {"question", question_text(answer)},
+            {"since", answer.since.value()},
+            {"until", answer.until.value()}};
+  const std::string names = add_signers(json, signers);
   Listing listing(options);
   listing.open(json, "changes");
-  listing.add_text(fmt::format("valid proof of {}; signed by {}\n", question_text(*answer), names));
-  const DifferenceList list(options, listing, {.is_history = answer->question.every_change});
-  for (const kv::Difference& row : answer->rows) {
+  listing.add_text(fmt::format("valid proof of {}; signed by {}\n", question_text(answer), names));
+  const DifferenceList list(options, listing, {.is_history = answer.question.every_change});
+  for (const kv::Difference& row : answer.rows) {
     if (auto added = list.add(row); !added) return listing.fail(added.error());
   }
   listing.close();

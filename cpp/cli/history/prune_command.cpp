@@ -62,18 +62,16 @@ Height first_above_holes(const Json& node) {
 
 Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   client::Client& client = *connection.client;
-  const auto source = find_longest_chain(connection);
-  if (!source) return source.error();
-  if (moment.is_present()) return Horizon{source->last.next(), true};
+  ASSIGN_OR_RETURN(source, find_longest_chain(connection));
+  if (moment.is_present()) return Horizon{source.last.next(), true};
   // The search cannot read a hole, so it first tries the blocks above all of them.
-  const Height whole = first_above_holes(node_status(connection).at(*source->call.endpoint));
-  if (whole > source->first) {
-    ASSIGN_OR_RETURN(later, first_block_after(client, source->call, moment, whole, source->last));
+  const Height whole = first_above_holes(node_status(connection).at(*source.call.endpoint));
+  if (whole > source.first) {
+    ASSIGN_OR_RETURN(later, first_block_after(client, source.call, moment, whole, source.last));
     if (later > whole) return Horizon{later};
   }
-  ASSIGN_OR_RETURN(low,
-                   first_block_after(client, source->call, moment, source->first, source->last));
-  return Horizon{low == source->first ? Height(0) : low};
+  ASSIGN_OR_RETURN(low, first_block_after(client, source.call, moment, source.first, source.last));
+  return Horizon{low == source.first ? Height(0) : low};
 }
 
 // Whether the node has a hole in this state among the blocks that are to go.
@@ -246,33 +244,29 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
   // Not the time of this machine, whose clock may be behind.
-  const auto moment =
-      arguments.before == "now" ? kv::Moment() : moment_of("--before", arguments.before);
-  auto connection = moment ? connect(options) : moment.error();
-  if (!connection) return connection.error();
-  if (auto past = check_is_past(*connection, *moment); !past) return past.error();
-  const auto horizon = find_horizon(*connection, *moment);
-  if (!horizon) return horizon.error();
-  if (horizon->first == Height(0)) {
+  ASSIGN_OR_RETURN(
+      moment, arguments.before == "now" ? kv::Moment() : moment_of("--before", arguments.before));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  RETURN_IF_ERROR(check_is_past(connection, moment));
+  ASSIGN_OR_RETURN(horizon, find_horizon(connection, moment));
+  if (horizon.first == Height(0)) {
     return print(options, {{"ok", true}, {"first_block", nullptr}}, "nothing is as old as that");
   }
   const std::string summary = fmt::format(
       "{} goes for good: no earlier moment can be read or restored. Present values stay.",
-      horizon->is_now ? "All history"
-                      : fmt::format("The history before block {}", horizon->first.value()));
+      horizon.is_now ? "All history"
+                     : fmt::format("The history before block {}", horizon.first.value()));
   if (arguments.dry_run) {
-    return print(options, {{"ok", true}, {"first_block", horizon->first.value()}}, summary);
+    return print(options, {{"ok", true}, {"first_block", horizon.first.value()}}, summary);
   }
-  if (auto agreed = arguments.yes ? Result<void>() : confirm(summary); !agreed)
-    return agreed.error();
+  RETURN_IF_ERROR(arguments.yes ? Result<void>() : confirm(summary));
 
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);
-  if (!horizon->is_now) RETURN_IF_ERROR(await_whole_node(*connection, horizon->first, until));
+  if (!horizon.is_now) RETURN_IF_ERROR(await_whole_node(connection, horizon.first, until));
   PruningWatch watch;
-  const auto mark = log_prune(*connection, *horizon, watch, until);
-  if (!mark) return mark.error();
-  return report_pruning(options, *connection, await_nodes(*connection, *mark, watch, until), *mark);
+  ASSIGN_OR_RETURN(mark, log_prune(connection, horizon, watch, until));
+  return report_pruning(options, connection, await_nodes(connection, mark, watch, until), mark);
 }
 
 }  // namespace

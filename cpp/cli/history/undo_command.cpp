@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "base/try.hpp"
 #include "cli/history/difference_list.hpp"
 #include "cli/history/past_options.hpp"
 #include "client/keys/undo.hpp"
@@ -28,7 +29,7 @@ Result<void> list_plan(const CommonOptions& options, const UndoArguments& argume
                        const recipes::UndoPlan& plan, Listing& listing, Json& members) {
   const DifferenceList list(options, listing, arguments.style);
   for (const kv::Difference& change : plan.changes) {
-    if (auto added = list.add(change); !added) return added;
+    RETURN_IF_ERROR(list.add(change));
   }
   members["left_alone"] = Json::array();
   for (const auto& [difference, why] : plan.left_alone) {
@@ -61,44 +62,41 @@ Result<client::UndoQuery> query_of(const CommonOptions& options, const UndoArgum
   if (options.json() && !arguments.yes && !arguments.dry_run) {
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
-  const auto since = moment_of("--since", arguments.since);
-  const auto until = since ? moment_of("--until", arguments.until) : since;
-  if (!until) return until.error();
+  ASSIGN_OR_RETURN(since, moment_of("--since", arguments.since));
+  ASSIGN_OR_RETURN(until, moment_of("--until", arguments.until));
   client::UndoQuery query = arguments.query;
   query.revision = std::optional<Revision>(arguments.revision);
-  if (arguments.since) query.since = *since;
-  query.until = *until;
+  if (arguments.since) query.since = since;
+  query.until = until;
   return query;
 }
 
 Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& arguments) {
-  const auto query = query_of(options, arguments);
-  const auto connection = query ? connect(options) : query.error();
-  if (!connection) return connection.error();
-  client::Client& client = *connection->client;
-  const auto planned = client::await<Result<std::shared_ptr<const client::Undo>>>(
-      [&](const auto& done) { client::plan_undo(client, *query, {}, done); });
-  if (!planned) return planned.error();
-  const recipes::UndoPlan& plan = (*planned)->plan;
+  ASSIGN_OR_RETURN(query, query_of(options, arguments));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  client::Client& client = *connection.client;
+  ASSIGN_OR_RETURN(planned,
+                   client::await<Result<std::shared_ptr<const client::Undo>>>(
+                       [&](const auto& done) { client::plan_undo(client, query, {}, done); }));
+  const recipes::UndoPlan& plan = planned->plan;
 
-  Json members{{"since", (*planned)->since.value()}, {"steps", plan.steps.size()}};
+  Json members{{"since", planned->since.value()}, {"steps", plan.steps.size()}};
   Listing listing(options);
   listing.open(Json::object(), "changes");
   if (auto listed = list_plan(options, arguments, plan, listing, members); !listed)
     return listing.fail(listed.error());
   const std::string summary =
-      plan.changes.empty() ? "nothing to undo" : summary_of(*query, **planned);
+      plan.changes.empty() ? "nothing to undo" : summary_of(query, *planned);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
   if (!writes || arguments.yes) listing.add_text(summary + "\n");
   if (!writes) return listing.close(members), listing.finish();
   if (!options.json()) {
     if (const ExitCode code = listing.finish(); code != ExitCode::ok) return code;
-    if (auto agreed = arguments.yes ? Result<void>() : confirm(summary); !agreed)
-      return agreed.error();
+    RETURN_IF_ERROR(arguments.yes ? Result<void>() : confirm(summary));
   }
 
   const auto outcome =
-      client::await([&](const auto& done) { client::undo(client, *planned, {}, done); });
+      client::await([&](const auto& done) { client::undo(client, planned, {}, done); });
   if (!options.json() && !outcome.ok())
     return report(options, outcome.error(), outcome.outcome_unknown);
   members["written"] = outcome.count;

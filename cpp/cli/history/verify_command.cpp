@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "backup/files/file_kind.hpp"
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/history/block_view.hpp"
@@ -125,10 +126,9 @@ Result<void> compare(
                         },
                         std::max<std::uint64_t>(1, std::min(chains[i].first, chains[i].height))});
   }
-  const auto divergences = find_divergences(compared, chains.size());
-  if (!divergences) return divergences.error();
+  ASSIGN_OR_RETURN(divergences, find_divergences(compared, chains.size()));
   for (std::size_t i = 0; i < intact.size(); ++i) {
-    const auto& divergence = (*divergences)[i];
+    const auto& divergence = divergences[i];
     if (!divergence) continue;
     chains[intact[i]].add_problem(
         "diverged", divergence->height,
@@ -209,17 +209,15 @@ std::vector<std::string> data_directories(const std::string& root) {
 // Checks the entries against the checkpoint. The head ties the snapshot to the cluster's blocks.
 Result<storage::ChainHead> decode_snapshot(storage::SnapshotReader& reader) {
   std::optional<engine::SnapshotDecoder> decoder;
-  const auto read = reader.read_all([&](const SharedBytes& piece) -> Result<void> {
+  RETURN_IF_ERROR(reader.read_all([&](const SharedBytes& piece) -> Result<void> {
     if (!decoder) {
       const auto record = ledger::decode_checkpoint(piece.view());
       decoder.emplace(record ? record->checkpoint.cluster : ClusterId());
     }
     return decoder->add(piece.view());
-  });
-  if (!read) return read.error();
-  const auto state = decoder ? decoder->finish() : Error{ErrorCode::damaged, "it is empty"};
-  if (!state) return state.error();
-  return storage::ChainHead{state->height(), state->head().hash};
+  }));
+  ASSIGN_OR_RETURN(state, decoder ? decoder->finish() : Error{ErrorCode::damaged, "it is empty"});
+  return storage::ChainHead{state.height(), state.head().hash};
 }
 
 // Verifies and compares directories that all have today's format, or all the old one.
@@ -242,10 +240,9 @@ Result<std::vector<VerifiedChain>> verify_alike(storage::Disk& disk,
     if (derived && !derived->empty())
       chains.back().notes.emplace_back("its folder history is checked only while the node runs");
   }
-  const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
+  RETURN_IF_ERROR(compare(chains, [&](std::size_t i, std::uint64_t height) {
     return Result<std::string>(reports[i]->hashes[height - chains[i].first].hex());
-  });
-  if (!compared) return compared.error();
+  }));
   return chains;
 }
 
@@ -258,9 +255,8 @@ Result<ExitCode> verify_directories(const CommonOptions& options, const std::str
       return compat::is_old_directory(disk, directory) != are_old;
     });
     if (directories.empty()) continue;
-    const auto alike = verify_alike(disk, directories, are_old);
-    if (!alike) return alike.error();
-    chains.insert(chains.end(), alike->begin(), alike->end());
+    ASSIGN_OR_RETURN(alike, verify_alike(disk, directories, are_old));
+    chains.insert(chains.end(), alike.begin(), alike.end());
   }
   return print_chains(options, chains);
 }
@@ -302,32 +298,29 @@ Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFil
     return Error{ErrorCode::configuration,
                  "a receipt requires --keys, with what `paxledger member keys` printed"};
   }
-  const auto keys = client::read_keys(keys_file);
-  if (!keys) return keys.error();
-  const auto bytes = file.read(kReceiptBytesMax);
-  if (!bytes) return bytes.error();
-  const auto write = client::verify_receipt(*bytes, *keys);
-  if (!write) return write.error();
-  const std::string time = format_time(write->time.microseconds());
+  ASSIGN_OR_RETURN(keys, client::read_keys(keys_file));
+  ASSIGN_OR_RETURN(bytes, file.read(kReceiptBytesMax));
+  ASSIGN_OR_RETURN(write, client::verify_receipt(bytes, keys));
+  const std::string time = format_time(write.time.microseconds());
   Json json{{"ok", true}};
-  std::string what = fmt::format("put {} {}", escape(write->key), shorten(write->value));
-  if (write->key.empty()) {
+  std::string what = fmt::format("put {} {}", escape(write.key), shorten(write.value));
+  if (write.key.empty()) {
     kv::TransactionWriter writes;
-    for (ByteReader in(write->value); !in.empty();) writes.then(kv::read_step(in));
+    for (ByteReader in(write.value); !in.empty();) writes.then(kv::read_step(in));
     const std::string command =
         kv::encode_command({kv::Transaction{writes.encode()}, SessionId(1), Sequence(1)});
     json["writes"] = operation_json(command)["then"];
     what = operation_text(command, true);
   } else {
-    set_bytes(json, "key", write->key);
-    set_bytes(json, "value", write->value);
+    set_bytes(json, "key", write.key);
+    set_bytes(json, "value", write.value);
   }
-  json["revision"] = write->revision.value();
-  json["height"] = write->height.value();
+  json["revision"] = write.revision.value();
+  json["height"] = write.height.value();
   json["time"] = time;
   return print(options, json,
                fmt::format("valid receipt: {}, revision {}, block {}, {}", what,
-                           write->revision.value(), write->height.value(), time));
+                           write.revision.value(), write.height.value(), time));
 }
 
 // Verifies a file as what it is.
@@ -339,33 +332,32 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
                  fmt::format("{} is a folder; use `paxledger verify --data-dir {}`", arguments.file,
                              shell_word(arguments.file))};
   }
-  auto file = net::InputFile::open(is_history ? arguments.history : arguments.file);
-  const auto start = file ? file->peek(backup::kFileStartBytes) : file.error();
-  if (!start) return start.error();
+  ASSIGN_OR_RETURN(file, net::InputFile::open(is_history ? arguments.history : arguments.file));
+  ASSIGN_OR_RETURN(start, file.peek(backup::kFileStartBytes));
   for (const std::string_view magic : {client::kTransactionReceiptMagic, client::kAnswerMagic}) {
-    if (auto known = backup::check_version(*start, magic); !known) return known.error();
+    RETURN_IF_ERROR(backup::check_version(start, magic));
   }
   using backup::FileKind;
-  const FileKind kind = backup::kind_of_file(*start);
+  const FileKind kind = backup::kind_of_file(start);
   if (kind == FileKind::history && !arguments.keys.empty()) {
     return Error{ErrorCode::configuration,
                  "--keys is for receipts and backups; the signatures in an export are not checked"};
   }
   if (kind == FileKind::history ||
       (is_history && (kind == FileKind::unknown || kind == FileKind::empty))) {
-    return verify_history(options, *file);
+    return verify_history(options, file);
   }
-  if (!is_history && kind == FileKind::backup) return verify_backup(options, *file, arguments.keys);
+  if (!is_history && kind == FileKind::backup) return verify_backup(options, file, arguments.keys);
   if (!is_history && kind == FileKind::history_backup)
-    return verify_history_backup(options, *file, arguments.keys);
+    return verify_history_backup(options, file, arguments.keys);
   if (!is_history && kind == FileKind::answer)
-    return verify_answer_file(options, *file, arguments.keys);
+    return verify_answer_file(options, file, arguments.keys);
   if (!is_history && kind == FileKind::receipt)
-    return verify_receipt_file(options, *file, arguments.keys);
+    return verify_receipt_file(options, file, arguments.keys);
   return Error{
       is_history || !arguments.keys.empty() ? ErrorCode::unverified : ErrorCode::configuration,
       fmt::format(
-          "{} is {}, not {}", file->name(), describe(kind),
+          "{} is {}, not {}", file.name(), describe(kind),
           is_history ? "a file of `paxledger export`" : "a receipt, a backup or an export")};
 }
 
@@ -381,10 +373,9 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
                                  const client::Outcomes& told) -> Result<void> {
     const std::uint64_t height = block.header.height.value();
     show_progress(fmt::format("{}: outcomes of block {} of {}", chain.name, height, chain.height));
-    const auto derived = check.derive(block);
-    if (!derived) return derived.error();
+    ASSIGN_OR_RETURN(derived, check.derive(block));
     if (!told) missing += block.header.op_count;
-    if (told && told != *derived && chain.problems.empty()) {
+    if (told && told != derived && chain.problems.empty()) {
       chain.add_problem("damaged", height,
                         fmt::format("the outcomes of block {} are not what follows from the "
                                     "blocks{}",
@@ -436,31 +427,28 @@ std::vector<client::Outcome> ask_to_verify(const CommonOptions& options, Connect
 Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arguments) {
   if (!arguments.file.empty() || !arguments.history.empty()) return verify_file(options, arguments);
   if (!arguments.data_dir.empty()) return verify_directories(options, arguments.data_dir);
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto endpoints = connection->select(arguments.node);
-  if (!endpoints) return endpoints.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(endpoints, connection.select(arguments.node));
   show_progress("waiting while the nodes check their histories");
-  const auto answers = ask_to_verify(options, *connection, *endpoints);
+  const auto answers = ask_to_verify(options, connection, endpoints);
   std::vector<VerifiedChain> chains;
-  chains.reserve(endpoints->size());
-  for (std::size_t i = 0; i < endpoints->size(); ++i) {
-    chains.push_back(chain_of(connection->name((*endpoints)[i]), answers[i]));
+  chains.reserve(endpoints.size());
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
+    chains.push_back(chain_of(connection.name(endpoints[i]), answers[i]));
   }
-  const auto compared = compare(chains, [&](std::size_t i, std::uint64_t height) {
+  RETURN_IF_ERROR(compare(chains, [&](std::size_t i, std::uint64_t height) {
     std::string hash;
-    const auto read = read_blocks(
-        *connection->client, {.endpoint = (*endpoints)[i]}, Height(height), Height(height),
-        [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
-          hash = block.hash.hex();
-          return {};
-        });
+    const auto read =
+        read_blocks(*connection.client, {.endpoint = endpoints[i]}, Height(height), Height(height),
+                    [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
+                      hash = block.hash.hex();
+                      return {};
+                    });
     return read ? Result<std::string>(hash) : Result<std::string>(read.error());
-  });
-  if (!compared) return compared.error();
+  }));
   for (std::size_t i = 0; arguments.outcomes && i < chains.size(); ++i)
-    check_outcomes(*connection, (*endpoints)[i], chains[i]);
-  check_derived_files(*connection, *endpoints, arguments.outcomes, chains);
+    check_outcomes(connection, endpoints[i], chains[i]);
+  check_derived_files(connection, endpoints, arguments.outcomes, chains);
   return print_chains(options, chains);
 }
 

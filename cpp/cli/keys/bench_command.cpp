@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/keys/load.hpp"
@@ -46,9 +47,8 @@ Result<Clients> open_clients(Connection& connection, const BenchArguments& argum
   }
   Clients clients;
   for (std::size_t i = 0; i < arguments.connections; ++i) {
-    auto client = client::Client::connect(to);
-    if (!client) return client.error();
-    clients.push_back(std::move(*client));
+    ASSIGN_OR_RETURN(client, client::Client::connect(to));
+    clients.push_back(std::move(client));
     if (arguments.any_node) begin_with(1 % to.endpoints.size());
   }
   return clients;
@@ -156,10 +156,9 @@ Result<ExitCode> bench(const CommonOptions& options, Connection& connection,
   // A cluster that cannot serve fails here, before the load.
   const client::Outcome first = fill(*connection.client, plan);
   if (!first.ok()) return report(options, first.error(), first.outcome_unknown);
-  const auto clients = open_clients(connection, arguments);
-  if (!clients) return clients.error();
-  const LoadResult result = run_load(*clients, plan, print_progress);
-  for (const auto& client : *clients) client->begin_close();  // all at the same time
+  ASSIGN_OR_RETURN(clients, open_clients(connection, arguments));
+  const LoadResult result = run_load(clients, plan, print_progress);
+  for (const auto& client : clients) client->begin_close();  // all at the same time
   print(options, result_json(arguments, result), result_text(arguments, result));
   print_errors(" in the warm-up", result.warm_up);
   print_errors("", result.counts);

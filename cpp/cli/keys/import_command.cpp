@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "client/keys/reads.hpp"
@@ -70,24 +71,23 @@ Result<ExitCode> preview_import(const CommonOptions& options, const ImportArgume
 }
 
 Result<ExitCode> import_keys(const CommonOptions& options, const ImportArguments& arguments) {
-  auto file = net::InputFile::open(arguments.file);
-  if (!file) return file.error();
+  ASSIGN_OR_RETURN(file, net::InputFile::open(arguments.file));
   const auto connection = connect(options);
   ImportFilter filter(
       [&connection](std::string_view key) { return revision_of_cluster(connection, key); },
       arguments.choices);
-  if (arguments.dry_run) return preview_import(options, arguments, *file, filter);
+  if (arguments.dry_run) return preview_import(options, arguments, file, filter);
   if (!connection) return connection.error();
 
   importer::ImportWriter writer(*connection->client, terminal_observer());
-  auto done = read_checked_keys(*file, arguments.plan, filter, terminal_observer(),
+  auto done = read_checked_keys(file, arguments.plan, filter, terminal_observer(),
                                 [&writer](const ImportedKey& each) { return writer.add(each); });
   if (auto sent = writer.send(); !sent) done = sent;
   Json counts{{"imported", writer.written}};
   if (filter.skipped() > 0) counts["skipped"] = filter.skipped();
   if (done) return print(options, counts, "imported " + import_summary(writer.written, filter));
 
-  const Error error{done.error().code, fmt::format("{}: {}; {}", file->name(), done.error().message,
+  const Error error{done.error().code, fmt::format("{}: {}; {}", file.name(), done.error().message,
                                                    writer.progress())};
   if (options.json()) {
     Json json = error_json(error, writer.is_unknown);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/reads.hpp"
@@ -45,22 +46,19 @@ Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
 
 Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arguments,
                            bool removes) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto value = value_or_input(arguments.value);
-  if (!value) return value.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(value, value_or_input(arguments.value));
   const kv::Step step{.kind = removes ? kv::Step::Kind::remove : kv::Step::Kind::put,
                       .keys = {arguments.key},
-                      .value = *value,
+                      .value = value,
                       .lease = LeaseId(arguments.lease),
                       .ttl_ms = arguments.ttl_ms};
   const auto start = [&](const auto& terms, const auto& done) {
-    client::write_key(*connection->client, step, std::optional<Revision>(arguments.if_revision),
+    client::write_key(*connection.client, step, std::optional<Revision>(arguments.if_revision),
                       terms, {}, done);
   };
-  const auto executed = run_write(*connection, arguments.receipt, arguments.guard, start);
-  if (!executed) return executed.error();
-  const client::Outcome& outcome = executed->put;
+  ASSIGN_OR_RETURN(executed, run_write(connection, arguments.receipt, arguments.guard, start));
+  const client::Outcome& outcome = executed.put;
   if (!outcome.ok()) return report(options, error_of(arguments, outcome), outcome.outcome_unknown);
   Json json;
   set_bytes(json, "key", arguments.key);
@@ -71,20 +69,19 @@ Result<ExitCode> write_key(const CommonOptions& options, const KeyArguments& arg
     text += fmt::format(", revision {}", outcome.revision.value());
   }
   json["height"] = outcome.height.value();
-  return print_write(options, arguments.receipt, *executed, std::move(json), std::move(text));
+  return print_write(options, arguments.receipt, executed, std::move(json), std::move(text));
 }
 
 Result<ExitCode> delete_prefix(const CommonOptions& options, const KeyArguments& arguments) {
   if (!arguments.all && arguments.prefix->empty()) {
     return Error{ErrorCode::configuration, "--prefix is empty; `delete --all` deletes all keys"};
   }
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
   const auto range = kv::KeyRange::of_prefix(arguments.prefix.value_or(""));
   const auto start = [&](const auto& terms, const auto& done) {
-    client::remove_range(*connection->client, range, terms, {}, done);
+    client::remove_range(*connection.client, range, terms, {}, done);
   };
-  const client::Outcome outcome = run_write(*connection, {}, arguments.guard, start)->put;
+  const client::Outcome outcome = run_write(connection, {}, arguments.guard, start)->put;
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   const std::uint64_t count = outcome.count;
   return print(options,
@@ -108,29 +105,24 @@ Result<ExitCode> increment(const CommonOptions& options, Connection& connection,
 // With --verify it adds the checkpoint to `json`.
 Result<client::Outcome> read_key(const CommonOptions& options, const KeyArguments& arguments,
                                  Json& json) {
-  const auto moment = arguments.read.moment();
-  if (!moment) return moment.error();
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto call = connection->call_to(arguments.read.node);
-  if (!call) return call.error();
+  ASSIGN_OR_RETURN(moment, arguments.read.moment());
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(call, connection.call_to(arguments.read.node));
   if (!arguments.read.verify) {
-    const client::KeyRead read{arguments.key, arguments.read.mode(), *moment};
+    const client::KeyRead read{arguments.key, arguments.read.mode(), moment};
     return client::await(
-        [&](const auto& done) { client::read_key(*connection->client, read, *call, done); });
+        [&](const auto& done) { client::read_key(*connection.client, read, call, done); });
   }
-  const auto verifier = connection->verifier(arguments.read.keys);
-  if (!verifier) return verifier.error();
-  const auto proven = (*verifier)->get(arguments.key, *call);
+  ASSIGN_OR_RETURN(verifier, connection.verifier(arguments.read.keys));
+  const auto proven = verifier->get(arguments.key, call);
   if (proven) say_verified(options, json, proven->checkpoint.height, proven->note);
   return client::outcome_of(proven);
 }
 
 Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments) {
   Json json;
-  const auto read = read_key(options, arguments, json);
-  if (!read) return read.error();
-  const client::Outcome& outcome = *read;
+  ASSIGN_OR_RETURN(read, read_key(options, arguments, json));
+  const client::Outcome& outcome = read;
   if (!outcome.ok()) return error_of(arguments, outcome);
   const std::string_view value = outcome.value.view();
   if (arguments.raw && !options.json()) {

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/history/past_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/coordination/locks.hpp"
@@ -97,18 +98,14 @@ Result<client::ReceiptOutcome> run_write(const Connection& connection,
     return client::await<client::ReceiptOutcome>([&](const auto& done) { start(terms, done); });
   };
   if (receipt.file.empty()) return put(std::nullopt);
-  if (auto checked = check_not_terminal(receipt.file, "a receipt"); !checked) {
-    return checked.error();
-  }
-  const auto verifier = connection.verifier(receipt.keys);
-  if (!verifier) return verifier.error();
-  terms.verifier = *verifier;
+  RETURN_IF_ERROR(check_not_terminal(receipt.file, "a receipt"));
+  ASSIGN_OR_RETURN(verifier, connection.verifier(receipt.keys));
+  terms.verifier = verifier;
   if (!is_stream(receipt.file)) return put(receipt.file);
-  auto output = Output::open(receipt.file);
-  if (!output) return output.error();
+  ASSIGN_OR_RETURN(output, Output::open(receipt.file));
   client::ReceiptOutcome outcome = put(std::nullopt);
-  output->stream() << outcome.bytes;
-  if (auto written = output->finish(); !written) {
+  output.stream() << outcome.bytes;
+  if (auto written = output.finish(); !written) {
     outcome.receipt =
         Error{ErrorCode::io,
               fmt::format("the value was written with revision {}, but there is no receipt: {}",

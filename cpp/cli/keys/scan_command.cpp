@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/terminal.hpp"
 #include "client/keys/diff.hpp"
@@ -59,38 +60,34 @@ void list_item(const CommonOptions& options, const ScanArguments& arguments,
 
 Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
                            const ScanArguments& arguments) {
-  const auto call = connection.call_to(arguments.read.node);
-  if (!call) return call.error();
-  auto moment = arguments.read.moment();
-  if (!moment) return moment.error();
-  if (moment->time) {
-    const auto found = client::await<Result<Revision>>(
-        [&](const auto& done) { client::find_revision(*connection.client, *moment, *call, done); });
-    if (!found) return found.error();
-    moment->revision = *found;
+  ASSIGN_OR_RETURN(call, connection.call_to(arguments.read.node));
+  ASSIGN_OR_RETURN(moment, arguments.read.moment());
+  if (moment.time) {
+    ASSIGN_OR_RETURN(found, client::await<Result<Revision>>([&](const auto& done) {
+                       client::find_revision(*connection.client, moment, call, done);
+                     }));
+    moment.revision = found;
   }
   if (arguments.count)
-    return count_keys(options, arguments, *connection.client, *call, moment->revision);
+    return count_keys(options, arguments, *connection.client, call, moment.revision);
   client::Query query{.prefix = arguments.prefix,
                       .mode = arguments.read.mode(),
                       .limit = arguments.limit.value_or(SIZE_MAX),
                       .bounds = arguments.bounds,
                       .keys_only = arguments.keys_only,
                       .reverse = arguments.reverse,
-                      .revision = moment->revision,
+                      .revision = moment.revision,
                       .streams = true};
   if (arguments.read.verify) {
-    const auto verifier = connection.verifier(arguments.read.keys);
-    if (!verifier) return verifier.error();
-    query.verifier = *verifier;
+    ASSIGN_OR_RETURN(verifier, connection.verifier(arguments.read.keys));
+    query.verifier = verifier;
   }
-  const auto scanned = client::scan(*connection.client, std::move(query), *call);
-  if (!scanned) return scanned.error();
+  ASSIGN_OR_RETURN(scanned, client::scan(*connection.client, std::move(query), call));
   Listing listing(options, Listing::Lines::allowed);
-  listing.open({{"height", scanned->height.value()}}, "items");
+  listing.open({{"height", scanned.height.value()}}, "items");
   if (!arguments.keys_only) listing.add_row({"KEY", "VALUE", "REVISION", "CREATED", "VERSION"});
-  while (!scanned->pages->empty()) {
-    const auto page = scanned->pages->pop();
+  while (!scanned.pages->empty()) {
+    const auto page = scanned.pages->pop();
     if (!page) return listing.fail(page.error());
     for (const kv::ScanItem& item : page->items) {
       list_item(options, arguments, item, listing);
@@ -98,7 +95,7 @@ Result<ExitCode> scan_keys(const CommonOptions& options, Connection& connection,
     }
   }
   Json proof = Json::object();
-  if (arguments.read.verify) say_verified(options, proof, scanned->height, scanned->note);
+  if (arguments.read.verify) say_verified(options, proof, scanned.height, scanned.note);
   listing.close(proof);
   return listing.finish();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/keys/key_options.hpp"
 #include "cli/keys/transaction_json.hpp"
 #include "cli/terminal.hpp"
@@ -50,10 +51,9 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
 }
 
 Result<std::string> read_transaction(const std::string& path) {
-  const auto text = net::read_whole_file(path);
-  if (!text) return text.error();
+  ASSIGN_OR_RETURN(text, net::read_whole_file(path));
   try {
-    return transaction_from_json(json::parse_or_throw<Json>(decode_text(*text)));
+    return transaction_from_json(json::parse_or_throw<Json>(decode_text(text)));
   } catch (const Json::exception& error) {
     const std::string_view what = error.what();  // begins with an id in brackets
     return Error{ErrorCode::bad_request,
@@ -65,26 +65,23 @@ Result<ExitCode> run_transaction(const CommonOptions& options,
                                  const TransactionArguments& arguments) {
   auto bytes = read_transaction(arguments.file);
   if (!bytes) return Error{bytes.error().code, bytes.error().message + "; nothing was written"};
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
   const auto start = [&](const auto& terms, const auto& done) {
-    client::commit(*connection->client, *bytes, terms, {}, done);
+    client::commit(*connection.client, *bytes, terms, {}, done);
   };
-  const auto executed = run_write(*connection, arguments.receipt, arguments.guard, start);
-  if (!executed) return executed.error();
-  const client::Outcome& outcome = executed->put;
+  ASSIGN_OR_RETURN(executed, run_write(connection, arguments.receipt, arguments.guard, start));
+  const client::Outcome& outcome = executed.put;
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
-  auto result = kv::decode_results(*bytes, outcome.value.view());
-  if (!result) return result.error();
-  Json json = results_json(*result);
+  ASSIGN_OR_RETURN(result, kv::decode_results(*bytes, outcome.value.view()));
+  Json json = results_json(result);
   json.update({{"revision", outcome.revision.value()}, {"height", outcome.height.value()}});
   std::string text =
-      fmt::format("{}, revision {}", result->succeeded ? "succeeded" : "conditions failed",
+      fmt::format("{}, revision {}", result.succeeded ? "succeeded" : "conditions failed",
                   outcome.revision.value());
-  add_result_lines(*result, "", text);
+  add_result_lines(result, "", text);
   const ExitCode code =
-      print_write(options, arguments.receipt, *executed, std::move(json), std::move(text));
-  return code != ExitCode::ok || result->succeeded ? code : ExitCode::compare_failed;
+      print_write(options, arguments.receipt, executed, std::move(json), std::move(text));
+  return code != ExitCode::ok || result.succeeded ? code : ExitCode::compare_failed;
 }
 
 }  // namespace

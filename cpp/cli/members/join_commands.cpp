@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/cluster/first_configuration.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
@@ -70,18 +71,16 @@ Result<void> write_configuration(const config::Configuration& configuration,
       (note.empty() ? "" : note + "\n") + configuration.nodes_text();
   if (!configuration.listen.empty()) text += "listen: \"" + configuration.listen + "\"\n";
   // The name may be invalid.
-  const auto valid = config::parse_configuration(text, configuration.file);
-  if (!valid) return valid.error();
-  const config::AddressBook book{.seen = valid->nodes, .seen_version = valid->nodes_version};
-  if (auto written = book.write(configuration.book_file()); !written) return written;
+  ASSIGN_OR_RETURN(valid, config::parse_configuration(text, configuration.file));
+  const config::AddressBook book{.seen = valid.nodes, .seen_version = valid.nodes_version};
+  RETURN_IF_ERROR(book.write(configuration.book_file()));
   return config::replace_file_durably(configuration.file, text);
 }
 
 Result<std::unique_ptr<control::LocalCluster>> start(const CommonOptions& options,
                                                      const Machine& machine) {
-  auto cluster = local_cluster(options);
-  if (!cluster) return cluster;
-  if (auto served = (*cluster)->up(machine.wait_for_node()); !served) return served.error();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  RETURN_IF_ERROR(cluster->up(machine.wait_for_node()));
   return cluster;
 }
 
@@ -95,38 +94,32 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
         fmt::format("--name: found '{}', expected 1 to 55 letters, digits, '-', '_' and '.'",
                     name)};
   }
-  auto made = new_configuration(options);
-  if (!made) return made.error();
-  config::Configuration& configuration = *made;
+  ASSIGN_OR_RETURN(made, new_configuration(options));
+  config::Configuration& configuration = made;
   if (std::filesystem::exists(configuration.file)) return exists_already(configuration);
-  if (auto empty = check_no_node(configuration, false); !empty) return empty.error();
-  const auto address = own_address(machine.listen, machine.advertise, {});
-  if (!address) return address.error();
-  configuration.listen = address->listen;
+  RETURN_IF_ERROR(check_no_node(configuration, false));
+  ASSIGN_OR_RETURN(address, own_address(machine.listen, machine.advertise, {}));
+  configuration.listen = address.listen;
   configuration.cluster = full_name;
   configuration.nodes_version = 1;
-  const auto keys = net::read_or_make_key(configuration.secret_key_file(NodeId(1)));
-  if (!keys) return keys.error();
-  configuration.nodes = {machine.entry(address->host, keys->public_key)};
-  if (auto marked = control::mark_uninitialized(configuration); !marked) return marked.error();
-  if (auto written = write_configuration(configuration); !written) return written.error();
+  ASSIGN_OR_RETURN(keys, net::read_or_make_key(configuration.secret_key_file(NodeId(1))));
+  configuration.nodes = {machine.entry(address.host, keys.public_key)};
+  RETURN_IF_ERROR(control::mark_uninitialized(configuration));
+  RETURN_IF_ERROR(write_configuration(configuration));
   if (!machine.starts) {
     return print(options, {{"cluster", configuration.cluster}},
                  "start the node; then `paxledger member add` lets another machine join");
   }
-  const auto cluster = start(options, machine);
-  if (!cluster) return cluster.error();
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
+  ASSIGN_OR_RETURN(cluster, start(options, machine));
+  ASSIGN_OR_RETURN(connection, connect(options));
   Json commands = Json::array();
   std::string text =
       "node 1 is running. Run one of these commands on each of two other machines, "
       "within an hour:\n";
   for (int other = 0; other < 2; ++other) {
-    const auto command = invite(*connection->client, *connection->configuration, 0);
-    if (!command) return command.error();
-    commands.push_back(*command);
-    text += "\n" + *command + "\n";
+    ASSIGN_OR_RETURN(command, invite(*connection.client, *connection.configuration, 0));
+    commands.push_back(command);
+    text += "\n" + command + "\n";
   }
   return print(options, {{"cluster", configuration.cluster}, {"commands", commands}}, text);
 }
@@ -201,7 +194,7 @@ Result<Voters> ask_for_voters(client::Client& client, const net::Address& server
                  "prints another one"};
   }
   if (status.code == ErrorCode::timeout) {
-    if (const auto found = net::resolve(server); !found) return found.error();
+    RETURN_IF_ERROR(net::resolve(server));
     return Error{status.code, "no answer from " + server.text() +
                                   "; check the address, and that the token is for this cluster"};
   }
@@ -218,65 +211,57 @@ std::string note_of(const net::KeyPair& token) {
 // cluster.yaml.
 Result<void> enter(config::Configuration configuration, const Machine& machine,
                    const net::Address& server, const Token& token, const net::KeyPair& token_keys) {
-  if (auto empty = check_no_node(configuration, true); !empty) return empty;
-  const auto address = own_address(machine.listen, machine.advertise, server);
-  if (!address) return address.error();
+  RETURN_IF_ERROR(check_no_node(configuration, true));
+  ASSIGN_OR_RETURN(address, own_address(machine.listen, machine.advertise, server));
   configuration.cluster = token.cluster;
-  configuration.listen = address->listen;
-  const auto client = connect_with_token(server, token);
-  if (!client) return client.error();
+  configuration.listen = address.listen;
+  ASSIGN_OR_RETURN(client, connect_with_token(server, token));
   show_progress("asking " + server.text());
-  const auto voters = ask_for_voters(**client, server);
-  if (!voters) return voters.error();
-  const auto keys = net::read_or_make_key(joining_key_file(configuration));
-  if (!keys) return keys.error();
-  const config::NodeEntry own = machine.entry(address->host, keys->public_key);
-  const config::Configuration alone{.nodes = {own}, .listen = address->listen};
-  const auto probe = PeerProbe::open(alone.listening(own.id).peer);
-  if (!probe) return probe.error();
-  const auto joined = members::change_nodes(
-      **client, configuration,
-      [&](config::Configuration& list) { return add_this_machine(list, token, *voters, own); });
-  if (!joined) return joined.error();
+  ASSIGN_OR_RETURN(voters, ask_for_voters(*client, server));
+  ASSIGN_OR_RETURN(keys, net::read_or_make_key(joining_key_file(configuration)));
+  const config::NodeEntry own = machine.entry(address.host, keys.public_key);
+  const config::Configuration alone{.nodes = {own}, .listen = address.listen};
+  ASSIGN_OR_RETURN(probe, PeerProbe::open(alone.listening(own.id).peer));
+  ASSIGN_OR_RETURN(joined,
+                   members::change_nodes(*client, configuration, [&](config::Configuration& list) {
+                     return add_this_machine(list, token, voters, own);
+                   }));
   const bool checks = machine.starts || machine.wait_for_peers() > Duration::zero();
   show_progress("waiting until the cluster reaches " + own.peer.text());
-  if (checks && !probe->is_reached(machine.wait_for_peers())) {
-    return give_up(**client, *joined, *joined->find_key(own.key));
+  if (checks && !probe.is_reached(machine.wait_for_peers())) {
+    return give_up(*client, joined, *joined.find_key(own.key));
   }
   // Withdraw the token first: once cluster.yaml exists, a repeated join does not come here.
   const std::string user = std::string(kv::kUserPrefix) + token_keys.public_key;
-  const auto removed = (*client)->execute(kv::Remove{user}).get();
+  const auto removed = client->execute(kv::Remove{user}).get();
   if (!removed.ok() && removed.code != ErrorCode::unauthorized) return removed.error();
-  return write_configuration(*joined, note_of(token_keys));
+  return write_configuration(joined, note_of(token_keys));
 }
 
 // Gives the key its lasting name, and says of which node it is.
 Result<NodeId> keep_key(const config::Configuration& joined) {
   if (const auto joining = joining_key_file(joined); std::filesystem::exists(joining)) {
-    const auto keys = net::read_or_make_key(joining);
-    if (!keys) return keys.error();
-    if (const config::NodeEntry* const own = joined.find_key(keys->public_key)) {
+    ASSIGN_OR_RETURN(keys, net::read_or_make_key(joining));
+    if (const config::NodeEntry* const own = joined.find_key(keys.public_key)) {
       std::filesystem::rename(joining, joined.secret_key_file(own->id));
     }
   }
   if (joined.nodes_here().empty()) return exists_already(joined);
-  if (auto synced = net::sync_path(joined.data_dir); !synced) return synced.error();
+  RETURN_IF_ERROR(net::sync_path(joined.data_dir));
   return joined.nodes_here().front();
 }
 
 // Waits until the leader and the node hear each other, which proves the node's key and id, too.
 Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration timeout) {
-  const auto own = connection.select(id);
-  if (!own) return own.error();
+  ASSIGN_OR_RETURN(own, connection.select(id));
   const auto until = std::chrono::steady_clock::now() + timeout;
   do {
-    const auto leader = control::find_leader(*connection.client);
-    if (!leader) return leader.error();
+    ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
     const bool is_heard = std::ranges::any_of(
-        leader->nodes, [&](const auto& node) { return node.id == id && node.heard; });
-    const std::uint32_t leads = leader->nodes.front().id;
+        leader.nodes, [&](const auto& node) { return node.id == id && node.heard; });
+    const std::uint32_t leads = leader.nodes.front().id;
     if (leads == id) return {};
-    const Json status = parse(connection.ask("status", *own).front().value.view());
+    const Json status = parse(connection.ask("status", own).front().value.view());
     for (const Json& peer : status.is_object() ? status.value("peers", Json()) : Json()) {
       const bool is_leader = get_or(peer, "node", std::uint32_t{0}) == leads;
       if (is_heard && is_leader && get_or(peer, "heard", false)) return {};
@@ -334,8 +319,7 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
     return Error{ErrorCode::configuration, "the address comes first: paxledger join HOST TOKEN"};
   }
   if (!token) return token.error();
-  const auto token_keys = net::key_pair_of(token->secret_key);
-  if (!token_keys) return token_keys.error();
+  ASSIGN_OR_RETURN(token_keys, net::key_pair_of(token->secret_key));
   server_text = trimmed(server_text);
   if (server_text.starts_with("tcp://")) server_text.remove_prefix(6);
   const auto server = net::parse_address(server_text, kClientPort);
@@ -343,25 +327,19 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
     return Error{ErrorCode::configuration,
                  fmt::format("invalid address '{}': {}", server_text, server.error().message)};
   }
-  const auto made = new_configuration(options);
-  if (!made) return made.error();
-  const config::Configuration& configuration = *made;
+  ASSIGN_OR_RETURN(made, new_configuration(options));
+  const config::Configuration& configuration = made;
   if (!std::filesystem::exists(configuration.file)) {
-    if (auto entered = enter(configuration, machine, *server, *token, *token_keys); !entered) {
-      return entered.error();
-    }
+    RETURN_IF_ERROR(enter(configuration, machine, *server, *token, token_keys));
   }
   // After an earlier try with this token, only the rest is left to do.
-  const auto written = net::read_whole_file(configuration.file);
-  if (!written) return written.error();
-  if (std::ranges::count(text_lines(*written), note_of(*token_keys)) == 0) {
+  ASSIGN_OR_RETURN(written, net::read_whole_file(configuration.file));
+  if (std::ranges::count(text_lines(written), note_of(token_keys)) == 0) {
     return exists_already(configuration);
   }
-  const auto known = config::read_configuration(configuration.file);
-  if (!known) return known.error();
-  const auto own = keep_key(*known);
-  if (!own) return own.error();
-  const std::uint32_t id = own->value();
+  ASSIGN_OR_RETURN(known, config::read_configuration(configuration.file));
+  ASSIGN_OR_RETURN(own, keep_key(known));
+  const std::uint32_t id = own.value();
   if (!machine.starts) {
     return print(
         options, {{"node", id}},
@@ -370,19 +348,14 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
                     id));
   }
   std::jthread watcher = show_catching_up(options, id);
-  const auto cluster = start(options, machine);
-  if (!cluster) return cluster.error();
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  if (auto heard = wait_for_contact(*connection, id, machine.wait_for_peers()); !heard) {
-    return heard.error();
-  }
-  const auto now = let_vote(*connection->client, id, machine.wait_for_node());
-  if (!now) return now.error();
+  ASSIGN_OR_RETURN(cluster, start(options, machine));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  RETURN_IF_ERROR(wait_for_contact(connection, id, machine.wait_for_peers()));
+  ASSIGN_OR_RETURN(now, let_vote(*connection.client, id, machine.wait_for_node()));
   watcher = {};
-  return print(options, {{"node", id}, {"voters", *now}},
-               fmt::format("joined as node {}; the voters are {}{}", id, fmt::join(*now, ", "),
-                           now->contains(id) ? "" : ". It votes once another machine has joined"));
+  return print(options, {{"node", id}, {"voters", now}},
+               fmt::format("joined as node {}; the voters are {}{}", id, fmt::join(now, ", "),
+                           now.contains(id) ? "" : ". It votes once another machine has joined"));
 }
 
 }  // namespace

@@ -34,14 +34,13 @@ Duration patience_of(const CommonOptions& options) {
 }
 
 Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
-  auto leader = control::find_leader(*connection.client);
-  if (!leader) return leader.error();
-  const auto [leads, heard, height] = leader->nodes.front();
-  std::sort(leader->nodes.begin(), leader->nodes.end());
+  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  const auto [leads, heard, height] = leader.nodes.front();
+  std::sort(leader.nodes.begin(), leader.nodes.end());
   Rows rows = {{"NODE", "VOTES", "BEHIND", "STATE"}};
   Json members = Json::array();
-  for (const auto& node : leader->nodes) {
-    const bool votes = leader->voters.contains(node.id);
+  for (const auto& node : leader.nodes) {
+    const bool votes = leader.voters.contains(node.id);
     const std::uint64_t behind = height - std::min(height, node.height);
     const std::string state = node.id == leads ? "leads"
                               : node.heard     ? "follows"
@@ -50,19 +49,18 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
     rows.push_back(
         {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
   }
-  return print(options, {{"epoch", leader->epoch}, {"members", members}}, format_table(rows));
+  return print(options, {{"epoch", leader.epoch}, {"members", members}}, format_table(rows));
 }
 
 Result<ExitCode> print_keys(const CommonOptions& options, Connection& connection) {
-  const auto keys = client::fetch_keys(*connection.client);
-  if (!keys) return keys.error();
-  const std::string text = ledger::to_text(*keys);
+  ASSIGN_OR_RETURN(keys, client::fetch_keys(*connection.client));
+  const std::string text = ledger::to_text(keys);
   std::set<std::string> in_use;
   for (const auto& status : connection.ask("status", *connection.select(std::nullopt))) {
     in_use.insert(get_or(parse(status.value.view()), "signing_key", std::string()));
   }
   Json json{{"keys", Json::array()}, {"unconfirmed", Json::array()}, {"text", text}};
-  for (const auto& [node, key] : keys->keys) {
+  for (const auto& [node, key] : keys.keys) {
     const std::string line = ledger::verifier_key(node, key);
     json["keys"].push_back({{"node", node.value()}, {"key", line}});
     if (in_use.contains(line)) continue;
@@ -81,25 +79,21 @@ struct TrustArguments {
 };
 
 Result<ExitCode> trust_keys(const CommonOptions& options, TrustArguments arguments) {
-  const auto keys = client::read_keys(arguments.keys);
-  if (!keys) return keys.error();
+  ASSIGN_OR_RETURN(keys, client::read_keys(arguments.keys));
   if (arguments.file.empty()) {
-    const auto connection = connect(options);
-    const auto file = connection ? connection->trust_file() : connection.error();
-    if (!file) return file.error();
-    arguments.file = *file;
+    ASSIGN_OR_RETURN(connection, connect(options));
+    ASSIGN_OR_RETURN(file, connection.trust_file());
+    arguments.file = file;
   }
-  if (auto done = client::replace_trusted_keys(arguments.file, *keys); !done) return done.error();
+  RETURN_IF_ERROR(client::replace_trusted_keys(arguments.file, keys));
   return print(options, {{"trust_file", arguments.file}}, "replaced the keys in " + arguments.file);
 }
 
 Result<ExitCode> change(const CommonOptions& options, const control::EditVoters& edit) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto voters = control::change_voters(*connection->client, patience_of(options), edit);
-  if (!voters) return voters.error();
-  return print(options, {{"voters", *voters}},
-               fmt::format("the voters are now {}", fmt::join(*voters, ", ")));
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(voters, control::change_voters(*connection.client, patience_of(options), edit));
+  return print(options, {{"voters", voters}},
+               fmt::format("the voters are now {}", fmt::join(voters, ", ")));
 }
 
 Result<Connection> connect_with_keys(const CommonOptions& options) {
@@ -113,10 +107,9 @@ Result<Connection> connect_with_keys(const CommonOptions& options) {
 
 Result<ExitCode> print_invitation(const CommonOptions& options, const Connection& connection,
                                   std::uint32_t node) {
-  const auto command = invite(*connection.client, *connection.configuration, node);
-  if (!command) return command.error();
-  return print(options, {{"command", *command}},
-               "run this on the new machine within an hour:\n\n" + *command);
+  ASSIGN_OR_RETURN(command, invite(*connection.client, *connection.configuration, node));
+  return print(options, {{"command", command}},
+               "run this on the new machine within an hour:\n\n" + command);
 }
 
 Result<ExitCode> add(const CommonOptions& options, const Voters& nodes) {
@@ -124,9 +117,8 @@ Result<ExitCode> add(const CommonOptions& options, const Voters& nodes) {
     return change(options,
                   [&](Voters& voters, const auto&) { voters.insert(nodes.begin(), nodes.end()); });
   }
-  auto connection = connect_with_keys(options);
-  if (!connection) return connection.error();
-  return print_invitation(options, *connection, 0);
+  ASSIGN_OR_RETURN(connection, connect_with_keys(options));
+  return print_invitation(options, connection, 0);
 }
 
 // Errors: bad_request (there is no such node); no_quorum, if the cluster cannot serve without it.
@@ -148,16 +140,16 @@ Result<void> check_dispensable(const control::Leader& leader, std::uint32_t node
 }
 
 Result<void> forget(Connection& connection, std::uint32_t node) {
-  const auto changed = members::change_nodes(
-      *connection.client, *connection.configuration,
-      [&](config::Configuration& configuration) -> Result<void> {
-        std::erase_if(configuration.nodes,
-                      [&](const auto& each) { return each.id == NodeId(node); });
-        return {};
-      });
-  if (!changed) return changed.error();
+  ASSIGN_OR_RETURN(
+      changed, members::change_nodes(*connection.client, *connection.configuration,
+                                     [&](config::Configuration& configuration) -> Result<void> {
+                                       std::erase_if(configuration.nodes, [&](const auto& each) {
+                                         return each.id == NodeId(node);
+                                       });
+                                       return {};
+                                     }));
   // For the next command. The node of this machine stores it too, a moment later.
-  if (changed->secret_key.empty()) (void)members::store_nodes(*changed);
+  if (changed.secret_key.empty()) (void)members::store_nodes(changed);
   return {};
 }
 
@@ -195,36 +187,33 @@ Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving)
 
 Result<ExitCode> replace(const CommonOptions& options, const LeavingNode& leaving) {
   const std::uint32_t node = leaving.id;
-  auto connection = connect_with_keys(options);
-  if (!connection) return connection.error();
-  if (auto checked = check_elsewhere(*connection, node); !checked) return checked.error();
-  const auto leader = control::find_leader(*connection->client);
-  if (!leader) return leader.error();
-  if (auto checked = check_dispensable(*leader, node); !checked) return checked.error();
-  RETURN_IF_ERROR(check_last_copy(*connection, leaving));
-  if (auto forgotten = forget(*connection, node); !forgotten) return forgotten.error();
-  return print_invitation(options, *connection, node);
+  ASSIGN_OR_RETURN(connection, connect_with_keys(options));
+  RETURN_IF_ERROR(check_elsewhere(connection, node));
+  ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
+  RETURN_IF_ERROR(check_dispensable(leader, node));
+  RETURN_IF_ERROR(check_last_copy(connection, leaving));
+  RETURN_IF_ERROR(forget(connection, node));
+  return print_invitation(options, connection, node);
 }
 
 Result<ExitCode> remove(const CommonOptions& options, Connection& connection,
                         const LeavingNode& leaving) {
   const std::uint32_t node = leaving.id;
-  if (auto checked = check_elsewhere(connection, node); !checked) return checked.error();
+  RETURN_IF_ERROR(check_elsewhere(connection, node));
   RETURN_IF_ERROR(check_last_copy(connection, leaving));
-  auto removed = change(options, [=](Voters& voters, const auto&) { voters.erase(node); });
-  if (!removed) return removed;
+  ASSIGN_OR_RETURN(removed,
+                   change(options, [=](Voters& voters, const auto&) { voters.erase(node); }));
   if (!connection.configuration || !connection.configuration->has_keys()) return removed;
-  if (auto forgotten = forget(connection, node); !forgotten) return forgotten.error();
+  RETURN_IF_ERROR(forget(connection, node));
   return removed;
 }
 
 // The others accept the new key at once, and this node uses it after its restart. If an earlier try
 // was interrupted in between, they accept only the new key.
 Result<ExitCode> renew_key(const CommonOptions& options) {
-  if (auto checked = check_is_file(options); !checked) return checked.error();
-  auto connection = connect_with_keys(options);
-  if (!connection) return connection.error();
-  const config::Configuration& configuration = *connection->configuration;
+  RETURN_IF_ERROR(check_is_file(options));
+  ASSIGN_OR_RETURN(connection, connect_with_keys(options));
+  const config::Configuration& configuration = *connection.configuration;
   const auto here = configuration.nodes_here();
   if (here.size() != 1) {
     return Error{ErrorCode::configuration, "run this on the machine of the node"};
@@ -233,34 +222,30 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   const auto file = configuration.secret_key_file(node);
   const std::string next = file.string() + ".new";
   const bool was_interrupted = std::filesystem::exists(next);
-  const auto keys = net::read_or_make_key(next);
-  if (!keys) return keys.error();
+  ASSIGN_OR_RETURN(keys, net::read_or_make_key(next));
   if (was_interrupted) {
-    auto client = members::connect_with(configuration, keys->secret_key);
-    if (!client) return client.error();
-    if ((*client)->admin("status").get().ok()) connection->client = std::move(*client);
+    ASSIGN_OR_RETURN(client, members::connect_with(configuration, keys.secret_key));
+    if (client->admin("status").get().ok()) connection.client = std::move(client);
   }
-  const auto changed = members::change_nodes(*connection->client, configuration,
-                                             [&](config::Configuration& nodes) -> Result<void> {
-                                               for (auto& each : nodes.nodes) {
-                                                 if (each.id == node) each.key = keys->public_key;
-                                               }
-                                               return {};
-                                             });
-  if (!changed) return changed.error();
+  ASSIGN_OR_RETURN(changed,
+                   members::change_nodes(*connection.client, configuration,
+                                         [&](config::Configuration& nodes) -> Result<void> {
+                                           for (auto& each : nodes.nodes) {
+                                             if (each.id == node) each.key = keys.public_key;
+                                           }
+                                           return {};
+                                         }));
   // Until it hears of the change, the node would start with its old key.
-  if (auto stored = members::store_nodes(*changed); !stored) return stored.error();
+  RETURN_IF_ERROR(members::store_nodes(changed));
   std::error_code error;
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};
-  if (auto synced = net::sync_folder_of(file); !synced) return synced.error();
+  RETURN_IF_ERROR(net::sync_folder_of(file));
   auto cluster = local_cluster(options);  // with the new key
   if (!cluster) return cluster.error();
   const bool is_service = (*cluster)->process(node).pid == 0;
-  if (!is_service) {
-    if (auto restarted = (*cluster)->restart(node); !restarted) return restarted.error();
-  }
-  return print(options, {{"node", node.value()}, {"key", keys->public_key}},
+  if (!is_service) RETURN_IF_ERROR((*cluster)->restart(node));
+  return print(options, {{"node", node.value()}, {"key", keys.public_key}},
                fmt::format("node {} has a new key{}", node.value(),
                            is_service ? "; restart its service now" : ""));
 }

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/try.hpp"
 #include "cli/connection.hpp"
 #include "cli/members/own_address.hpp"
 #include "cli/members/ports.hpp"
@@ -38,15 +39,14 @@ Result<std::vector<config::NodeEntry>> destinations(const config::Configuration&
     const config::NodeEntry* const old = known.find(NodeId(id));
     if (old == nullptr) return invalid("there is no such node; `paxledger status` shows them");
     if (config::find_node(nodes, old->id) != nullptr) return invalid("the node is named twice");
-    const auto host = typed_host(end + 1);
-    if (!host) return host.error();
+    ASSIGN_OR_RETURN(host, typed_host(end + 1));
     config::NodeEntry node = arguments.ports.applied_to(*old);
-    node.peer.host = node.client.host = *host;
+    node.peer.host = node.client.host = host;
     if (node.peer.is_wildcard() || (node.peer.is_loopback() && !old->peer.is_loopback())) {
       return invalid("other machines cannot reach that address");
     }
     const bool follows = old->http.host == old->peer.host || old->http.host == old->client.host;
-    if (follows && !old->http.is_loopback()) node.http.host = *host;
+    if (follows && !old->http.is_loopback()) node.http.host = host;
     nodes.push_back(std::move(node));
   }
   return nodes;
@@ -130,19 +130,16 @@ Result<std::optional<config::Configuration>> move_in_list(
                              "a majority; move one node after another, or stop all nodes first",
                              reached, voters)};
   };
-  auto list =
-      members::change_nodes(*(serves_there ? after : before).client, *before.configuration, edit);
-  if (!list) return list.error();
-  return std::optional(std::move(*list));
+  ASSIGN_OR_RETURN(list, members::change_nodes(*(serves_there ? after : before).client,
+                                               *before.configuration, edit));
+  return std::optional(std::move(list));
 }
 
 // Makes the move last on this machine: as the new list, or else as a note for its node.
 Result<void> note_move(const config::Configuration& known,
                        const std::optional<config::Configuration>& list,
                        const std::vector<config::NodeEntry>& moved) {
-  if (list) {
-    if (auto stored = members::store_nodes(*list); !stored) return stored;
-  }
+  if (list) RETURN_IF_ERROR(members::store_nodes(*list));
   config::AddressBook book = known.book;
   // From here on, an address of cluster.yaml that differs is outdated, not edited.
   book.seen = known.written_nodes;
@@ -160,9 +157,8 @@ Result<void> note_move(const config::Configuration& known,
 // Restarts the nodes of this machine that run with other addresses. Returns what is left to do.
 Result<std::string> restart_moved(const CommonOptions& options, const config::Configuration& known,
                                   bool is_listed) {
-  const auto cluster = local_cluster(options);
-  if (!cluster) return cluster.error();
-  const config::Configuration& now = (*cluster)->configuration();
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));
+  const config::Configuration& now = cluster->configuration();
   std::string advice;
   for (const NodeId id : now.nodes_here()) {
     // A running node follows the list, except for its own ports and the moves that it started with.
@@ -174,10 +170,10 @@ Result<std::string> restart_moved(const CommonOptions& options, const config::Co
           "\n{}. Start or restart node {} once it is; behind address "
           "translation, write `listen: 0.0.0.0` into {}",
           local.error().message, id.value(), now.file.filename().string());
-    } else if ((*cluster)->process(id).pid == 0) {
+    } else if (cluster->process(id).pid == 0) {
       advice +=
           fmt::format("\nnow start node {}: `paxledger up`, or restart its service", id.value());
-    } else if (auto restarted = (*cluster)->restart(id); !restarted) {
+    } else if (auto restarted = cluster->restart(id); !restarted) {
       return restarted.error();
     }
   }
@@ -185,54 +181,47 @@ Result<std::string> restart_moved(const CommonOptions& options, const config::Co
 }
 
 Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& arguments) {
-  auto before = connect(options);
-  if (!before) return before.error();
-  if (!before->data_dir.empty()) {
-    if (auto checked = check_is_file(options); !checked) return checked.error();
-  }
-  if (!before->configuration || !before->configuration->has_keys()) {
+  ASSIGN_OR_RETURN(before, connect(options));
+  if (!before.data_dir.empty()) RETURN_IF_ERROR(check_is_file(options));
+  if (!before.configuration || !before.configuration->has_keys()) {
     return Error{ErrorCode::configuration,
                  "this command needs the cluster.yaml of a cluster with keys. Without keys, that "
                  "file alone has the addresses: run `paxledger down`, edit it, and `paxledger up`"};
   }
-  const config::Configuration& known = *before->configuration;
-  const auto moved = destinations(known, arguments);
-  if (!moved) return moved.error();
+  const config::Configuration& known = *before.configuration;
+  ASSIGN_OR_RETURN(moved, destinations(known, arguments));
   config::Configuration next = known;
-  set_addresses(next, *moved);
-  const auto valid = config::parse_configuration(next.nodes_text(), "the new list of nodes");
-  if (!valid) return valid.error();
-  auto client = members::connect_with(next, before->client->options().secret_key);
-  if (!client) return client.error();
-  Connection after{next, std::move(*client), before->status_timeout};
-  const auto list = move_in_list(*before, after, *moved);
-  if (!list) return list.error();
+  set_addresses(next, moved);
+  RETURN_IF_ERROR(config::parse_configuration(next.nodes_text(), "the new list of nodes"));
+  ASSIGN_OR_RETURN(client, members::connect_with(next, before.client->options().secret_key));
+  Connection after{next, std::move(client), before.status_timeout};
+  ASSIGN_OR_RETURN(list, move_in_list(before, after, moved));
 
   const bool is_on_machine = known.secret_key.empty();
-  if (!is_on_machine && !*list) {
+  if (!is_on_machine && !list) {
     return Error{ErrorCode::no_quorum,
                  "the cluster does not serve; run this command on each of its machines"};
   }
   Json nodes = Json::array();
   std::vector<std::string> lines;
-  for (const config::NodeEntry& node : *moved) {
+  for (const config::NodeEntry& node : moved) {
     nodes.push_back({{"node", node.id.value()},
                      {"peer", node.peer.text()},
                      {"client", node.client.text()},
                      {"http", node.http.text()}});
     lines.push_back(fmt::format("node {} is at {}", node.id.value(), node.client.text()));
   }
-  lines.emplace_back(*list ? "the cluster has the change. Run this command also on each machine "
-                             "that has moved or is down, unless it has run there"
-                           : "the cluster does not serve, so only this machine has the change. Run "
-                             "the same command on each other machine");
+  lines.emplace_back(list ? "the cluster has the change. Run this command also on each machine "
+                            "that has moved or is down, unless it has run there"
+                          : "the cluster does not serve, so only this machine has the change. Run "
+                            "the same command on each other machine");
   Result<std::string> advice = std::string();
   if (is_on_machine) {
-    if (auto noted = note_move(known, *list, *moved); !noted) return noted.error();
-    advice = restart_moved(options, known, list->has_value());
+    RETURN_IF_ERROR(note_move(known, list, moved));
+    advice = restart_moved(options, known, list.has_value());
     if (!advice) return advice.error();
   }
-  return print(options, {{"nodes", nodes}, {"replicated", list->has_value()}},
+  return print(options, {{"nodes", nodes}, {"replicated", list.has_value()}},
                fmt::format("{}{}", fmt::join(lines, "\n"), *advice));
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/terminal.hpp"
 #include "config/quantities.hpp"
 #include "kv/user.hpp"
@@ -68,8 +69,7 @@ Result<Token> Token::parse(std::string_view text) {
 Result<std::string> invite(client::Client& client, const config::Configuration& known,
                            std::uint32_t node) {
   // The new machine reads them.
-  const auto nodes = members::publish_moves(client, known, kNobody);
-  if (!nodes) return nodes.error();
+  ASSIGN_OR_RETURN(nodes, members::publish_moves(client, known, kNobody));
   const auto status = client.admin("status").get();
   if (!status.ok()) return status.error();
   const Json answer = parse(status.value.view());
@@ -80,7 +80,7 @@ Result<std::string> invite(client::Client& client, const config::Configuration& 
       kv::encode_user({kTokenUser, kv::Role::admin, {}, ClusterTime(now + kTokenMicroseconds)});
   const auto added = client.execute(kv::Put{key, user}).get();
   if (!added.ok()) return added.error();
-  const auto* const server = nodes->find(NodeId(get_or(answer, "node", std::uint32_t{0})));
+  const auto* const server = nodes.find(NodeId(get_or(answer, "node", std::uint32_t{0})));
   if (server == nullptr) {
     return Error{ErrorCode::no_quorum, "the cluster does not know all its nodes yet; try again"};
   }

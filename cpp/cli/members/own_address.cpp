@@ -12,14 +12,14 @@
 #include <cstring>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 
 namespace paxledger::cli {
 namespace {
 
 Result<std::string> local_host(const std::string& text) {
-  auto host = typed_host(text);
-  if (!host) return host;
-  const auto local = net::resolve_local({*host, 0});
+  ASSIGN_OR_RETURN(host, typed_host(text));
+  const auto local = net::resolve_local({host, 0});
   if (local) return host;
   return Error{ErrorCode::configuration,
                local.error().message +
@@ -65,37 +65,35 @@ Result<OwnAddress> own_address(const std::string& listen, const std::string& adv
   }
   const auto local = listen.empty() ? std::string() : local_host(listen);
   if (!local) return local.error();
-  const auto host = !advertise.empty() ? typed_host(advertise)
-                    : !listen.empty()  ? local
-                                       : host_towards(*other);
-  if (!host) return host.error();
-  const net::Address announced{*host, 0};
+  ASSIGN_OR_RETURN(host, !advertise.empty() ? typed_host(advertise)
+                         : !listen.empty()  ? local
+                                            : host_towards(*other));
+  const net::Address announced{host, 0};
   if (announced.is_loopback() || announced.is_wildcard()) {
     return Error{ErrorCode::configuration,
                  fmt::format("other machines cannot reach {}; name another address of this one "
                              "with --listen or --advertise",
-                             *host)};
+                             host)};
   }
-  if (advertise.empty() || *local == *host) return OwnAddress{*host, {}};
-  if (!listen.empty()) return OwnAddress{*host, *local};
-  return OwnAddress{*host, announced.is_ipv6() || announced.is_name() ? "::" : "0.0.0.0"};
+  if (advertise.empty() || *local == host) return OwnAddress{host, {}};
+  if (!listen.empty()) return OwnAddress{host, *local};
+  return OwnAddress{host, announced.is_ipv6() || announced.is_name() ? "::" : "0.0.0.0"};
 }
 
 Result<PeerProbe> PeerProbe::open(const net::Address& address) {
-  const auto local = net::resolve_local(address);
-  if (!local) return local.error();
-  const net::SocketAddress name = net::SocketAddress::of(*local).value_or(net::SocketAddress());
+  ASSIGN_OR_RETURN(local, net::resolve_local(address));
+  const net::SocketAddress name = net::SocketAddress::of(local).value_or(net::SocketAddress());
   PeerProbe probe(::socket(name.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const int yes = 1;
   const int no = 0;
   ::setsockopt(probe.descriptor_, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-  if (local->is_ipv6()) ::setsockopt(probe.descriptor_, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+  if (local.is_ipv6()) ::setsockopt(probe.descriptor_, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
   if (::bind(probe.descriptor_, name.raw(), name.length) == 0 &&
       ::listen(probe.descriptor_, SOMAXCONN) == 0) {
     return probe;
   }
   const char* const reason = std::strerror(errno);
-  return Error{ErrorCode::io, fmt::format("cannot listen at {}: {}", local->text(), reason)};
+  return Error{ErrorCode::io, fmt::format("cannot listen at {}: {}", local.text(), reason)};
 }
 
 PeerProbe::~PeerProbe() {

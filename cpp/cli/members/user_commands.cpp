@@ -37,14 +37,13 @@ bool make_output_private() {
 Result<net::KeyPair> write_key_to_stream(const std::string& file) {
   net::KeyPair keys = net::draw_key_pair();
   if (is_standard_output(file)) make_output_private();
-  if (auto written = write_output(file, keys.secret_key + "\n"); !written) return written.error();
+  RETURN_IF_ERROR(write_output(file, keys.secret_key + "\n"));
   return keys;
 }
 
 Result<ExitCode> keygen(const CommonOptions& options, const std::string& file) {
-  const auto keys = is_stream(file) ? write_key_to_stream(file) : net::read_or_make_key(file);
-  if (!keys) return keys.error();
-  return print(options, {{"file", file}, {"key", keys->public_key}}, keys->public_key + "\n");
+  ASSIGN_OR_RETURN(keys, is_stream(file) ? write_key_to_stream(file) : net::read_or_make_key(file));
+  return print(options, {{"file", file}, {"key", keys.public_key}}, keys.public_key + "\n");
 }
 
 // What the user may do, e.g. `read all keys`.
@@ -64,22 +63,19 @@ struct KnownUser {
 };
 Result<std::vector<KnownUser>> read_users(client::Client& client) {
   std::vector<KnownUser> users;
-  const auto scanned = client::scan(client, {std::string(kv::kUserPrefix)});
-  if (!scanned) return scanned.error();
-  const auto read = scanned->pages->drain([&users](const kv::ScanItem& item) {
+  ASSIGN_OR_RETURN(scanned, client::scan(client, {std::string(kv::kUserPrefix)}));
+  RETURN_IF_ERROR(scanned.pages->drain([&users](const kv::ScanItem& item) {
     if (auto user = kv::parse_user(item.value.view()))
       users.push_back({std::string(item.key.view()), std::move(*user)});
-  });
-  if (!read) return read.error();
+  }));
   return users;
 }
 
 Result<ExitCode> list_users(const CommonOptions& options, Connection& connection) {
-  const auto users = read_users(*connection.client);
-  if (!users) return users.error();
+  ASSIGN_OR_RETURN(users, read_users(*connection.client));
   Rows rows = {{"USER", "ROLE", "KEYS"}};
   Json json = Json::array();
-  for (const auto& [key, user] : *users) {
+  for (const auto& [key, user] : users) {
     json.push_back({{"name", user.name},
                     {"role", kv::to_string(user.role)},
                     {"prefix", escape(user.prefix)},
@@ -129,15 +125,13 @@ Result<void> inherit_leases(const Connection& connection, const std::string& key
 }
 
 Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  if (!connection->configuration || !connection->configuration->has_keys()) {
+  ASSIGN_OR_RETURN(connection, connect(options));
+  if (!connection.configuration || !connection.configuration->has_keys()) {
     return Error{ErrorCode::configuration,
                  "users need a cluster whose nodes have keys; docs/guide/machines.md says how"};
   }
-  const auto users = read_users(*connection->client);
-  if (!users) return users.error();
-  const bool is_taken = std::any_of(users->begin(), users->end(), [&](const KnownUser& each) {
+  ASSIGN_OR_RETURN(users, read_users(*connection.client));
+  const bool is_taken = std::any_of(users.begin(), users.end(), [&](const KnownUser& each) {
     return each.user.name == user.name;
   });
   if (is_taken) {
@@ -146,9 +140,9 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   const net::KeyPair keys = net::draw_key_pair();
   const std::string key = std::string(kv::kUserPrefix) + keys.public_key;
   const std::string value = kv::encode_user(user);
-  const auto outcome = connection->client->execute(kv::Put{key, value}).get();
+  const auto outcome = connection.client->execute(kv::Put{key, value}).get();
   if (!outcome.ok()) return outcome.error();
-  const std::string text = credentials(*connection->configuration, user, keys.secret_key);
+  const std::string text = credentials(*connection.configuration, user, keys.secret_key);
   const bool is_file = make_output_private();
   Json json{{"name", user.name},
             {"credentials", text},
@@ -157,7 +151,7 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
             {"may", rights_text(user)}};
   std::vector notes{fmt::format("added {}, who may {}", user.name, rights_text(user))};
   // A running front uses the credentials as soon as they are printed, so the leases move first.
-  if (const auto done = inherit_leases(*connection, keys.public_key, user, json, notes); !done) {
+  if (const auto done = inherit_leases(connection, keys.public_key, user, json, notes); !done) {
     say(
         fmt::format("warning: the leases of an earlier {0} may not have moved: {1}; run `paxledger "
                     "user accounts {0} --adopt {0}`",
@@ -193,21 +187,19 @@ Result<Owner> record_removal(const Connection& connection, const std::string& ke
 }
 
 Result<ExitCode> remove_user(const CommonOptions& options, const std::string& name) {
-  const auto connection = connect(options);
-  if (!connection) return connection.error();
-  const auto users = read_users(*connection->client);
-  if (!users) return users.error();
+  ASSIGN_OR_RETURN(connection, connect(options));
+  ASSIGN_OR_RETURN(users, read_users(*connection.client));
   bool removed = false;
   Json json{{"name", name}};
   std::string text = "removed " + name;
-  for (const auto& [key, user] : *users) {
+  for (const auto& [key, user] : users) {
     if (user.name != name) continue;
-    const auto outcome = connection->client->execute(kv::Remove{key}).get();
+    const auto outcome = connection.client->execute(kv::Remove{key}).get();
     if (!outcome.ok()) return outcome.error();
     removed = true;
     // An invitation to join owns nothing.
     if (user.expires != ClusterTime(0)) continue;
-    const auto left = record_removal(*connection, key.substr(kv::kUserPrefix.size()), user);
+    const auto left = record_removal(connection, key.substr(kv::kUserPrefix.size()), user);
     if (!left) {
       say("warning: a new user of this name may not get the leases: " + left.error().message);
     } else if (left->has_own_settings && left->has_accounts()) {

@@ -78,10 +78,9 @@ Result<Survivor> stopped_survivor(const config::Configuration& configuration, No
 // cluster serves, or a node of this machine answers that this program cannot stop; io, since files
 // that cannot be read may hold the longest history.
 Result<std::vector<Survivor>> find_survivors(const CommonOptions& options) {
-  auto connection = connect(options);
-  if (!connection) return connection.error();
-  const config::Configuration& configuration = *connection->configuration;
-  const auto ready = connection->client
+  ASSIGN_OR_RETURN(connection, connect(options));
+  const config::Configuration& configuration = *connection.configuration;
+  const auto ready = connection.client
                          ->get("paxledger/ready", kv::Consistency::linearizable,
                                {.deadline = std::chrono::seconds(2)})
                          .get();
@@ -89,7 +88,7 @@ Result<std::vector<Survivor>> find_survivors(const CommonOptions& options) {
     return Error{ErrorCode::bad_request,
                  "the cluster serves; `paxledger member replace N` replaces a lost node"};
   }
-  const auto reports = node_status(*connection);
+  const auto reports = node_status(connection);
   std::vector<Survivor> survivors;
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const NodeId node = configuration.nodes[i].id;
@@ -224,7 +223,7 @@ Result<void> copy_keys(const kv::Tree& tree, std::string_view front_user,
   auto cursor = tree.seek("");
   while (const auto entry = cursor.next()) {
     if (backup::is_front_entry(*entry) || is_kept_user(tree, entry->key, front_user)) {
-      if (auto written = put(*entry, std::nullopt); !written) return written;
+      RETURN_IF_ERROR(put(*entry, std::nullopt));
     }
     if (kv::is_system_key(entry->key)) continue;
     const auto lease =
@@ -233,7 +232,7 @@ Result<void> copy_keys(const kv::Tree& tree, std::string_view front_user,
       ++leased_keys;
       continue;
     }
-    if (auto written = put(*entry, lease); !written) return written;
+    RETURN_IF_ERROR(put(*entry, lease));
     ++keys;
   }
   return {};

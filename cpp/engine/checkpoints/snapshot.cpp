@@ -1,4 +1,5 @@
 #include "engine/checkpoints/snapshot.hpp"
+#include "base/try.hpp"
 #include "ledger/signed_note.hpp"
 
 namespace paxledger::engine {
@@ -23,12 +24,11 @@ std::optional<std::string> SnapshotEncoder::next(const kv::Tree::Pause& pause) {
 
 Result<void> SnapshotDecoder::add(std::string_view piece) {
   if (!copy_.is_signed()) {
-    auto record = ledger::decode_checkpoint(piece);
-    if (!record) return record.error();
-    if (record->checkpoint.cluster != cluster_) {
+    ASSIGN_OR_RETURN(record, ledger::decode_checkpoint(piece));
+    if (record.checkpoint.cluster != cluster_) {
       return Error{ErrorCode::damaged, "the snapshot belongs to another cluster"};
     }
-    copy_.record = std::move(*record);
+    copy_.record = std::move(record);
     return {};
   }
   std::vector<kv::Entry> entries;

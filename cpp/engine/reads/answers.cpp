@@ -282,7 +282,11 @@ void Answers::answer(const ClientRead& read, const Poll& poll, const Step& step)
   const kv::ChangePage& page = watches_.page(poll, step.applied.recent_changes(), newest, work);
   backlog_.charge(work + page.changes.size() / kChangeBytesPerWork, step.now);
   const bool waits = page.changes.empty() && page.next == present && step.now < poll.waits_until;
-  waits ? watches_.add(read) : reply(page);
+  if (waits) {
+    watches_.add(read);
+  } else {
+    reply(page);
+  }
 }
 
 void Answers::answer_turn(const ClientRead& read, const Poll& poll, const Step& step) {

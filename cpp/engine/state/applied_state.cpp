@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "engine/members/membership_change.hpp"
 #include "kv/state_keys.hpp"
 
@@ -17,10 +18,9 @@ AppliedState::Applied AppliedState::apply_batch(const Batch& batch) {
 }
 
 Result<AppliedState::Applied> AppliedState::apply_block(const ledger::Block& block) {
-  auto commands = ledger::split_ops(block.ops.view(), block.header.op_count);
-  if (!commands) return commands.error();
-  if (auto linked = chain_.append(block); !linked) return linked.error();
-  return run(block, *commands);
+  ASSIGN_OR_RETURN(commands, ledger::split_ops(block.ops.view(), block.header.op_count));
+  RETURN_IF_ERROR(chain_.append(block));
+  return run(block, commands);
 }
 
 std::optional<Digest> AppliedState::hash_at(Height height) const {
@@ -35,7 +35,11 @@ AppliedState::Applied AppliedState::run(ledger::Block block,
   std::vector<ErrorCode> flaws(encoded.size());
   for (std::size_t i = 0; i < encoded.size(); ++i) {
     const auto command = kv::parse_command(encoded[i]);
-    command ? applied.commands.push_back(*command) : void(flaws[i] = command.error().code);
+    if (command) {
+      applied.commands.push_back(*command);
+    } else {
+      flaws[i] = command.error().code;
+    }
   }
   history_.append(applied.block.hash);
   history_bytes_ += ledger::kHeaderBytes + applied.block.ops.size();

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "base/try.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::engine {
@@ -51,9 +52,8 @@ Result<Batch> decode_batch(const SharedBytes& bytes) {
   batch.nonce = read_le<std::uint64_t>(view, 8);
   batch.proposal = ledger::read_proposal(view, 16);
   batch.ops = bytes.slice(kBatchHeaderBytes);
-  auto commands = ledger::split_ops(batch.ops.view(), op_count);
-  if (!commands) return commands.error();
-  batch.commands = std::move(*commands);
+  ASSIGN_OR_RETURN(commands, ledger::split_ops(batch.ops.view(), op_count));
+  batch.commands = std::move(commands);
   if (batch.work_bits > 0 &&
       !ledger::has_work(ledger::ops_root(batch.commands), batch.nonce, batch.work_bits)) {
     return Error{ErrorCode::damaged, "a batch lacks the proof of work that it states"};

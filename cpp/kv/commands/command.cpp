@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/user.hpp"
 
@@ -58,7 +59,7 @@ Result<Command> command_from(const Layout& layout) {
     if (kind != Kind::kTraits.kind) return command_from<index + 1>(layout);
     const Kind operation = Kind::from(layout);
     if constexpr (requires { operation.check(); }) {
-      if (auto checked = operation.check(); !checked) return checked.error();
+      RETURN_IF_ERROR(operation.check());
     }
     std::string_view flaw = flaw_of_session(layout, Kind::kTraits.sender);
     if (flaw.empty()) flaw = flaw_of_encoding(layout, operation.layout());
@@ -87,6 +88,7 @@ SharedBytes leader_command(const Operation& operation) {
 }
 
 Result<Command> parse_command(std::string_view bytes) {
+  // ASSIGN_OR_RETURN would copy the layout, and every write comes through here.
   const auto layout = read_layout(bytes);
   if (!layout) return layout.error();
   return command_from(*layout);

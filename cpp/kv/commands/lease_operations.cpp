@@ -81,7 +81,11 @@ CommandResult RenewLeases::run(WriteTransaction& transaction) const {
     if (const auto refusal = transaction.check_use(id, lease); refusal && lease) {
       return CommandResult::of(*refusal);
     }
-    lease ? void(found.emplace_back(id, std::move(*lease))) : missing.push_back(id);
+    if (lease) {
+      found.emplace_back(id, std::move(*lease));
+    } else {
+      missing.push_back(id);
+    }
   }
   if (!std::ranges::is_sorted(all)) std::ranges::sort(found, {}, &std::pair<LeaseId, Lease>::first);
   for (std::size_t i = 0; i < found.size(); ++i) {

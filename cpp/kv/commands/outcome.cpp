@@ -108,7 +108,11 @@ Result<std::vector<Outcome>> decode_outcomes(std::string_view bytes) {
     if (outcome.code > ErrorCode::pruned) in.fail();
     if ((head & kHasUser) != 0) {
       const std::uint64_t user = in.varint();
-      user < users.size() ? void(outcome.user = users[user]) : in.fail();
+      if (user < users.size()) {
+        outcome.user = users[user];
+      } else {
+        in.fail();
+      }
     }
     if ((head & kHasStep) != 0) {
       outcome.revision = revision = Revision(revision.value() + in.varint());

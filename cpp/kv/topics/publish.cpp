@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "base/try.hpp"
 #include "kv/commands/operations.hpp"
 #include "kv/topics/topic_writer.hpp"
 #include "kv/transactions/evaluation.hpp"
@@ -103,7 +104,7 @@ Result<void> Publish::check() const {
   if (count > kMessagesAtOnceMax)
     return Error{ErrorCode::too_large, "the transaction publishes more than 1000 messages"};
   if (transaction().empty()) return {};
-  if (auto checked = check_transaction(transaction()); !checked) return checked;
+  RETURN_IF_ERROR(check_transaction(transaction()));
   if (!interferes(transaction(), list())) return {};
   return Error{
       ErrorCode::bad_request,

@@ -147,7 +147,11 @@ class Evaluation {
     choices_ += static_cast<char>(held);
     for (ByteReader in(held ? branches.then : branches.otherwise); !in.empty();) {
       const Step step = read_step(in);
-      step.kind == Step::Kind::transaction ? choose(step.value) : steps_.push_back(step);
+      if (step.kind == Step::Kind::transaction) {
+        choose(step.value);
+      } else {
+        steps_.push_back(step);
+      }
       has_leases_or_numbers_ |= step.lease != kNoLease || step.ttl_ms != 0 || step.numbered;
     }
   }

@@ -40,7 +40,11 @@ class Check {
     if (12 + when.size() + then.size() + otherwise.size() != bytes.size()) return malformed();
     for (ByteReader in(when); !in.empty() && !error;) {
       const Condition condition = read_condition(in);
-      in.failed() ? malformed() : part(condition.keys);
+      if (in.failed()) {
+        malformed();
+      } else {
+        part(condition.keys);
+      }
     }
     for (const std::string_view steps : {then, otherwise}) {
       for (ByteReader in(steps); !in.empty() && !error;) {
@@ -93,7 +97,11 @@ void walk_steps(std::string_view transaction, Choices& choices,
   if (!choices.empty()) choices.remove_prefix(1);
   for (ByteReader in(held ? branches.then : branches.otherwise); !in.empty();) {
     const Step step = read_step(in);
-    step.kind == Step::Kind::transaction ? walk_steps(step.value, choices, visit) : visit(step);
+    if (step.kind == Step::Kind::transaction) {
+      walk_steps(step.value, choices, visit);
+    } else {
+      visit(step);
+    }
   }
 }
 

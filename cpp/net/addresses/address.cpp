@@ -13,6 +13,7 @@
 #include <memory>
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 
 namespace paxledger::net {
 namespace {
@@ -163,9 +164,8 @@ Result<Address> parse_address(std::string_view text, std::optional<std::uint16_t
   const bool is_bare_ipv6 = text.find(':') != colon && !text.starts_with('[');
   if (colon == text.npos || text.ends_with(']') || (is_bare_ipv6 && default_port)) {
     if (!default_port) return invalid_address("it names no port");
-    auto host = parse_host(text);
-    if (!host) return host.error();
-    return Address{std::move(*host), *default_port};
+    ASSIGN_OR_RETURN(host, parse_host(text));
+    return Address{std::move(host), *default_port};
   }
   if (is_bare_ipv6) {
     return invalid_address(
@@ -173,17 +173,15 @@ Result<Address> parse_address(std::string_view text, std::optional<std::uint16_t
   }
   const auto port = decimal_up_to(text.substr(colon + 1), 65'535);
   if (!port || *port == 0) return invalid_address("its port is not a number from 1 to 65535");
-  auto host = parse_host(text.substr(0, colon));
-  if (!host) return host.error();
-  return Address{std::move(*host), static_cast<std::uint16_t>(*port)};
+  ASSIGN_OR_RETURN(host, parse_host(text.substr(0, colon)));
+  return Address{std::move(host), static_cast<std::uint16_t>(*port)};
 }
 
 Result<std::vector<Address>> resolve(const Address& address) {
   if (!address.is_name()) return std::vector{address};
-  const auto found = ask_system_for(address, 0);
-  if (!found) return found.error();
+  ASSIGN_OR_RETURN(found, ask_system_for(address, 0));
   std::vector<Address> addresses;
-  for (const SocketAddress& each : *found) {
+  for (const SocketAddress& each : found) {
     Address next = each.address();
     if (std::find(addresses.begin(), addresses.end(), next) == addresses.end()) {
       addresses.push_back(std::move(next));
@@ -210,10 +208,9 @@ bool is_local(const Address& address) {
 }
 
 Result<Address> resolve_local(const Address& address) {
-  const auto found = resolve(address);
-  if (!found) return found.error();
-  const auto local = std::find_if(found->begin(), found->end(), is_local);
-  if (local != found->end()) return *local;
+  ASSIGN_OR_RETURN(found, resolve(address));
+  const auto local = std::find_if(found.begin(), found.end(), is_local);
+  if (local != found.end()) return *local;
   return Error{ErrorCode::io, "\"" + address.host + "\" is not an address of this machine"};
 }
 

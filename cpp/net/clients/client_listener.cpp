@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "net/polling/descriptors.hpp"
 
 namespace paxledger::net {
@@ -20,10 +21,9 @@ Result<ClientListener> ClientListener::open(Context& context, const std::string&
   bounds.messages_received_max = kRequestPacketsMax;
   bounds.messages_to_send_max = kReplyPacketsMax;
   bounds.frame_bytes_max = kFrameBytesMax;
-  auto listener =
-      Listener::open(context, {endpoint, keys, kClientDomain, bounds, descriptor_limit() / 2});
-  if (!listener) return listener.error();
-  return ClientListener(std::move(*listener));
+  ASSIGN_OR_RETURN(listener, Listener::open(context, {endpoint, keys, kClientDomain, bounds,
+                                                      descriptor_limit() / 2}));
+  return ClientListener(std::move(listener));
 }
 
 Result<std::optional<ClientFrame>> ClientListener::receive() {

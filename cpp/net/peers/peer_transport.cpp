@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "net/polling/descriptors.hpp"
 
 namespace paxledger::net {
@@ -39,18 +40,17 @@ PeerTransport::PeerTransport(Context& context, PeerTransportSettings settings, L
 
 Result<PeerTransport> PeerTransport::open(Context& context, PeerTransportSettings settings) {
   // More descriptors than clients get, so that peers can always connect.
-  auto listener = Listener::open(context, {.endpoint = settings.listen_endpoint,
-                                           .keys = settings.keys,
-                                           .domain = kPeerDomain,
-                                           .bounds = {.messages_received_max = kUnreadPacketsMax},
-                                           .first_refused = descriptor_limit() / 8 * 5});
-  if (!listener) return listener.error();
-  auto connections = Alarm::create();
-  if (!connections) return connections.error();
+  ASSIGN_OR_RETURN(listener,
+                   Listener::open(context, {.endpoint = settings.listen_endpoint,
+                                            .keys = settings.keys,
+                                            .domain = kPeerDomain,
+                                            .bounds = {.messages_received_max = kUnreadPacketsMax},
+                                            .first_refused = descriptor_limit() / 8 * 5}));
+  ASSIGN_OR_RETURN(connections, Alarm::create());
   const std::vector<PeerAddress> peers = settings.peers;
-  PeerTransport transport(context, std::move(settings), std::move(*listener),
-                          std::move(*connections));
-  if (auto connected = transport.set_peers(peers); !connected) return connected.error();
+  PeerTransport transport(context, std::move(settings), std::move(listener),
+                          std::move(connections));
+  RETURN_IF_ERROR(transport.set_peers(peers));
   return transport;
 }
 
@@ -60,27 +60,24 @@ Result<void> PeerTransport::set_peers(const std::vector<PeerAddress>& peers) {
   });
   for (const PeerAddress& peer : peers) {
     if (peers_.contains(peer.node)) continue;
-    if (auto connected = connect_peer(peer); !connected) return connected;
+    RETURN_IF_ERROR(connect_peer(peer));
   }
   return {};
 }
 
 Result<Dialer> PeerTransport::dial(const PeerAddress& peer) {
-  auto dialer = Dialer::open(*context_, {.endpoint = peer.endpoint,
-                                         .keys = settings_.keys,
-                                         .server_key = peer.key,
-                                         .loopback_only = !settings_.keys});
-  if (!dialer) return dialer;
-  if (auto watched = connections_.watch(dialer->descriptor()); !watched) return watched.error();
+  ASSIGN_OR_RETURN(dialer, Dialer::open(*context_, {.endpoint = peer.endpoint,
+                                                    .keys = settings_.keys,
+                                                    .server_key = peer.key,
+                                                    .loopback_only = !settings_.keys}));
+  RETURN_IF_ERROR(connections_.watch(dialer.descriptor()));
   return dialer;
 }
 
 Result<void> PeerTransport::connect_peer(const PeerAddress& peer) {
-  auto control = dial(peer);
-  if (!control) return control.error();
-  auto data = dial(peer);
-  if (!data) return data.error();
-  peers_.emplace(peer.node, Peer{peer, std::move(*control), std::move(*data)});
+  ASSIGN_OR_RETURN(control, dial(peer));
+  ASSIGN_OR_RETURN(data, dial(peer));
+  peers_.emplace(peer.node, Peer{peer, std::move(control), std::move(data)});
   return {};
 }
 

@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <system_error>
 
+#include "base/try.hpp"
+
 namespace paxledger::net {
 namespace {
 
@@ -24,7 +26,7 @@ Result<Alarm> Alarm::create() {
   if (alarm.epoll_ < 0) return alarm_error();
   alarm.timer_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
   if (alarm.timer_ < 0) return alarm_error();
-  if (auto watched = alarm.watch(alarm.timer_); !watched) return watched.error();
+  RETURN_IF_ERROR(alarm.watch(alarm.timer_));
   return alarm;
 }
 

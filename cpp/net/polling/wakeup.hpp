@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "base/try.hpp"
 
 namespace paxledger::net {
 
@@ -43,9 +44,8 @@ class Mailbox {
  public:
   // Errors: io.
   static Result<std::unique_ptr<Mailbox>> create(std::size_t items_max) {
-    auto wakeup = Wakeup::create();
-    if (!wakeup) return wakeup.error();
-    return std::make_unique<Mailbox>(std::move(*wakeup), items_max);
+    ASSIGN_OR_RETURN(wakeup, Wakeup::create());
+    return std::make_unique<Mailbox>(std::move(wakeup), items_max);
   }
 
   Mailbox(Wakeup wakeup, std::size_t items_max)

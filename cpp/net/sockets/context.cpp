@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "wire/unpack.hpp"
 
 namespace paxledger::net {
@@ -88,7 +89,7 @@ Result<Context> Context::create(int io_threads) {
 
 Result<zmq::socket_t> Context::open(zmq::socket_type kind, const SocketBounds& bounds) {
   zmq::socket_t socket;
-  const auto opened = guarded("cannot open a socket", [&] {
+  RETURN_IF_ERROR(guarded("cannot open a socket", [&] {
     socket = zmq::socket_t(context_, kind);
     socket.set(zmq::sockopt::linger, 0);
     socket.set(zmq::sockopt::immediate, true);
@@ -106,8 +107,7 @@ Result<zmq::socket_t> Context::open(zmq::socket_type kind, const SocketBounds& b
     socket.set(zmq::sockopt::tcp_keepalive_intvl, kKeepaliveIntervalSeconds);
     socket.set(zmq::sockopt::tcp_keepalive_cnt, kKeepaliveProbes);
     if (kind == zmq::socket_type::router) socket.set(zmq::sockopt::router_mandatory, true);
-  });
-  if (!opened) return opened.error();
+  }));
   return socket;
 }
 
@@ -146,7 +146,7 @@ Result<void> bind(zmq::socket_t& socket, const std::string& endpoint, bool loopb
   if (std::ranges::any_of(*found, is_local)) std::erase_if(*found, std::not_fn(is_local));
   if (address->port == 0) found->resize(1);  // each would get another port
   for (const Address& each : *found) {
-    if (auto bound = bind_to(socket, each.tcp(), endpoint); !bound) return bound;
+    RETURN_IF_ERROR(bind_to(socket, each.tcp(), endpoint));
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 
 namespace paxledger::net {
 namespace {
@@ -82,10 +83,9 @@ std::string sender_key(const zmq::message_t& frame) {
 }
 
 Result<Authenticator> Authenticator::open(Context& context) {
-  auto socket = context.open(zmq::socket_type::rep, {});
-  if (!socket) return socket.error();
-  if (auto bound = bind(*socket, "inproc://zeromq.zap.01"); !bound) return bound.error();
-  return Authenticator(std::move(*socket));
+  ASSIGN_OR_RETURN(socket, context.open(zmq::socket_type::rep, {}));
+  RETURN_IF_ERROR(bind(socket, "inproc://zeromq.zap.01"));
+  return Authenticator(std::move(socket));
 }
 
 int Authenticator::descriptor() const {

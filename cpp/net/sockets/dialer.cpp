@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
+
 namespace paxledger::net {
 namespace {
 
@@ -68,16 +70,14 @@ Result<Dialer> Dialer::open(Context& context, DialerSettings settings) {
                      "' is not a valid endpoint: " + address.error().message};
   }
   if (settings.loopback_only && !address->is_name()) {
-    if (auto local = check_loopback(settings.endpoint); !local) return local.error();
+    RETURN_IF_ERROR(check_loopback(settings.endpoint));
   }
   if (settings.keys) {
-    auto trial = context.open(zmq::socket_type::dealer, {});
-    if (!trial) return trial.error();
-    if (auto fit = use_keys(*trial, *settings.keys, settings.server_key); !fit) return fit.error();
+    ASSIGN_OR_RETURN(trial, context.open(zmq::socket_type::dealer, {}));
+    RETURN_IF_ERROR(use_keys(trial, *settings.keys, settings.server_key));
   }
-  auto alarm = Alarm::create();
-  if (!alarm) return alarm.error();
-  return Dialer(context, std::move(settings), std::move(*address), std::move(*alarm));
+  ASSIGN_OR_RETURN(alarm, Alarm::create());
+  return Dialer(context, std::move(settings), std::move(*address), std::move(alarm));
 }
 
 Sent Dialer::send(std::string payload, std::shared_ptr<QueuedBytes> queued) {
@@ -193,9 +193,8 @@ std::optional<DialEvent> Dialer::await_addresses(Clock::time_point now) {
 std::optional<Result<std::vector<Address>>> Dialer::look_up() {
   if (!address_.is_name()) return std::vector{address_};
   if (!lookup_) {
-    auto started = Lookup::start(settings_.resolver, address_);
-    if (!started) return started.error();
-    lookup_ = std::move(*started);
+    ASSIGN_OR_RETURN(started, Lookup::start(settings_.resolver, address_));
+    lookup_ = std::move(started);
   }
   auto found = lookup_->take();
   if (!found) return std::nullopt;
@@ -235,24 +234,18 @@ std::optional<DialEvent> Dialer::dial(Clock::time_point now) {
 }
 
 Result<void> Dialer::start_attempt(const Address& address) {
-  auto dealer = context_->open(zmq::socket_type::dealer, settings_.bounds);
-  if (!dealer) return dealer.error();
+  ASSIGN_OR_RETURN(dealer, context_->open(zmq::socket_type::dealer, settings_.bounds));
   // Leaves reconnecting and timing to this class. -1 would also turn off the event of a refusal.
   constexpr int kDayMilliseconds = 86'400'000;
   for (const auto& [option, value] :
        {std::pair{ZMQ_RECONNECT_IVL, kDayMilliseconds}, std::pair{ZMQ_RECONNECT_IVL_MAX, 0},
         std::pair{ZMQ_HANDSHAKE_IVL, 0}}) {
-    zmq_setsockopt(dealer->handle(), option, &value, sizeof value);
+    zmq_setsockopt(dealer.handle(), option, &value, sizeof value);
   }
-  if (settings_.keys) {
-    if (auto secured = use_keys(*dealer, *settings_.keys, settings_.server_key); !secured) {
-      return secured;
-    }
-  }
-  auto monitor = Monitor::open(*context_, *dealer, kAttemptEvents);
-  if (!monitor) return monitor.error();
-  attempt_ = std::make_unique<Attempt>(address, std::move(*dealer), std::move(*monitor));
-  if (auto watched = alarm_.watch(attempt_->monitor.descriptor()); !watched) return watched;
+  if (settings_.keys) RETURN_IF_ERROR(use_keys(dealer, *settings_.keys, settings_.server_key));
+  ASSIGN_OR_RETURN(monitor, Monitor::open(*context_, dealer, kAttemptEvents));
+  attempt_ = std::make_unique<Attempt>(address, std::move(dealer), std::move(monitor));
+  RETURN_IF_ERROR(alarm_.watch(attempt_->monitor.descriptor()));
   return connect(attempt_->dealer.raw(), address.tcp());
 }
 

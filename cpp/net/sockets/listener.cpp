@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "net/sockets/intake.hpp"
 #include "net/sockets/monitor.hpp"
 
@@ -149,17 +150,12 @@ Listener& Listener::operator=(Listener&&) noexcept = default;
 Listener::~Listener() = default;
 
 Result<Listener> Listener::open(Context& context, const ListenerSettings& settings) {
-  auto router = context.open(zmq::socket_type::router, settings.bounds);
-  if (!router) return router.error();
-  if (settings.keys) {
-    const auto secured = require_keys(*router, *settings.keys, settings.domain);
-    if (!secured) return secured.error();
-  }
-  auto monitor = Monitor::open(context, *router, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED);
-  if (!monitor) return monitor.error();
-  auto state = std::make_unique<State>(std::move(*router), std::move(*monitor), settings);
-  const auto bound = net::bind(state->router.raw(), settings.endpoint, !settings.keys);
-  if (!bound) return bound.error();
+  ASSIGN_OR_RETURN(router, context.open(zmq::socket_type::router, settings.bounds));
+  if (settings.keys) RETURN_IF_ERROR(require_keys(router, *settings.keys, settings.domain));
+  ASSIGN_OR_RETURN(monitor,
+                   Monitor::open(context, router, ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED));
+  auto state = std::make_unique<State>(std::move(router), std::move(monitor), settings);
+  RETURN_IF_ERROR(net::bind(state->router.raw(), settings.endpoint, !settings.keys));
   // Makes the ROUTER ignore the routing ids that connections name. It would neither read nor free
   // the messages of one whose id is taken. Connections keep the options of bind(), so they speak
   // ZMTP.

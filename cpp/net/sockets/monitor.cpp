@@ -5,19 +5,20 @@
 #include <cstring>
 #include <string>
 
+#include "base/try.hpp"
+
 namespace paxledger::net {
 
 Result<Monitor> Monitor::open(Context& context, zmq::socket_t& socket, int kinds) {
   static std::atomic<std::uint64_t> count = 0;
   // Unbounded, so that libzmq's I/O thread never waits for the reader.
-  auto pair = context.open(zmq::socket_type::pair, {.messages_received_max = 0});
-  if (!pair) return pair.error();
+  ASSIGN_OR_RETURN(pair, context.open(zmq::socket_type::pair, {.messages_received_max = 0}));
   const std::string address = "inproc://monitor-" + std::to_string(++count);
   if (zmq_socket_monitor(socket.handle(), address.c_str(), kinds) != 0) {
     return Error{ErrorCode::io, std::string("cannot watch a connection: ") + zmq_strerror(errno)};
   }
-  if (auto connected = connect(*pair, address); !connected) return connected.error();
-  return Monitor(std::move(*pair));
+  RETURN_IF_ERROR(connect(pair, address));
+  return Monitor(std::move(pair));
 }
 
 void Monitor::stop(zmq::socket_t& socket) {

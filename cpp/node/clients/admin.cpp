@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/try.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::node {
@@ -88,7 +89,7 @@ Result<FaultRequest> parse_fault_request(std::string_view json, const std::vecto
     return bad("expected a JSON object such as {\"peer\": 2, \"block\": true}");
   FaultRequest result;
   for (const auto& [key, value] : request.items()) {
-    if (const auto read = FaultMember{key, value}.read(result, peers); !read) return read.error();
+    RETURN_IF_ERROR(FaultMember{key, value}.read(result, peers));
   }
   if (result.heal && request.size() > 1) return bad("found keys beside heal, expected it alone");
   if (!result.heal && result.peer == kNobody)

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/try.hpp"
 #include "kv/user.hpp"
 #include "logging/log.hpp"
 #include "members/node_list.hpp"
@@ -26,9 +27,7 @@ bool needs_no_list(client::Client& client, const config::Configuration& known) {
 Result<void> forget_moves(const config::Configuration& replicated,
                           const std::vector<config::Move>& settled) {
   // The list first, or a power loss would bring the old addresses back.
-  if (replicated.nodes_version > 0) {
-    if (auto stored = members::store_nodes(replicated); !stored) return stored;
-  }
+  if (replicated.nodes_version > 0) RETURN_IF_ERROR(members::store_nodes(replicated));
   auto book = config::AddressBook::read(replicated.book_file());  // a command may have added moves
   if (!book) return book.error();
   std::erase_if(book->moves, [&](const config::Move& move) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "logging/log.hpp"
 #include "node/clock.hpp"
 #include "node/exit_codes.hpp"
@@ -53,17 +54,15 @@ bool note_edited_list(config::Configuration& configuration,
 Result<std::optional<net::KeyPair>> read_keys(const config::Configuration& configuration,
                                               NodeId self) {
   if (!configuration.has_keys()) return std::optional<net::KeyPair>();
-  const auto secret_key = configuration.read_secret_key(self);
-  if (!secret_key) return secret_key.error();
-  auto keys = net::key_pair_of(*secret_key);
-  if (!keys) return keys.error();
-  if (keys->public_key != configuration.find(self)->key) {
+  ASSIGN_OR_RETURN(secret_key, configuration.read_secret_key(self));
+  ASSIGN_OR_RETURN(keys, net::key_pair_of(secret_key));
+  if (keys.public_key != configuration.find(self)->key) {
     return Error{ErrorCode::configuration,
                  "the secret key of node " + std::to_string(self.value()) +
                      " does not belong to its key in " + configuration.file.string() +
-                     "; there, write key: \"" + keys->public_key + "\""};
+                     "; there, write key: \"" + keys.public_key + "\""};
   }
-  return std::optional(std::move(*keys));
+  return std::optional(std::move(keys));
 }
 
 std::vector<net::PeerAddress> peers_of(const config::Configuration& configuration, NodeId self) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "engine/checkpoints/snapshot.hpp"
 #include "engine/state/replay.hpp"
 #include "logging/log.hpp"
@@ -81,9 +82,8 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
       return decoder.add(piece.view());
     });
     if (hashing.valid()) hashing.get();
-    auto loaded = read ? decoder.finish() : read.error();
-    if (!loaded) return loaded.error();
-    state = std::move(*loaded);
+    ASSIGN_OR_RETURN(loaded, read ? decoder.finish() : read.error());
+    state = std::move(loaded);
     logging::info("loaded the snapshot of height {}", state.height().value());
     return storage::ChainHead{state.height(), state.head().hash};
   };
@@ -386,9 +386,9 @@ void NodeStorage::keep_as_lost(std::vector<ledger::Block> blocks) {
       if (index >= blocks.size()) return std::vector<SharedBytes>();
       return std::vector{SharedBytes(ledger::encode_block(blocks[index]))};
     };
-    const auto kept = storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster,
-                                                first, blocks.back().header.height, read);
-    return kept ? announce_lost() : kept;
+    RETURN_IF_ERROR(storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster, first,
+                                              blocks.back().header.height, read));
+    return announce_lost();
   });
 }
 
@@ -399,10 +399,9 @@ void NodeStorage::dismiss_lost(RequestKey request) {
 }
 
 Result<void> NodeStorage::announce_lost(LostWritesChanged event) {
-  const auto files = storage::list_lost_blocks(disk_, directory_.paths());
-  if (!files) return files.error();
-  if (files->empty() && !event.dismissal) return {};
-  for (const storage::LostFile& file : *files) event.through = std::max(event.through, file.last);
+  ASSIGN_OR_RETURN(files, storage::list_lost_blocks(disk_, directory_.paths()));
+  if (files.empty() && !event.dismissal) return {};
+  for (const storage::LostFile& file : files) event.through = std::max(event.through, file.last);
   const bool taken = events_.push(std::move(event));
   invariant(taken, "a repair keeps few files, and one dismissal runs at a time");
   return {};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
 #include "storage/blocks/compressed_file.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/disk/height_files.hpp"
@@ -99,9 +100,8 @@ Result<std::string_view> FrameReader::view(std::uint64_t offset, std::size_t cou
   if (offset < buffer_offset_ || wanted_end > buffer_end) {
     const std::uint64_t rest = end_ > offset ? end_ - offset : 0;
     buffer_.resize(std::min<std::uint64_t>(rest, std::max(count, kPieceBytes)));
-    const auto read = file_.read_at(offset, buffer_);
-    if (!read) return read.error();
-    if (*read != buffer_.size()) {
+    ASSIGN_OR_RETURN(read, file_.read_at(offset, buffer_));
+    if (read != buffer_.size()) {
       return Error{ErrorCode::io, path_ + " became shorter while it was read"};
     }
     buffer_offset_ = offset;
@@ -110,9 +110,8 @@ Result<std::string_view> FrameReader::view(std::uint64_t offset, std::size_t cou
 }
 
 Result<BlockFileHeader> FrameReader::read_header() {
-  const auto data = view(0, kBlockFileHeaderBytes);
-  if (!data) return data.error();
-  auto header = decode_block_file_header(*data);
+  ASSIGN_OR_RETURN(data, view(0, kBlockFileHeaderBytes));
+  auto header = decode_block_file_header(data);
   if (header) offset_ = kBlockFileHeaderBytes;
   return header;
 }
@@ -121,15 +120,14 @@ Result<FrameReader::Step> FrameReader::next(Height expected) {
   Step step;
   step.frame_end = end_;
   if (offset_ >= end_) return step;
-  const auto head = view(offset_, kFrameHeaderBytes);
-  if (!head) return head.error();
-  if (head->size() < kFrameHeaderBytes) {
+  ASSIGN_OR_RETURN(head, view(offset_, kFrameHeaderBytes));
+  if (head.size() < kFrameHeaderBytes) {
     step.kind = Step::Kind::cut_short;
     step.text = "the frame's header is cut short";
     return step;
   }
   step.kind = Step::Kind::damaged;
-  const auto header = decode_frame_header(*head);
+  const auto header = decode_frame_header(head);
   if (!header) {
     step.text = "the frame's header is damaged";
     return step;
@@ -145,9 +143,8 @@ Result<FrameReader::Step> FrameReader::next(Height expected) {
     step.text = "a frame of height " + std::to_string(header->height.value()) + " stands here";
     return step;
   }
-  const auto frame = view(offset_, kFrameHeaderBytes + header->length);
-  if (!frame) return frame.error();
-  step.block = frame->substr(kFrameHeaderBytes, header->length);
+  ASSIGN_OR_RETURN(frame, view(offset_, kFrameHeaderBytes + header->length));
+  step.block = frame.substr(kFrameHeaderBytes, header->length);
   if (crc32c(step.block) != header->block_crc) {
     step.text = "the block is not what was written (CRC32C)";
     return step;
@@ -158,9 +155,8 @@ Result<FrameReader::Step> FrameReader::next(Height expected) {
 }
 
 Result<bool> FrameReader::skip(Height expected) {
-  const auto head = view(offset_, kFrameHeaderBytes);
-  if (!head) return head.error();
-  const auto header = decode_frame_header(*head);
+  ASSIGN_OR_RETURN(head, view(offset_, kFrameHeaderBytes));
+  const auto header = decode_frame_header(head);
   if (!header || header->height != expected) return false;
   if (offset_ + kFrameHeaderBytes + header->length > end_) return false;
   offset_ += kFrameHeaderBytes + header->length;
@@ -173,18 +169,16 @@ Result<std::optional<Height>> FrameReader::skip_to_header(std::uint64_t from, He
   append_le(magic, kFrameMagic);
   offset_ = from;
   while (offset_ + kFrameHeaderBytes <= end_) {
-    const auto data = view(offset_, kFrameHeaderBytes);
-    if (!data) return data.error();
-    const std::size_t found = data->find(magic);
+    ASSIGN_OR_RETURN(data, view(offset_, kFrameHeaderBytes));
+    const std::size_t found = data.find(magic);
     if (found == std::string_view::npos) {
       // The magic may be split between two pieces.
-      offset_ += data->size() - std::min(data->size() - 1, magic.size() - 1);
+      offset_ += data.size() - std::min(data.size() - 1, magic.size() - 1);
       continue;
     }
     offset_ += found;
-    const auto candidate = view(offset_, kFrameHeaderBytes);
-    if (!candidate) return candidate.error();
-    const auto header = decode_frame_header(*candidate);
+    ASSIGN_OR_RETURN(candidate, view(offset_, kFrameHeaderBytes));
+    const auto header = decode_frame_header(candidate);
     if (header && header->height > above && header->height <= through) {
       return std::optional(header->height);
     }
@@ -199,9 +193,8 @@ Result<bool> FrameReader::has_unwritten_sector(std::uint64_t frame_end) {
     // A lost sector is zero up to its end, also beyond this frame.
     const std::uint64_t sector_end =
         std::min<std::uint64_t>((at / kSectorBytes + 1) * kSectorBytes, end_);
-    const auto data = view(at, sector_end - at);
-    if (!data) return data.error();
-    if (data->substr(0, sector_end - at).find_first_not_of('\0') == std::string_view::npos) {
+    ASSIGN_OR_RETURN(data, view(at, sector_end - at));
+    if (data.substr(0, sector_end - at).find_first_not_of('\0') == std::string_view::npos) {
       return true;
     }
     at = sector_end;

@@ -41,42 +41,35 @@ Result<BlockStore::Opened> BlockStore::open(Disk& disk, const BlockPlace& place,
                                             const BlockStoreOptions& options, Height known_durable,
                                             const BlockConsumer& consume, const Progress& progress,
                                             const BlockStart& start) {
-  auto found = recover_blocks(disk, place, known_durable, consume, progress,
-                              FrameIndex::kStrideBytes, start);
-  if (!found) return found.error();
-  if (found->unreadable && !options.has_peers) return Error{ErrorCode::io, found->text};
+  ASSIGN_OR_RETURN(found, recover_blocks(disk, place, known_durable, consume, progress,
+                                         FrameIndex::kStrideBytes, start));
+  if (found.unreadable && !options.has_peers) return Error{ErrorCode::io, found.text};
   Opened opened;
   std::unique_ptr<BlockStore> store(new BlockStore(disk, place, options));
-  store->files_ = std::move(found->files);
-  store->height_ = found->height;
+  store->files_ = std::move(found.files);
+  store->height_ = found.height;
   store->first_ = start.first;
-  store->hash_ = found->hash;
+  store->hash_ = found.hash;
   store->snapshot_ = start.snapshot;
   // If no known block is missing, append() has synced all but the last one.
   store->known_durable_ = known_durable;
-  if (known_durable > Height(0) && found->height >= known_durable) {
+  if (known_durable > Height(0) && found.height >= known_durable) {
     store->synced_ = Height(known_durable.value() - 1);
   }
-  opened.report.known_through = found->known_through;
+  opened.report.known_through = found.known_through;
   using Rest = RecoveredBlocks::Rest;
-  if (found->rest == Rest::damaged) {
-    opened.report.damage = found->text;
-    const auto moved =
-        store->detach_from(found->rest_file, found->rest_offset, opened.report.notices);
-    if (!moved) return moved.error();
-  } else if (found->rest == Rest::torn) {
+  if (found.rest == Rest::damaged) {
+    opened.report.damage = found.text;
+    RETURN_IF_ERROR(store->detach_from(found.rest_file, found.rest_offset, opened.report.notices));
+  } else if (found.rest == Rest::torn) {
     opened.report.notices.push_back(
         {Notice::Level::warning,
-         found->text + "; it was not completely written before a crash, and is cut off"});
-    const auto cut = store->cut_off(found->rest_file, found->rest_offset);
-    if (!cut) return cut.error();
+         found.text + "; it was not completely written before a crash, and is cut off"});
+    RETURN_IF_ERROR(store->cut_off(found.rest_file, found.rest_offset));
   }
-  const auto headed = store->open_head();
-  if (!headed) return headed.error();
-  const auto written = store->write_unsynced_again();
-  if (!written) return written.error();
-  const auto synced = store->sync();
-  if (!synced) return synced.error();
+  RETURN_IF_ERROR(store->open_head());
+  RETURN_IF_ERROR(store->write_unsynced_again());
+  RETURN_IF_ERROR(store->sync());
   opened.store = std::move(store);
   return opened;
 }
@@ -87,10 +80,8 @@ Result<std::unique_ptr<File>> BlockStore::open_to_write(Height first) {
   invariant(file != files_.end(), "only a file with an intact header is written to");
   // The start may have failed to look at a file that it did not need.
   if (file->compressed_bytes > 0 || file->end == 0) {
-    const auto old = salvage_block_file(disk_, path_of(first));
-    const auto written =
-        old ? write_plain_file(disk_, path_of(first), {}, *old->file, 0, old->size) : old.error();
-    if (!written) return written.error();
+    ASSIGN_OR_RETURN(old, salvage_block_file(disk_, path_of(first)));
+    RETURN_IF_ERROR(write_plain_file(disk_, path_of(first), {}, *old.file, 0, old.size));
     file->compressed_bytes = 0;
     close_reader();
   }
@@ -100,15 +91,12 @@ Result<std::unique_ptr<File>> BlockStore::open_to_write(Height first) {
 Result<void> BlockStore::cut_off(Height file_first, std::uint64_t offset) {
   const std::string path = path_of(file_first);
   if (offset < kBlockFileHeaderBytes) {
-    const auto removed = disk_.remove(path);
-    if (!removed) return removed.error();
+    RETURN_IF_ERROR(disk_.remove(path));
     return disk_.sync_directory(place_.directory);
   }
-  auto file = open_to_write(file_first);
-  if (!file) return file.error();
-  const auto truncated = (*file)->truncate(offset);
-  if (!truncated) return truncated.error();
-  return (*file)->sync();
+  ASSIGN_OR_RETURN(file, open_to_write(file_first));
+  RETURN_IF_ERROR(file->truncate(offset));
+  return file->sync();
 }
 
 // Moves everything from `offset` of the file on to quarantine. Each step may be repeated after a
@@ -127,13 +115,9 @@ Result<void> BlockStore::move_from(Height file_first, std::uint64_t offset) {
     if (!copied && copied.error().code != ErrorCode::disk_full) return copied.error();
   }
   for (const std::string& directory : {place_.quarantine, place_.directory}) {
-    const auto settled = disk_.sync_directory(directory);
-    if (!settled) return settled.error();
+    RETURN_IF_ERROR(disk_.sync_directory(directory));
   }
-  if (keeps_part) {
-    const auto cut = cut_off(file_first, offset);
-    if (!cut) return cut.error();
-  }
+  if (keeps_part) RETURN_IF_ERROR(cut_off(file_first, offset));
   while (!files_.empty() &&
          (files_.back().first > file_first || (files_.back().first == file_first && !keeps_part))) {
     files_.pop_back();
@@ -153,9 +137,8 @@ Result<void> BlockStore::open_head() {
   // Nothing is appended to a damaged file, but its newest blocks may still need a sync.
   const BlockFile& last = files_.back();
   if (last.damage && (last.compressed_bytes > 0 || last.run_from(height_).empty())) return {};
-  auto file = open_to_write(last.first);
-  if (!file) return file.error();
-  head_ = std::move(*file);
+  ASSIGN_OR_RETURN(file, open_to_write(last.first));
+  head_ = std::move(file);
   writeback_end_ = files_.back().end;
   return {};
 }
@@ -190,10 +173,8 @@ Result<void> BlockStore::write_unsynced_again() {
   std::string piece;
   for (std::uint64_t offset = start; offset < file.end; offset += piece.size()) {
     piece.resize(std::min<std::uint64_t>(kCopyBytes, file.end - offset));
-    const auto count = head_->read_at(offset, piece);
-    if (!count) return count.error();
-    const auto written = head_->write_at(offset, piece);
-    if (!written) return written.error();
+    RETURN_IF_ERROR(head_->read_at(offset, piece));
+    RETURN_IF_ERROR(head_->write_at(offset, piece));
   }
   return {};
 }
@@ -204,10 +185,8 @@ Result<void> BlockStore::append(std::span<const ledger::Block> blocks) {
     // Sync before writing the last missing block, because the next start takes it as a proof that
     // none is missing.
     const std::size_t before = known_durable_.value() - height_.value() - 1;
-    const auto written = write(blocks.first(before));
-    if (!written) return written.error();
-    const auto synced = sync();
-    if (!synced) return synced.error();
+    RETURN_IF_ERROR(write(blocks.first(before)));
+    RETURN_IF_ERROR(sync());
     blocks = blocks.subspan(before);
   }
   return write(blocks);
@@ -217,8 +196,7 @@ Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
   std::string frames;
   std::vector<std::uint64_t> offsets;
   const auto flush = [&]() -> Result<void> {
-    const auto written = write_frames(frames);
-    if (!written) return written.error();
+    RETURN_IF_ERROR(write_frames(frames));
     for (const std::uint64_t offset : offsets) files_.back().frames.add(offset);
     height_ = height_.plus(offsets.size());
     hash_ = blocks[height_.value() - blocks.front().header.height.value()].hash;
@@ -231,12 +209,8 @@ Result<void> BlockStore::write(std::span<const ledger::Block> blocks) {
     invariant(block.header.height == height, "blocks are appended in height order");
     if (head_ == nullptr || files_.back().damage ||
         files_.back().end + frames.size() >= options_.file_bytes) {
-      if (!frames.empty()) {
-        const auto flushed = flush();
-        if (!flushed) return flushed.error();
-      }
-      const auto begun = begin_file(height, block.header.previous);
-      if (!begun) return begun.error();
+      if (!frames.empty()) RETURN_IF_ERROR(flush());
+      RETURN_IF_ERROR(begin_file(height, block.header.previous));
     }
     offsets.push_back(files_.back().end + frames.size());
     append_frame(frames, height, ledger::encode_block(block));
@@ -260,8 +234,7 @@ Result<void> BlockStore::write_frames(std::string_view frames) {
 
 Result<void> BlockStore::begin_file(Height first, const Digest& previous) {
   // Recovery relies on this: only the last file may have blocks that were never synced.
-  const auto synced = sync();
-  if (!synced) return synced.error();
+  RETURN_IF_ERROR(sync());
   if (!files_.empty() && files_.back().first == first) {
     if (const auto removed = remove_empty_head(); !removed) return fail(removed.error());
   }

@@ -43,15 +43,14 @@ struct Pieces {
 // Zeros follow the end of the file.
 Result<std::string> read_padded(File& file, std::uint64_t offset, std::uint64_t count) {
   std::string bytes(count, '\0');
-  const auto read = file.read_at(offset, bytes);
-  return read ? Result<std::string>(std::move(bytes)) : read.error();
+  RETURN_IF_ERROR(file.read_at(offset, bytes));
+  return std::move(bytes);
 }
 
 Result<std::string> read_exactly(File& file, std::uint64_t offset, std::uint64_t count) {
   std::string bytes(count, '\0');
-  const auto read = file.read_at(offset, bytes);
-  if (!read) return read.error();
-  if (*read < count) return Error{ErrorCode::io, "a block file became shorter while it was read"};
+  ASSIGN_OR_RETURN(read, file.read_at(offset, bytes));
+  if (read < count) return Error{ErrorCode::io, "a block file became shorter while it was read"};
   return bytes;
 }
 
@@ -73,9 +72,8 @@ class CompressedFile final : public ReadOnlyFile {
   Result<std::size_t> read_at(std::uint64_t offset, std::span<char> into) override {
     std::size_t done = 0;
     while (done < into.size() && offset + done < pieces_.plain_bytes) {
-      const auto plain = piece((offset + done) / pieces_.piece_bytes);
-      if (!plain) return plain.error();
-      done += plain->copy(&into[done], into.size() - done, (offset + done) % pieces_.piece_bytes);
+      ASSIGN_OR_RETURN(plain, piece((offset + done) / pieces_.piece_bytes));
+      done += plain.copy(&into[done], into.size() - done, (offset + done) % pieces_.piece_bytes);
     }
     return done;
   }
@@ -86,11 +84,11 @@ class CompressedFile final : public ReadOnlyFile {
  private:
   // Empty if the file has no such piece.
   Result<std::string> stored_piece(std::uint64_t index) const {
-    const auto ends = read_padded(
-        *stored_.file, kBlockFileHeaderBytes + index * kEndBytes - kEndBytes, 2 * kEndBytes);
-    if (!ends) return ends.error();
-    const auto from = index == 0 ? pieces_.first_at() : read_le<std::uint64_t>(*ends, 0);
-    const auto to = read_le<std::uint64_t>(*ends, kEndBytes);
+    ASSIGN_OR_RETURN(
+        ends, read_padded(*stored_.file, kBlockFileHeaderBytes + index * kEndBytes - kEndBytes,
+                          2 * kEndBytes));
+    const auto from = index == 0 ? pieces_.first_at() : read_le<std::uint64_t>(ends, 0);
+    const auto to = read_le<std::uint64_t>(ends, kEndBytes);
     const bool fits = from <= to && to - from <= ZSTD_compressBound(pieces_.piece_bytes) &&
                       (index + 1 < pieces_.count() ? to < stored_.size : to == stored_.size);
     return fits ? read_exactly(*stored_.file, from, to - from) : std::string();
@@ -100,12 +98,11 @@ class CompressedFile final : public ReadOnlyFile {
   Result<std::string_view> piece(std::uint64_t index) {
     PieceCache::Piece& cached = cache_->place_of(path_, index);
     if (cached.index != index || cached.path != path_) {
-      const auto stored = stored_piece(index);
-      if (!stored) return stored.error();
+      ASSIGN_OR_RETURN(stored, stored_piece(index));
       cached.path = path_;
       cached.index = index;
       cached.bytes.resize(pieces_.bytes_of(index));
-      decompress_piece(*stored, cached.bytes);
+      decompress_piece(stored, cached.bytes);
     }
     return std::string_view(cached.bytes);
   }
@@ -172,38 +169,38 @@ std::optional<Digest> read_previous_hash(Disk& disk, const std::string& path) {
 Result<std::uint64_t> compress_block_file(Disk& disk, const std::string& path,
                                           const std::string& target, const Pace& pace,
                                           std::uint64_t piece_bytes) {
-  const auto source = open_block_file(disk, path);
-  const auto file = source ? disk.open(target, Disk::Access::create) : source.error();
-  if (!file) return file.error();
+  ASSIGN_OR_RETURN(source, open_block_file(disk, path));
+  ASSIGN_OR_RETURN(file, disk.open(target, Disk::Access::create));
   const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
                                                                      ZSTD_freeCCtx);
   if (context == nullptr) return Error{ErrorCode::io, "no memory to compress " + path};
   ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1);
-  const Pieces pieces{source->size, piece_bytes};
+  const Pieces pieces{source.size, piece_bytes};
   std::string start = pieces.header();
   std::uint64_t end = pieces.first_at();
   for (std::uint64_t index = 0; index < pieces.count(); ++index) {
-    if (auto paced = pace ? pace() : Result<void>(); !paced) return paced.error();
-    const auto plain = read_exactly(*source->file, index * piece_bytes, pieces.bytes_of(index));
-    const auto piece = plain ? compress_piece(context.get(), *plain) : plain;
-    const auto written = piece ? write_steadily(**file, end, *piece) : piece.error();
-    if (!written) return written.error();
-    append_le(start, end += piece->size());
+    if (pace) RETURN_IF_ERROR(pace());
+    ASSIGN_OR_RETURN(plain,
+                     read_exactly(*source.file, index * piece_bytes, pieces.bytes_of(index)));
+    ASSIGN_OR_RETURN(piece, compress_piece(context.get(), plain));
+    RETURN_IF_ERROR(write_steadily(*file, end, piece));
+    end += piece.size();
+    append_le(start, end);
   }
-  auto done = (*file)->write_at(0, start);
-  if (done) done = (*file)->sync();
-  return done ? Result<std::uint64_t>(end) : done.error();
+  RETURN_IF_ERROR(file->write_at(0, start));
+  RETURN_IF_ERROR(file->sync());
+  return end;
 }
 
 Result<void> write_plain_file(Disk& disk, const std::string& target, std::string_view start,
                               File& source, std::uint64_t from, std::uint64_t to) {
-  return write_atomically(disk, target + ".new", target, [&](File& file) {
-    auto written = start.empty() ? Result<void>() : file.write_at(0, start);
-    for (std::uint64_t at = from; written && at < to; at += kCompressedPieceBytes) {
-      const auto piece = read_exactly(source, at, std::min(kCompressedPieceBytes, to - at));
-      written = piece ? write_steadily(file, start.size() + at - from, *piece) : piece.error();
+  return write_atomically(disk, target + ".new", target, [&](File& file) -> Result<void> {
+    if (!start.empty()) RETURN_IF_ERROR(file.write_at(0, start));
+    for (std::uint64_t at = from; at < to; at += kCompressedPieceBytes) {
+      ASSIGN_OR_RETURN(piece, read_exactly(source, at, std::min(kCompressedPieceBytes, to - at)));
+      RETURN_IF_ERROR(write_steadily(file, start.size() + at - from, piece));
     }
-    return written;
+    return {};
   });
 }
 

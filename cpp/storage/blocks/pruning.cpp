@@ -16,24 +16,23 @@ constexpr std::string_view kCutSuffix = ".cut";
 constexpr std::size_t kArchivedPieceBytes = std::size_t{256} << 10;
 
 Result<std::string> archived_piece(File& file, std::uint64_t offset, const Pace& pace) {
-  if (auto paced = pace ? pace() : Result<void>(); !paced) return paced.error();
+  RETURN_IF_ERROR(pace ? pace() : Result<void>());
   std::string piece(kArchivedPieceBytes, '\0');
-  const auto count = file.read_at(offset, piece);
-  if (!count) return count.error();
-  piece.resize(*count);
+  ASSIGN_OR_RETURN(count, file.read_at(offset, piece));
+  piece.resize(count);
   return piece;
 }
 
 // Whether `path` exists with other content than `source`.
 Result<bool> is_other_file(Disk& disk, const std::string& path, File& source, const Pace& pace) {
-  auto there = disk.exists(path);
-  if (!there || !*there) return there;
-  auto file = disk.open(path, Disk::Access::read);
-  if (!file) return file.error();
+  ASSIGN_OR_RETURN(there, disk.exists(path));
+  if (!there) return false;
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::read));
   for (std::uint64_t offset = 0;; offset += kArchivedPieceBytes) {
     const auto ours = archived_piece(source, offset, pace);
-    const auto theirs = archived_piece(**file, offset, pace);
-    if (!ours || !theirs) return ours ? theirs.error() : ours.error();
+    const auto theirs = archived_piece(*file, offset, pace);
+    if (!ours) return ours.error();
+    if (!theirs) return theirs.error();
     if (*ours != *theirs) return true;
     if (ours->size() < kArchivedPieceBytes) return false;
   }
@@ -41,43 +40,40 @@ Result<bool> is_other_file(Disk& disk, const std::string& path, File& source, co
 
 // A file that was cut still has the blocks from `next` on, which an archive must not repeat.
 Result<void> end_before(Disk& disk, const std::string& path, Height first, Height next) {
-  const auto file = salvage_block_file(disk, path);
-  if (!file) return file.error();
-  FrameReader reader(*file->file, path, file->size);
+  ASSIGN_OR_RETURN(file, salvage_block_file(disk, path));
+  FrameReader reader(*file.file, path, file.size);
   if (const auto header = reader.read_header(); !header) {
     return header.error().code == ErrorCode::io ? header.error() : Result<void>();
   }
   std::uint64_t end = 0;
   for (Height height = first; height <= next; height = height.next()) {
     end = reader.offset();
-    const auto skipped = reader.skip(height);
-    if (!skipped || !*skipped) return skipped ? Result<void>() : skipped.error();
+    ASSIGN_OR_RETURN(skipped, reader.skip(height));
+    if (!skipped) return {};
   }
-  return write_plain_file(disk, path, {}, *file->file, 0, end);
+  return write_plain_file(disk, path, {}, *file.file, 0, end);
 }
 
 // Copies, because the archive may be on another file system.
 Result<void> archive_file(Disk& disk, const std::string& path, const std::string& archive,
                           Height first, const Pace& pace) {
-  if (auto made = disk.make_directories(archive); !made) return made;
-  if (auto settled = disk.sync_directory(parent_of(archive)); !settled) return settled;
+  RETURN_IF_ERROR(disk.make_directories(archive));
+  RETURN_IF_ERROR(disk.sync_directory(parent_of(archive)));
   // A bad sector must not stop pruning for good. The archive gets what can be read.
   ASSIGN_OR_RETURN(stored, disk.open(path, Disk::Access::read));
   SalvagedFile source(std::move(stored));
   const std::string wanted = archive + "/" + block_file_name(first);
   std::string target = wanted;
   for (int number = 1;; ++number) {
-    const auto is_taken = is_other_file(disk, target, source, pace);
-    if (!is_taken) return is_taken.error();
-    if (!*is_taken) break;
+    ASSIGN_OR_RETURN(is_taken, is_other_file(disk, target, source, pace));
+    if (!is_taken) break;
     target = wanted + "." + std::to_string(number);
   }
   return write_atomically(disk, archive + "/copy.new", target, [&](File& copy) -> Result<void> {
     for (std::uint64_t offset = 0;; offset += kArchivedPieceBytes) {
-      const auto piece = archived_piece(source, offset, pace);
-      if (!piece) return piece.error();
-      auto written = write_steadily(copy, offset, *piece);
-      if (!written || piece->size() < kArchivedPieceBytes) return written;
+      ASSIGN_OR_RETURN(piece, archived_piece(source, offset, pace));
+      auto written = write_steadily(copy, offset, piece);
+      if (!written || piece.size() < kArchivedPieceBytes) return written;
     }
   });
 }
@@ -94,20 +90,18 @@ Result<void> settle_repair(Disk& disk, const std::string& directory, Height firs
 }  // namespace
 
 Result<Height> read_first_block(Disk& disk, const std::string& directory) {
-  const auto heights = list_heights(disk, directory, kFirstSuffix);
-  if (!heights) return heights.error();
-  return heights->empty() ? Height(1) : std::max(Height(1), heights->back());
+  ASSIGN_OR_RETURN(heights, list_heights(disk, directory, kFirstSuffix));
+  return heights.empty() ? Height(1) : std::max(Height(1), heights.back());
 }
 
 Result<void> write_first_block(Disk& disk, const std::string& directory, Height first) {
   if (first == Height(1)) return remove_heights(disk, directory, kFirstSuffix);
-  const auto before = read_first_block(disk, directory);
-  if (!before) return before.error();
+  ASSIGN_OR_RETURN(before, read_first_block(disk, directory));
   const auto path_of = [&](Height at) { return directory + "/" + height_name(at, kFirstSuffix); };
-  if (*before == Height(1)) {
-    if (auto file = disk.open(path_of(first), Disk::Access::create); !file) return file.error();
-  } else if (*before != first) {
-    if (auto renamed = disk.rename(path_of(*before), path_of(first)); !renamed) return renamed;
+  if (before == Height(1)) {
+    RETURN_IF_ERROR(disk.open(path_of(first), Disk::Access::create));
+  } else if (before != first) {
+    RETURN_IF_ERROR(disk.rename(path_of(before), path_of(first)));
   }
   return disk.sync_directory(directory);
 }
@@ -117,28 +111,28 @@ std::string cut_path(const std::string& directory, Height first) {
 }
 
 Result<void> finish_cut(Disk& disk, const std::string& directory, Height first) {
-  const auto renamed =
-      disk.rename(cut_path(directory, first), directory + "/" + block_file_name(first));
-  return renamed ? disk.sync_directory(directory) : renamed;
+  RETURN_IF_ERROR(
+      disk.rename(cut_path(directory, first), directory + "/" + block_file_name(first)));
+  return disk.sync_directory(directory);
 }
 
 Result<void> settle_block_files(Disk& disk, const std::string& directory) {
-  const auto names = disk.list(directory);
-  if (!names) return names.error();
+  ASSIGN_OR_RETURN(names, disk.list(directory));
   const std::string folder = directory + "/";
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (const auto repaired = parse_height_name(name, kRepairedSuffix)) {
       RETURN_IF_ERROR(settle_repair(disk, directory, *repaired));
     }
     const auto cut = parse_height_name(name, kCutSuffix);
     if (!cut && !name.ends_with(".new")) continue;
     // The last process may have ended between recording the first block and its sync.
-    auto done = disk.sync_directory(directory);
-    const auto first = done ? read_first_block(disk, directory) : done.error();
-    if (!first) return first.error();
-    done = cut == *first ? finish_cut(disk, directory, *first)
-                         : remove_steadily(disk, folder + name, {});
-    if (!done) return done;
+    RETURN_IF_ERROR(disk.sync_directory(directory));
+    ASSIGN_OR_RETURN(first, read_first_block(disk, directory));
+    if (cut == first) {
+      RETURN_IF_ERROR(finish_cut(disk, directory, first));
+    } else {
+      RETURN_IF_ERROR(remove_steadily(disk, folder + name, {}));
+    }
   }
   return {};
 }
@@ -146,18 +140,17 @@ Result<void> settle_block_files(Disk& disk, const std::string& directory) {
 Result<void> sweep_blocks(Disk& disk, const std::string& directory, Height first,
                           const std::string& archive, const Pace& pace) {
   if (first == Height(1)) return {};
-  const auto files = list_block_files(disk, directory);
-  if (!files) return files.error();
-  for (const Height file : *files) {
+  ASSIGN_OR_RETURN(files, list_block_files(disk, directory));
+  for (const Height file : files) {
     if (file >= first) break;
     const std::string path = directory + "/" + block_file_name(file);
-    auto done = pace ? pace() : Result<void>();
-    const auto next = std::ranges::upper_bound(*files, file);
-    if (done && !archive.empty() && next != files->end())
-      done = end_before(disk, path, file, *next);
-    if (done && !archive.empty()) done = archive_file(disk, path, archive, file, pace);
-    if (done) done = remove_steadily(disk, path, pace);
-    if (!done) return done;
+    if (pace) RETURN_IF_ERROR(pace());
+    if (!archive.empty()) {
+      const auto next = std::ranges::upper_bound(files, file);
+      if (next != files.end()) RETURN_IF_ERROR(end_before(disk, path, file, *next));
+      RETURN_IF_ERROR(archive_file(disk, path, archive, file, pace));
+    }
+    RETURN_IF_ERROR(remove_steadily(disk, path, pace));
   }
   return {};
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
+
 namespace paxledger::storage {
 
 std::string parent_of(const std::string& path) {
@@ -11,14 +13,11 @@ std::string parent_of(const std::string& path) {
 }
 
 Result<std::string> read_file(Disk& disk, const std::string& path, std::uint64_t bytes_max) {
-  auto file = disk.open(path, Disk::Access::read);
-  if (!file) return file.error();
-  const auto size = (*file)->size();
-  if (!size) return size.error();
-  std::string data(std::min(*size, bytes_max), '\0');
-  const auto count = (*file)->read_at(0, data);
-  if (!count) return count.error();
-  data.resize(*count);
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::read));
+  ASSIGN_OR_RETURN(size, file->size());
+  std::string data(std::min(size, bytes_max), '\0');
+  ASSIGN_OR_RETURN(count, file->read_at(0, data));
+  data.resize(count);
   return data;
 }
 

@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "base/try.hpp"
+
 namespace paxledger::storage {
 namespace {
 
@@ -24,10 +26,9 @@ std::optional<Height> parse_height_name(std::string_view name, std::string_view 
 
 Result<std::vector<Height>> list_heights(Disk& disk, const std::string& directory,
                                          std::string_view suffix) {
-  const auto names = disk.list(directory);
-  if (!names) return names.error();
+  ASSIGN_OR_RETURN(names, disk.list(directory));
   std::vector<Height> heights;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (const auto height = parse_height_name(name, suffix)) heights.push_back(*height);
   }
   return heights;
@@ -35,14 +36,12 @@ Result<std::vector<Height>> list_heights(Disk& disk, const std::string& director
 
 Result<void> remove_heights(Disk& disk, const std::string& directory, std::string_view suffix,
                             Height through) {
-  auto heights = list_heights(disk, directory, suffix);
-  if (!heights) return heights.error();
-  std::erase_if(*heights, [through](Height height) { return height > through; });
-  for (const Height height : *heights) {
-    if (auto removed = disk.remove(directory + "/" + height_name(height, suffix)); !removed)
-      return removed;
+  ASSIGN_OR_RETURN(heights, list_heights(disk, directory, suffix));
+  std::erase_if(heights, [through](Height height) { return height > through; });
+  for (const Height height : heights) {
+    RETURN_IF_ERROR(disk.remove(directory + "/" + height_name(height, suffix)));
   }
-  return heights->empty() ? Result<void>() : disk.sync_directory(directory);
+  return heights.empty() ? Result<void>() : disk.sync_directory(directory);
 }
 
 }  // namespace paxledger::storage

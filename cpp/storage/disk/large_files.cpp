@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/try.hpp"
+
 namespace paxledger::storage {
 namespace {
 
@@ -16,7 +18,7 @@ bool is_sync_due(std::uint64_t old_size, std::uint64_t new_size) {
 }  // namespace
 
 Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view data) {
-  if (auto written = file.write_at(offset, data); !written) return written;
+  RETURN_IF_ERROR(file.write_at(offset, data));
   file.start_writeback(offset, data.size());
   if (!is_sync_due(offset, offset + data.size())) return {};
   auto synced = file.sync();
@@ -26,15 +28,11 @@ Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view d
 
 Result<void> write_atomically(Disk& disk, const std::string& temporary, const std::string& path,
                               const std::function<Result<void>(File&)>& fill) {
-  const auto there = disk.exists(temporary);
-  if (!there) return there.error();
-  if (*there) {
-    if (auto removed = disk.remove(temporary); !removed) return removed;
-  }
-  auto file = disk.open(temporary, Disk::Access::create);
-  if (!file) return file.error();
-  auto done = fill(**file);
-  if (done) done = (*file)->sync();
+  ASSIGN_OR_RETURN(there, disk.exists(temporary));
+  if (there) RETURN_IF_ERROR(disk.remove(temporary));
+  ASSIGN_OR_RETURN(file, disk.open(temporary, Disk::Access::create));
+  auto done = fill(*file);
+  if (done) done = file->sync();
   if (done) done = disk.rename(temporary, path);
   if (done) return disk.sync_directory(parent_of(path));
   (void)disk.remove(temporary);
@@ -44,8 +42,8 @@ Result<void> write_atomically(Disk& disk, const std::string& temporary, const st
 Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pace) {
   // Remove the name first, so that a crash never leaves a shortened file.
   auto file = disk.open(path, Disk::Access::write);
-  if (auto removed = disk.remove(path); !removed) return removed;
-  if (auto settled = disk.sync_directory(parent_of(path)); !settled) return settled;
+  RETURN_IF_ERROR(disk.remove(path));
+  RETURN_IF_ERROR(disk.sync_directory(parent_of(path)));
   if (file) free_steadily(**file, pace);
   return {};
 }

@@ -15,6 +15,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/try.hpp"
+
 namespace paxledger::storage {
 
 namespace {
@@ -264,7 +266,7 @@ Result<void> PosixDisk::sync_directory(const std::string& path) {
 Result<std::unique_ptr<FileLock>> PosixDisk::lock(const std::string& path) {
   Descriptor descriptor = open_descriptor(path, O_RDWR | O_CREAT);
   if (descriptor.number() < 0) return io_error("opening of", path, errno);
-  if (auto locked = lock_file(descriptor, path, LOCK_EX); !locked) return locked.error();
+  RETURN_IF_ERROR(lock_file(descriptor, path, LOCK_EX));
   // Overwrite before truncating: on a full disk the file may not get its space back. Ignore errors,
   // because the pid is only a hint.
   const std::string pid = std::to_string(::getpid()) + "\n";
@@ -281,7 +283,7 @@ Result<std::unique_ptr<FileLock>> PosixDisk::lock_to_read(const std::string& pat
     if (errno != ENOENT) return io_error("opening of", path, errno);
     return std::make_unique<FileLock>();  // a node that runs has made the file
   }
-  if (auto locked = lock_file(descriptor, path, LOCK_SH); !locked) return locked.error();
+  RETURN_IF_ERROR(lock_file(descriptor, path, LOCK_SH));
   return std::unique_ptr<FileLock>(std::make_unique<PosixLock>(std::move(descriptor)));
 }
 

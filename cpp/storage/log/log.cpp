@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "storage/log/log_scan.hpp"
 #include "storage/recovery/quarantine.hpp"
 
@@ -26,17 +27,13 @@ constexpr std::uint64_t kSequenceGap = 10'000'000;
 // complete than before.
 Result<void> write_zeros(Disk& disk, const std::string& path, std::uint64_t offset,
                          std::uint64_t bytes) {
-  auto file = disk.open(path, Disk::Access::write);
-  if (!file) return file.error();
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::write));
   std::string data(bytes, '\0');
-  const auto count = (*file)->read_at(offset, data);
-  if (!count) return count.error();
+  RETURN_IF_ERROR(file->read_at(offset, data));
   for (std::uint64_t at = kSectorContentBytes; at < bytes; at += kSectorBytes) data[at] = '\0';
   for (int pass = 0; pass < 2; ++pass) {
-    const auto written = (*file)->write_at(offset, data);
-    if (!written) return written.error();
-    const auto synced = (*file)->sync();
-    if (!synced) return synced.error();
+    RETURN_IF_ERROR(file->write_at(offset, data));
+    RETURN_IF_ERROR(file->sync());
     data.assign(bytes, '\0');
   }
   return {};
@@ -45,10 +42,9 @@ Result<void> write_zeros(Disk& disk, const std::string& path, std::uint64_t offs
 Result<void> write_seal(File& file, const auto& segment, std::uint64_t next) {
   std::string payload;
   append_le(payload, segment.first);
-  const auto written =
+  RETURN_IF_ERROR(
       file.write_at(segment.bytes - kSectorBytes,
-                    encode_log_frame(LogFrameKind::seal, next, payload, segment.stamp));
-  if (!written) return written.error();
+                    encode_log_frame(LogFrameKind::seal, next, payload, segment.stamp)));
   return file.sync();
 }
 
@@ -58,14 +54,11 @@ Result<void> repair_segments(Disk& disk, const LogPlace& place, const LogScan& s
     const ScannedSegment& segment = scan.segments[i];
     const std::string path = place.directory + "/" + segment_name(segment.first);
     if (segment.dirty_bytes > 0) {
-      const auto cleaned = write_zeros(disk, path, segment.dirty_offset, segment.dirty_bytes);
-      if (!cleaned) return cleaned.error();
+      RETURN_IF_ERROR(write_zeros(disk, path, segment.dirty_offset, segment.dirty_bytes));
     }
     if (i + 1 < scan.segments.size() && !segment.sealed) {
-      auto file = disk.open(path, Disk::Access::write);
-      if (!file) return file.error();
-      const auto sealed = write_seal(**file, segment, scan.segments[i + 1].first);
-      if (!sealed) return sealed.error();
+      ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::write));
+      RETURN_IF_ERROR(write_seal(*file, segment, scan.segments[i + 1].first));
     }
   }
   return {};
@@ -84,50 +77,43 @@ std::string Log::spare_path() const {
 }
 
 Result<Log::Opened> Log::open(Disk& disk, const LogPlace& place, const LogOptions& options) {
-  auto scan = scan_log(disk, place);
-  if (!scan) return scan.error();
+  ASSIGN_OR_RETURN(scan, scan_log(disk, place));
   Opened opened;
-  opened.report = std::move(scan->report);
+  opened.report = std::move(scan.report);
   if (opened.report.lost) return opened;
 
   // The newest segment may not be durable yet, and a seal must not name it before it is.
-  const auto settled = disk.sync_directory(place.directory);
-  if (!settled) return settled.error();
-  const auto repaired = repair_segments(disk, place, *scan);
-  if (!repaired) return repaired.error();
+  RETURN_IF_ERROR(disk.sync_directory(place.directory));
+  RETURN_IF_ERROR(repair_segments(disk, place, scan));
   std::unique_ptr<Log> log(new Log(disk, place, options));
-  for (const ScannedSegment& segment : scan->segments) {
+  for (const ScannedSegment& segment : scan.segments) {
     log->segments_.push_back({segment.first, segment.bytes, segment.slot_max, segment.stamp});
   }
-  log->next_sequence_ = scan->next_sequence;
-  log->head_offset_ = scan->segments.back().end;
+  log->next_sequence_ = scan.next_sequence;
+  log->head_offset_ = scan.segments.back().end;
   log->complete_above_ = opened.report.complete_above;
   log->blocks_through_ = opened.report.blocks_through;
   log->promised_ = opened.report.state.promised;
-  auto head = disk.open(place.directory + "/" + segment_name(log->segments_.back().first),
-                        Disk::Access::write);
-  if (!head) return head.error();
-  log->head_ = std::move(*head);
+  ASSIGN_OR_RETURN(head,
+                   disk.open(place.directory + "/" + segment_name(log->segments_.back().first),
+                             Disk::Access::write));
+  log->head_ = std::move(head);
   // Write the last frame again, because its sync may have failed. After a failed sync the kernel
   // may hold clean pages that the disk does not have, so another sync alone proves nothing.
-  const auto rewritten = log->head_->write_at(scan->last_frame_offset, scan->last_frame);
-  if (!rewritten) return rewritten.error();
-  const auto synced = log->head_->sync();
-  if (!synced) return synced.error();
-  const auto removed = scan->segments.front().begins_log
-                           ? log->quarantine_before(scan->segments.front().first)
-                           : log->remove_segments_before(scan->segments.front().first);
-  if (!removed) return removed.error();
+  RETURN_IF_ERROR(log->head_->write_at(scan.last_frame_offset, scan.last_frame));
+  RETURN_IF_ERROR(log->head_->sync());
+  RETURN_IF_ERROR(scan.segments.front().begins_log
+                      ? log->quarantine_before(scan.segments.front().first)
+                      : log->remove_segments_before(scan.segments.front().first));
   opened.log = std::move(log);
   return opened;
 }
 
 Result<std::unique_ptr<Log>> Log::start_over(Disk& disk, const LogPlace& place,
                                              const LogOptions& options, Height blocks_through) {
-  const auto names = disk.list(place.directory);
-  if (!names) return names.error();
+  ASSIGN_OR_RETURN(names, disk.list(place.directory));
   std::uint64_t highest = 0;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     highest = std::max(highest, parse_segment_name(name).value_or(0));
   }
   std::unique_ptr<Log> log(new Log(disk, place, options));
@@ -136,10 +122,8 @@ Result<std::unique_ptr<Log>> Log::start_over(Disk& disk, const LogPlace& place,
   const std::uint64_t begin = log->next_sequence_;
   // The header of the new segment says that the log begins there. If a crash keeps the old segments
   // from being moved, open() moves them.
-  const auto created = log->create_segment(options.segment_bytes, true);
-  if (!created) return created.error();
-  const auto moved = log->quarantine_before(begin);
-  if (!moved) return moved.error();
+  RETURN_IF_ERROR(log->create_segment(options.segment_bytes, true));
+  RETURN_IF_ERROR(log->quarantine_before(begin));
   return log;
 }
 
@@ -164,18 +148,14 @@ Result<void> Log::append(std::span<const paxos::DurableRecord> records) {
   if (payload.size() > kLogFramePayloadMax) {
     return fail({ErrorCode::too_large, "a frame of the log holds at most 1 GiB"});
   }
-  const auto written = write_frame(LogFrameKind::records, payload);
-  if (!written) return written.error();
+  RETURN_IF_ERROR(write_frame(LogFrameKind::records, payload));
   for (const auto& record : records) remember(record);
   return {};
 }
 
 Result<void> Log::write_frame(LogFrameKind kind, std::string_view payload) {
   const std::uint64_t bytes = sectors_for(payload.size()) * kSectorBytes;
-  if (head_offset_ + bytes > segments_.back().bytes - kSectorBytes) {
-    const auto rotated = rotate(bytes);
-    if (!rotated) return rotated.error();
-  }
+  if (head_offset_ + bytes > segments_.back().bytes - kSectorBytes) RETURN_IF_ERROR(rotate(bytes));
   const auto written = head_->write_at(
       head_offset_, encode_log_frame(kind, next_sequence_, payload, segments_.back().stamp));
   if (!written) return fail(written.error());
@@ -217,8 +197,7 @@ Result<std::string> Log::take_file(SegmentHeader& header) {
   }
   if (has_usual_size && std::exchange(spare_ready_, false)) return spare_path();
   std::string path = place_.directory + "/" + std::string(kUnpreparedName);
-  const auto prepared = prepare_spare(disk_, path, header.segment_bytes);
-  if (!prepared) return prepared.error();
+  RETURN_IF_ERROR(prepare_spare(disk_, path, header.segment_bytes));
   return path;
 }
 
@@ -268,10 +247,10 @@ Result<bool> Log::forget(Height mark) {
   if (failed_) return failure_;
   if (mark > forgets_) {
     reusable_.clear();  // they are removed with the present segment
-    if (auto rotated = rotate(0); !rotated) return rotated.error();
+    RETURN_IF_ERROR(rotate(0));
     forgets_ = mark;
     forgets_below_ = segments_.back().first;
-    if (auto removed = remove_covered(blocks_through_); !removed) return removed.error();
+    RETURN_IF_ERROR(remove_covered(blocks_through_));
   }
   return segments_.front().first >= forgets_below_;
 }
@@ -286,9 +265,8 @@ Result<void> Log::remove_covered(Height blocks_through) {
   }
   // Write the trim frame before removing files. After a crash in between, open() removes them.
   const std::uint64_t begin = segments_[keep_from].first;
-  const auto written =
-      write_frame(LogFrameKind::trim, encode_trim({begin, complete_above, blocks_through}));
-  if (!written) return written.error();
+  RETURN_IF_ERROR(
+      write_frame(LogFrameKind::trim, encode_trim({begin, complete_above, blocks_through})));
   complete_above_ = complete_above;
   blocks_through_ = blocks_through;
   for (const Segment& old : std::span(segments_).first(keep_from)) {
@@ -329,9 +307,8 @@ Result<void> Log::quarantine_before(std::uint64_t begin) {
 }
 
 Result<std::vector<std::string>> Log::segments_on_disk_before(std::uint64_t begin) {
-  auto names = disk_.list(place_.directory);
-  if (!names) return names.error();
-  std::erase_if(*names, [this, begin](const std::string& name) {
+  ASSIGN_OR_RETURN(names, disk_.list(place_.directory));
+  std::erase_if(names, [this, begin](const std::string& name) {
     const auto sequence = parse_segment_name(name);
     return !sequence || *sequence >= begin ||
            std::ranges::count(reusable_, *sequence, &Segment::first) > 0;
@@ -343,19 +320,15 @@ namespace {
 
 Result<void> write_spare(Disk& disk, const std::string& path, std::uint64_t bytes,
                          const std::function<void(std::uint64_t done)>& pace) {
-  auto file = disk.open(path, Disk::Access::create);
-  if (!file) return file.error();
-  const auto reserved = (*file)->reserve(bytes);
-  if (!reserved) return reserved.error();
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::create));
+  RETURN_IF_ERROR(file->reserve(bytes));
   const std::string zeros(std::min(bytes, kPreparedPieceBytes), '\0');
   for (std::uint64_t done = 0; done < bytes;) {
     if (pace) pace(done);
     const auto piece =
         std::string_view(zeros).substr(0, std::min(kPreparedPieceBytes, bytes - done));
-    const auto written = (*file)->write_at(done, piece);
-    if (!written) return written.error();
-    const auto synced = (*file)->sync();
-    if (!synced) return synced.error();
+    RETURN_IF_ERROR(file->write_at(done, piece));
+    RETURN_IF_ERROR(file->sync());
     done += piece.size();
   }
   return {};
@@ -365,12 +338,8 @@ Result<void> write_spare(Disk& disk, const std::string& path, std::uint64_t byte
 
 Result<void> prepare_spare(Disk& disk, const std::string& path, std::uint64_t bytes,
                            const std::function<void(std::uint64_t done)>& pace) {
-  const auto there = disk.exists(path);
-  if (!there) return there.error();
-  if (*there) {
-    const auto removed = disk.remove(path);
-    if (!removed) return removed.error();
-  }
+  ASSIGN_OR_RETURN(there, disk.exists(path));
+  if (there) RETURN_IF_ERROR(disk.remove(path));
   auto written = write_spare(disk, path, bytes, pace);
   if (!written) (void)disk.remove(path);  // free its space
   return written;

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "wire/log/log_record.hpp"
 
@@ -123,9 +124,8 @@ Result<std::vector<paxos::DurableRecord>> decode_records(const SharedBytes& payl
     const auto length = read_le<std::uint32_t>(payload.view(), offset);
     offset += 4;
     if (length > payload.size() - offset) return damaged_log("a record is longer than its frame");
-    auto record = wire::decode_log_record(payload.slice(offset, length));
-    if (!record) return record.error();
-    records.push_back(std::move(*record));
+    ASSIGN_OR_RETURN(record, wire::decode_log_record(payload.slice(offset, length)));
+    records.push_back(std::move(record));
     offset += length;
   }
   return records;

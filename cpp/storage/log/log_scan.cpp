@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/try.hpp"
 #include "storage/disk/crc32c.hpp"
 
 namespace paxledger::storage {
@@ -72,18 +73,15 @@ class Scanner {
   Scanner(Disk& disk, const LogPlace& place) : disk_(disk), place_(place) {}
 
   Result<LogScan> run() {
-    const auto listed = list_segments();
-    if (!listed) return listed.error();
+    RETURN_IF_ERROR(list_segments());
     if (names_.empty()) {
       damage(place_.directory, 0, "the log " + place_.directory + " has no segment");
       return finish();
     }
-    const auto begun = find_begin();
-    if (!begun) return begun.error();
+    RETURN_IF_ERROR(find_begin());
     for (std::size_t i = 0; i < names_.size(); ++i) {
       if (names_[i] < begin_) continue;  // trimmed, or replaced by a new log
-      const auto scanned = scan_segment(i);
-      if (!scanned) return scanned.error();
+      RETURN_IF_ERROR(scan_segment(i));
     }
     return finish();
   }
@@ -112,9 +110,8 @@ class Scanner {
   }
 
   Result<void> list_segments() {
-    const auto names = disk_.list(place_.directory);
-    if (!names) return names.error();
-    for (const std::string& name : *names) {
+    ASSIGN_OR_RETURN(names, disk_.list(place_.directory));
+    for (const std::string& name : names) {
       if (const auto sequence = parse_segment_name(name)) names_.push_back(*sequence);
     }
     std::sort(names_.begin(), names_.end());
@@ -125,12 +122,11 @@ class Scanner {
   // does.
   Result<void> find_begin() {
     begin_ = names_.front();
-    const auto data = read_file(disk_, path_of(names_.back()));
-    if (!data) return data.error();
+    ASSIGN_OR_RETURN(data, read_file(disk_, path_of(names_.back())));
     std::uint64_t sequence = names_.back();
     Stamp stamp;
     for (std::uint64_t offset = 0;; ++sequence) {
-      const auto frame = frame_at(*data, offset, data->size(), stamp);
+      const auto frame = frame_at(data, offset, data.size(), stamp);
       if (!frame || frame->header.sequence != sequence) return {};
       if (frame->header.kind == LogFrameKind::segment_header) {
         const auto header = decode_segment_header(frame->payload);
@@ -155,20 +151,18 @@ class Scanner {
                  " to " + std::to_string(first - 1) + ", and " + segment_name(first) +
                  " follows them" + reach());
     }
-    auto data = read_file(disk_, path);
-    if (!data) return data.error();
+    ASSIGN_OR_RETURN(data, read_file(disk_, path));
     const std::size_t damages = scan_.damages.size();
     const auto is_intact = [&] { return scan_.damages.size() == damages; };
     ScannedSegment segment;
     segment.first = first;
-    segment.bytes = data->size();
+    segment.bytes = data.size();
     scan_.next_sequence = first;
-    const auto headed = take_header(path, *data, segment);
-    if (!headed) return headed.error();
-    if (is_intact()) take_frames(path, *data, segment);
-    if (is_intact()) hide_earlier_segments(*data, segment);
-    if (is_intact()) judge_seal(path, *data, segment, index + 1 == names_.size());
-    if (is_intact()) judge_rest(path, *data, segment, index);
+    RETURN_IF_ERROR(take_header(path, data, segment));
+    if (is_intact()) take_frames(path, data, segment);
+    if (is_intact()) hide_earlier_segments(data, segment);
+    if (is_intact()) judge_seal(path, data, segment, index + 1 == names_.size());
+    if (is_intact()) judge_rest(path, data, segment, index);
     scan_.segments.push_back(segment);
     return {};
   }
@@ -229,17 +223,15 @@ class Scanner {
 
   Result<void> take_payload(const IntactFrame& frame, ScannedSegment& segment) {
     if (frame.header.kind == LogFrameKind::trim) {
-      const auto trim = decode_trim(frame.payload.view());
-      if (!trim) return trim.error();
-      take_trim(*trim);
+      ASSIGN_OR_RETURN(trim, decode_trim(frame.payload.view()));
+      take_trim(trim);
       return {};
     }
     if (frame.header.kind != LogFrameKind::records) {
       return Error{ErrorCode::damaged, "unexpected kind of frame"};
     }
-    const auto records = decode_records(frame.payload);
-    if (!records) return records.error();
-    for (const auto& record : *records) {
+    ASSIGN_OR_RETURN(records, decode_records(frame.payload));
+    for (const auto& record : records) {
       scan_.report.state.replay(record);
       if (const auto* accept = std::get_if<paxos::AcceptRecord>(&record)) {
         segment.slot_max = std::max(segment.slot_max, accept->slot);

@@ -65,13 +65,12 @@ std::string BlockRecovery::path_of(Height first) const {
 
 // Files that end below the snapshot are not read.
 Result<void> BlockRecovery::list_files(Height first) {
-  auto firsts = list_block_files(disk_, place_.directory);
-  if (!firsts) return firsts.error();
-  for (auto each = firsts->begin(); each != firsts->end(); ++each) {
+  ASSIGN_OR_RETURN(firsts, list_block_files(disk_, place_.directory));
+  for (auto each = firsts.begin(); each != firsts.end(); ++each) {
     if (*each < first) continue;
     const auto file = salvage_block_file(disk_, path_of(*each));
     const std::uint64_t bytes = file ? file->size : 0;
-    if (each + 1 != firsts->end() && *(each + 1) <= snapshot_) {
+    if (each + 1 != firsts.end() && *(each + 1) <= snapshot_) {
       result_.files.push_back(
           {*each, FrameIndex(stride_), bytes, false, {}, file ? file->compressed_bytes : 0});
       continue;
@@ -88,7 +87,7 @@ Result<RecoveredBlocks> BlockRecovery::run(const BlockStart& start) {
     snapshot_ = start.snapshot->height;
     hash_ = start.snapshot->hash;
   }
-  if (auto listed = list_files(start.first); !listed) return listed.error();
+  RETURN_IF_ERROR(list_files(start.first));
   if (!firsts_.empty() && firsts_.front() <= snapshot_) {
     RETURN_IF_ERROR(survey_to_snapshot(firsts_.front()));
   }
@@ -208,10 +207,9 @@ Result<void> BlockRecovery::check_header(FrameReader& reader, bool last) {
     }
     bool torn = last && first > known_durable_;
     if (torn && reader.end() >= kBlockFileHeaderBytes) {
-      const auto unwritten =
-          reader.has_unwritten_sector(std::min<std::uint64_t>(reader.end(), kBlockFileHeaderBytes));
-      if (!unwritten) return unwritten.error();
-      torn = *unwritten;
+      ASSIGN_OR_RETURN(unwritten, reader.has_unwritten_sector(std::min<std::uint64_t>(
+                                      reader.end(), kBlockFileHeaderBytes)));
+      torn = unwritten;
     }
     stop(torn ? Rest::torn : Rest::damaged, path, 0, header.error().message);
     return {};
@@ -241,15 +239,13 @@ Result<void> BlockRecovery::read_frames(FrameReader& reader, std::size_t index) 
       file.damage->is_flawed = true;
       return {};
     }
-    const auto step = reader.next(result_.height.next());
-    if (!step) return step.error();
-    if (step->kind == FrameReader::Step::Kind::end) return {};
-    if (step->kind != FrameReader::Step::Kind::frame) return judge(reader, *step, last);
-    const auto refused = take_block(step->block);
-    if (!refused) return refused.error();
-    if (!refused->empty()) {
+    ASSIGN_OR_RETURN(step, reader.next(result_.height.next()));
+    if (step.kind == FrameReader::Step::Kind::end) return {};
+    if (step.kind != FrameReader::Step::Kind::frame) return judge(reader, step, last);
+    ASSIGN_OR_RETURN(refused, take_block(step.block));
+    if (!refused.empty()) {
       result_.rest_offset = offset;
-      stop(Rest::damaged, path_of(file.first), offset, *refused);
+      stop(Rest::damaged, path_of(file.first), offset, refused);
       return {};
     }
     file.frames.add_as(result_.height.next().value() - file.first.value(), offset);
@@ -283,9 +279,8 @@ Result<void> BlockRecovery::judge(FrameReader& reader, const FrameReader::Step& 
   result_.rest_offset = reader.offset();
   bool torn = last && result_.height.next() > known_durable_;
   if (torn && step.kind == FrameReader::Step::Kind::damaged) {
-    const auto unwritten = reader.has_unwritten_sector(step.frame_end);
-    if (!unwritten) return unwritten.error();
-    torn = *unwritten;
+    ASSIGN_OR_RETURN(unwritten, reader.has_unwritten_sector(step.frame_end));
+    torn = unwritten;
   }
   stop(torn ? Rest::torn : Rest::damaged, path_of(result_.rest_file), reader.offset(), step.text);
   return {};

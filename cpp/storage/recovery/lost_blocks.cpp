@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/try.hpp"
 #include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/disk/large_files.hpp"
@@ -31,7 +32,7 @@ Result<void> write_lost_file(File& file, const BlockFileHeader& header, const Bl
   std::string bytes = encode_block_file_header(header);
   std::uint64_t offset = 0;
   for (Height next = header.first; !bytes.empty();) {
-    if (auto written = write_steadily(file, offset, bytes); !written) return written;
+    RETURN_IF_ERROR(write_steadily(file, offset, bytes));
     offset += bytes.size();
     bytes.clear();
     const auto blocks = source(next);
@@ -48,8 +49,8 @@ Result<void> write_lost_file(File& file, const BlockFileHeader& header, const Bl
 
 Result<void> keep_lost_blocks(Disk& disk, const DirectoryPaths& paths, ClusterId cluster,
                               Height first, Height last, const BlockSource& source) {
-  if (auto made = disk.make_directories(paths.lost()); !made) return made;
-  if (auto settled = disk.sync_directory(paths.root); !settled) return settled;
+  RETURN_IF_ERROR(disk.make_directories(paths.lost()));
+  RETURN_IF_ERROR(disk.sync_directory(paths.root));
   BlockFileHeader header{cluster, first, {}};
   Digest hash;
   if (const auto blocks = source(first); blocks && !blocks->empty()) {
@@ -66,12 +67,10 @@ Result<void> keep_lost_blocks(Disk& disk, const DirectoryPaths& paths, ClusterId
 
 Result<std::vector<LostFile>> list_lost_blocks(Disk& disk, const DirectoryPaths& paths) {
   std::vector<LostFile> files;
-  const auto there = disk.exists(paths.lost());
-  if (!there) return there.error();
-  if (!*there) return files;
-  const auto names = disk.list(paths.lost());
-  if (!names) return names.error();
-  for (const std::string& name : *names) {
+  ASSIGN_OR_RETURN(there, disk.exists(paths.lost()));
+  if (!there) return files;
+  ASSIGN_OR_RETURN(names, disk.list(paths.lost()));
+  for (const std::string& name : names) {
     std::string_view rest = name;
     const auto first = take_lost_height(rest);
     const auto last = take_lost_height(rest);
@@ -83,36 +82,31 @@ Result<std::vector<LostFile>> list_lost_blocks(Disk& disk, const DirectoryPaths&
 }
 
 Result<void> read_lost_blocks(Disk& disk, const LostFile& file, const BlockConsumer& consume) {
-  const auto opened = disk.open(file.path, Disk::Access::read);
-  if (!opened) return opened.error();
-  const auto size = (*opened)->size();
-  if (!size) return size.error();
+  ASSIGN_OR_RETURN(opened, disk.open(file.path, Disk::Access::read));
+  ASSIGN_OR_RETURN(size, opened->size());
   const auto named = [&](ErrorCode code, const std::string& text) {
     return Error{code, file.path + ": " + text};
   };
-  FrameReader reader(**opened, file.path, *size);
+  FrameReader reader(*opened, file.path, size);
   const auto header = reader.read_header();
   if (!header) return named(header.error().code, header.error().message);
   for (Height height = header->first;; height = height.next()) {
-    const auto step = reader.next(height);
-    if (!step) return step.error();
-    if (step->kind == FrameReader::Step::Kind::end) return {};
-    if (step->kind != FrameReader::Step::Kind::frame) {
+    ASSIGN_OR_RETURN(step, reader.next(height));
+    if (step.kind == FrameReader::Step::Kind::end) return {};
+    if (step.kind != FrameReader::Step::Kind::frame) {
       return named(ErrorCode::damaged, "block " + std::to_string(height.value()) + " is damaged");
     }
-    const auto block = ledger::decode_block(SharedBytes::copy_of(step->block));
+    const auto block = ledger::decode_block(SharedBytes::copy_of(step.block));
     if (!block) return named(ErrorCode::damaged, block.error().message);
-    if (auto consumed = consume(*block); !consumed) return consumed;
+    RETURN_IF_ERROR(consume(*block));
   }
 }
 
 Result<void> dismiss_lost_blocks(Disk& disk, const DirectoryPaths& paths) {
-  const auto files = list_lost_blocks(disk, paths);
-  if (!files) return files.error();
-  for (const LostFile& file : *files) {
+  ASSIGN_OR_RETURN(files, list_lost_blocks(disk, paths));
+  for (const LostFile& file : files) {
     const std::string name = file.path.substr(paths.lost().size() + 1);
-    auto moved = quarantine_durably(disk, paths.lost(), name, paths.quarantine());
-    if (!moved) return moved;
+    RETURN_IF_ERROR(quarantine_durably(disk, paths.lost(), name, paths.quarantine()));
   }
   return clean_quarantine(disk, paths.quarantine());
 }

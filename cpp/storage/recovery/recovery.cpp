@@ -27,44 +27,38 @@ Result<void> recover_log(Disk& disk, const LogPlace& place, const StorageOptions
                          RecoveredStorage& recovered, LogReport& report) {
   DataDirectory& directory = recovered.directory;
   if (directory.identity().state == Identity::State::ready) {
-    auto opened = Log::open(disk, place, options.log);
-    if (!opened) return opened.error();
-    report = std::move(opened->report);
+    ASSIGN_OR_RETURN(opened, Log::open(disk, place, options.log));
+    report = std::move(opened.report);
     add(recovered.notices, std::move(report.notices));
-    recovered.log = std::move(opened->log);
+    recovered.log = std::move(opened.log);
     if (!report.lost) return {};
-    const auto renewed = directory.renew(disk, options.fresh_incarnation);
-    if (!renewed) return renewed.error();
+    RETURN_IF_ERROR(directory.renew(disk, options.fresh_incarnation));
     recovered.notices.push_back(
         {Notice::Level::error, "the log is damaged: " + report.damage + ". Its segments are in " +
                                    place.quarantine +
                                    "; this node votes once the leader has made it a voter again"});
   }
-  auto log = Log::start_over(disk, place, options.log, report.blocks_through);
-  if (!log) return log.error();
-  recovered.log = std::move(*log);
+  ASSIGN_OR_RETURN(log, Log::start_over(disk, place, options.log, report.blocks_through));
+  recovered.log = std::move(log);
   return directory.mark_ready(disk);
 }
 
 // The newest snapshot that is intact, and where the blocks start.
 Result<BlockStart> read_newest_snapshot(Disk& disk, const DirectoryPaths& paths,
                                         const SnapshotConsumer& consumer) {
-  const auto first = read_first_block(disk, paths.blocks());
-  if (!first) return first.error();
-  const auto there = disk.exists(paths.snapshots());
-  if (!there) return there.error();
-  const auto heights =
-      *there ? list_heights(disk, paths.snapshots(), kSnapshotSuffix) : std::vector<Height>();
-  if (!heights) return heights.error();
-  for (auto height = heights->rbegin(); height != heights->rend(); ++height) {
-    if (height->next() < *first) break;
+  ASSIGN_OR_RETURN(first, read_first_block(disk, paths.blocks()));
+  ASSIGN_OR_RETURN(there, disk.exists(paths.snapshots()));
+  ASSIGN_OR_RETURN(heights, there ? list_heights(disk, paths.snapshots(), kSnapshotSuffix)
+                                  : std::vector<Height>());
+  for (auto height = heights.rbegin(); height != heights.rend(); ++height) {
+    if (height->next() < first) break;
     const std::string path = paths.snapshots() + "/" + height_name(*height, kSnapshotSuffix);
     const auto head = load_snapshot(disk, path, *height, consumer.load);
-    if (head) return BlockStart{*first, *head};
+    if (head) return BlockStart{first, *head};
     if (!is_damage(head.error())) return head.error();
     consumer.reset();
   }
-  return BlockStart{*first, std::nullopt};
+  return BlockStart{first, std::nullopt};
 }
 
 // Passes on the detached blocks that continue the chain. Returns a text if others are left.
@@ -99,51 +93,46 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
                         .node = options.node,
                         .incarnation = options.fresh_incarnation,
                         .founders = options.nodes};
-  auto directory = DataDirectory::open(disk, options.directory, wanted, options.mode);
-  if (!directory) return directory.error();
-  const DirectoryPaths paths = directory->paths();
-  RecoveredStorage recovered{.directory = std::move(*directory)};
+  ASSIGN_OR_RETURN(directory, DataDirectory::open(disk, options.directory, wanted, options.mode));
+  const DirectoryPaths paths = directory.paths();
+  RecoveredStorage recovered{.directory = std::move(directory)};
   recovered.notices = recovered.directory.notices();
   // A backup may lack empty directories. Missing files are found below.
   for (const std::string& part :
        {paths.log(), paths.blocks(), paths.snapshots(), paths.quarantine()}) {
-    const auto made = disk.make_directories(part);
-    if (!made) return made.error();
+    RETURN_IF_ERROR(disk.make_directories(part));
   }
   // The last process may have moved a file there without a sync. A sync of the blocks alone would
   // make only its removal durable.
   ASSIGN_OR_RETURN(has_detached, disk.exists(paths.detached()));
   if (has_detached) RETURN_IF_ERROR(disk.sync_directory(paths.detached()));
-  if (auto settled = settle_block_files(disk, paths.blocks()); !settled) return settled.error();
+  RETURN_IF_ERROR(settle_block_files(disk, paths.blocks()));
 
   const LogPlace log_place{paths.log(), paths.quarantine(), options.cluster, options.node};
   LogReport report;
-  const auto log = recover_log(disk, log_place, options, recovered, report);
-  if (!log) return log.error();
+  RETURN_IF_ERROR(recover_log(disk, log_place, options, recovered, report));
 
   recovered.damage = report.damage;
-  auto snapshots = recover_snapshots(disk, options, snapshot);
-  if (!snapshots) return snapshots.error();
-  add(recovered.notices, std::move(snapshots->notices));
-  add_damage(recovered, snapshots->damage);
+  ASSIGN_OR_RETURN(snapshots, recover_snapshots(disk, options, snapshot));
+  add(recovered.notices, std::move(snapshots.notices));
+  add_damage(recovered, snapshots.damage);
 
   const BlockPlace block_place{paths.blocks(), paths.quarantine(), options.cluster};
-  const Height known_durable = std::max(report.blocks_through, snapshots->pruned_through);
-  auto blocks = BlockStore::open(disk, block_place, options.blocks, known_durable, consume,
-                                 progress, snapshots->start);
-  if (!blocks) return blocks.error();
-  if (auto finished = finish_snapshots(disk, paths, *snapshots); !finished) return finished.error();
-  recovered.blocks = std::move(blocks->store);
-  recovered.snapshots = std::make_unique<SnapshotStore>(disk, paths, std::move(snapshots->heights));
-  add(recovered.notices, std::move(blocks->report.notices));
+  const Height known_durable = std::max(report.blocks_through, snapshots.pruned_through);
+  ASSIGN_OR_RETURN(blocks, BlockStore::open(disk, block_place, options.blocks, known_durable,
+                                            consume, progress, snapshots.start));
+  RETURN_IF_ERROR(finish_snapshots(disk, paths, snapshots));
+  recovered.blocks = std::move(blocks.store);
+  recovered.snapshots = std::make_unique<SnapshotStore>(disk, paths, std::move(snapshots.heights));
+  add(recovered.notices, std::move(blocks.report.notices));
   const Height height = recovered.blocks->height();
-  if (!blocks->report.damage.empty()) {
+  if (!blocks.report.damage.empty()) {
     recovered.notices.push_back(
         {Notice::Level::error,
-         "the blocks are damaged or cannot be read: " + blocks->report.damage});
-    recovered.repair_through = blocks->report.known_through;
+         "the blocks are damaged or cannot be read: " + blocks.report.damage});
+    recovered.repair_through = blocks.report.known_through;
   }
-  add_damage(recovered, blocks->report.damage);
+  add_damage(recovered, blocks.report.damage);
   recovered.log_complete_above = report.complete_above;
   recovered.durable = std::move(report.state);
   recovered.durable.trim(slot_of(height));
@@ -153,8 +142,7 @@ Result<RecoveredStorage> recover_storage(Disk& disk, const StorageOptions& optio
 Result<std::string> read_history(Disk& disk, const std::string& root, ClusterId cluster,
                                  const BlockConsumer& consume, const SnapshotConsumer& snapshot) {
   const DirectoryPaths paths{root};
-  const auto lock = disk.lock_to_read(paths.lock());
-  if (!lock) return lock.error();
+  ASSIGN_OR_RETURN(lock, disk.lock_to_read(paths.lock()));
   // The blocks name their cluster too, so a missing or damaged identity does not matter.
   if (const auto text = read_file(disk, paths.identity())) {
     const auto identity = decode_identity(*text);
@@ -164,18 +152,16 @@ Result<std::string> read_history(Disk& disk, const std::string& root, ClusterId 
                    root + " belongs to the cluster '" + identity->cluster_name + "'"};
     }
   }
-  if (auto checked = check_stored_formats(disk, root); !checked) return checked.error();
-  const auto there = disk.exists(paths.blocks());
-  if (!there) return there.error();
-  if (!*there) return std::string();
-  const auto start = read_newest_snapshot(disk, paths, snapshot);
-  if (!start) return start.error();
-  if (!start->snapshot && start->first > Height(1)) {
+  RETURN_IF_ERROR(check_stored_formats(disk, root));
+  ASSIGN_OR_RETURN(there, disk.exists(paths.blocks()));
+  if (!there) return std::string();
+  ASSIGN_OR_RETURN(start, read_newest_snapshot(disk, paths, snapshot));
+  if (!start.snapshot && start.first > Height(1)) {
     return "blocks are pruned, and " + paths.snapshots() + " has no usable snapshot";
   }
   const BlockPlace place{paths.blocks(), paths.quarantine(), cluster};
   ASSIGN_OR_RETURN(
-      found, recover_blocks(disk, place, Height(0), consume, {}, FrameIndex::kStrideBytes, *start));
+      found, recover_blocks(disk, place, Height(0), consume, {}, FrameIndex::kStrideBytes, start));
   if (found.unreadable) return Error{ErrorCode::io, found.text};
   ASSIGN_OR_RETURN(rest, read_detached(disk, place, {found.height, found.hash}, consume));
   return found.rest == RecoveredBlocks::Rest::damaged ? found.text : rest;

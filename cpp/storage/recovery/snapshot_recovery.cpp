@@ -21,29 +21,26 @@ class SnapshotRecovery {
       : disk_(disk), options_(options), consumer_(consumer), paths_{options.directory} {}
 
   Result<RecoveredSnapshots> run() {
-    auto done = list();
+    RETURN_IF_ERROR(list());
     for (const auto& [height, suffix] : candidates_) {
-      if (done && !result_.start.snapshot) {
-        done = try_snapshot(height, suffix);
+      if (!result_.start.snapshot) {
+        RETURN_IF_ERROR(try_snapshot(height, suffix));
       } else if (suffix == kSnapshotSuffix && height.next() >= result_.start.first) {
         result_.heights.insert(height);
       }
     }
-    if (done && !result_.start.snapshot && first_ > Height(1)) done = start_from_nothing();
-    if (done) done = move_files();
-    if (!done) return done.error();
+    if (!result_.start.snapshot && first_ > Height(1)) RETURN_IF_ERROR(start_from_nothing());
+    RETURN_IF_ERROR(move_files());
     return std::move(result_);
   }
 
  private:
   Result<void> list() {
-    const auto first = read_first_block(disk_, paths_.blocks());
-    if (!first) return first.error();
-    first_ = *first;
+    ASSIGN_OR_RETURN(first, read_first_block(disk_, paths_.blocks()));
+    first_ = first;
     for (const std::string_view suffix : {kSnapshotSuffix, kReceivedSuffix}) {
-      const auto heights = list_heights(disk_, paths_.snapshots(), suffix);
-      if (!heights) return heights.error();
-      for (const Height height : *heights) {
+      ASSIGN_OR_RETURN(heights, list_heights(disk_, paths_.snapshots(), suffix));
+      for (const Height height : heights) {
         if (height.next() >= first_) candidates_.emplace(height, suffix);
       }
     }
@@ -123,20 +120,19 @@ class SnapshotRecovery {
   Result<void> move_files() {
     const std::string directory = paths_.snapshots();
     // First, because it frees space.
-    auto done = remove_heights(disk_, directory, kWritingSuffix);
+    RETURN_IF_ERROR(remove_heights(disk_, directory, kWritingSuffix));
     // The last process may have ended between a rename and its sync.
-    if (done && result_.start.snapshot) done = disk_.sync_directory(directory);
+    if (result_.start.snapshot) RETURN_IF_ERROR(disk_.sync_directory(directory));
     for (const std::string& name : rejected_) {
-      if (done) done = quarantine_durably(disk_, directory, name, paths_.quarantine());
+      RETURN_IF_ERROR(quarantine_durably(disk_, directory, name, paths_.quarantine()));
     }
     const Height first = std::max(first_, result_.start.first);
-    if (!done || first == Height(1)) return done;
+    if (first == Height(1)) return {};
     // Also if it is unchanged: it must be durable before files below it are removed.
-    done = write_first_block(disk_, paths_.blocks(), first);
-    if (done) done = remove_heights(disk_, directory, kSnapshotSuffix, Height(first.value() - 2));
-    if (done && !result_.start.snapshot)
-      done = write_first_block(disk_, paths_.blocks(), Height(1));
-    return done;
+    RETURN_IF_ERROR(write_first_block(disk_, paths_.blocks(), first));
+    RETURN_IF_ERROR(remove_heights(disk_, directory, kSnapshotSuffix, Height(first.value() - 2)));
+    if (result_.start.snapshot) return {};
+    return write_first_block(disk_, paths_.blocks(), Height(1));
   }
 
   Disk& disk_;
@@ -162,10 +158,9 @@ Result<void> finish_snapshots(Disk& disk, const DirectoryPaths& paths,
   const std::string directory = paths.snapshots();
   if (recovered.is_received) {
     const std::string stem = directory + "/" + height_name(recovered.start.snapshot->height, "");
-    auto done =
-        disk.rename(stem + std::string(kReceivedSuffix), stem + std::string(kSnapshotSuffix));
-    if (done) done = disk.sync_directory(directory);
-    if (!done) return done;
+    RETURN_IF_ERROR(
+        disk.rename(stem + std::string(kReceivedSuffix), stem + std::string(kSnapshotSuffix)));
+    RETURN_IF_ERROR(disk.sync_directory(directory));
   }
   return remove_heights(disk, directory, kReceivedSuffix);
 }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/try.hpp"
 #include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
 #include "storage/disk/height_files.hpp"
@@ -34,8 +35,7 @@ class Verifier {
     report_.height = Height(extent.first.value() - 1);
     report_.hash = previous_.value_or(Digest());
     for (std::size_t i = 0; i < extent.files.size(); ++i) {
-      const auto checked = check_file(extent.files[i], i + 1 == extent.files.size());
-      if (!checked) return checked.error();
+      RETURN_IF_ERROR(check_file(extent.files[i], i + 1 == extent.files.size()));
     }
     const Height wanted = std::max(extent.height, known_durable_.value_or(Height(0)));
     if (next_ <= wanted) {
@@ -71,9 +71,8 @@ class Verifier {
     const std::size_t problems_before = report_.problems.size();
     if (file->size < extent.bytes) problem(path_, file->size, "the file was cut short");
     FrameReader reader(*file->file, path_, std::min(file->size, extent.bytes));
-    const auto headed = check_header(reader, extent.first, last);
-    if (!headed) return headed.error();
-    auto checked = *headed ? check_frames(reader, last) : Result<void>();
+    ASSIGN_OR_RETURN(headed, check_header(reader, extent.first, last));
+    auto checked = headed ? check_frames(reader, last) : Result<void>();
     file->file->drop_cache();
     if (!file->bad_sector().empty() && report_.problems.size() > problems_before) {
       report_.problems[problems_before].text += "; " + file->bad_sector();
@@ -121,31 +120,28 @@ class Verifier {
   Result<void> check_frames(FrameReader& reader, bool last) {
     for (;;) {
       const std::uint64_t offset = reader.offset();
-      const auto step = reader.next(next_);
-      if (!step) return step.error();
-      if (step->kind == FrameReader::Step::Kind::end) return {};
-      if (step->kind == FrameReader::Step::Kind::frame) {
-        check_block(step->block, offset);
+      ASSIGN_OR_RETURN(step, reader.next(next_));
+      if (step.kind == FrameReader::Step::Kind::end) return {};
+      if (step.kind == FrameReader::Step::Kind::frame) {
+        check_block(step.block, offset);
         next_ = next_.next();
         report_progress(reader.offset());
         continue;
       }
       if (last && may_be_torn()) {
-        const auto torn = is_torn(reader, *step);
-        if (!torn) return torn.error();
-        if (*torn) {
+        ASSIGN_OR_RETURN(torn, is_torn(reader, step));
+        if (torn) {
           report_.notes.push_back(path_ + " at offset " + std::to_string(offset) + ", height " +
-                                  std::to_string(next_.value()) + ": a torn tail, " + step->text);
+                                  std::to_string(next_.value()) + ": a torn tail, " + step.text);
           return {};
         }
       }
-      problem(path_, offset, step->text);
+      problem(path_, offset, step.text);
       // If the frame header is intact, it tells where the next frame starts.
       const bool framed =
-          step->kind == FrameReader::Step::Kind::damaged && step->frame_end < reader.end();
-      const auto found = skip(reader, framed ? step->frame_end : offset + 1, next_);
-      if (!found) return found.error();
-      if (!*found) {
+          step.kind == FrameReader::Step::Kind::damaged && step.frame_end < reader.end();
+      ASSIGN_OR_RETURN(found, skip(reader, framed ? step.frame_end : offset + 1, next_));
+      if (!found) {
         next_ = next_.next();
         return {};
       }
@@ -160,10 +156,9 @@ class Verifier {
   // Moves to the next frame header after damage.
   Result<bool> skip(FrameReader& reader, std::uint64_t from, Height above) {
     const Height through = above.plus((reader.end() - from) / kFrameBytesMin + 1);
-    const auto found = reader.skip_to_header(from, above, through);
-    if (!found) return found.error();
-    if (*found) next_ = **found;
-    return found->has_value();
+    ASSIGN_OR_RETURN(found, reader.skip_to_header(from, above, through));
+    if (found) next_ = *found;
+    return found.has_value();
   }
 
   void check_block(std::string_view data, std::uint64_t offset) {
@@ -214,17 +209,14 @@ class Verifier {
 
 Result<BlockStore::Extent> extent_on_disk(Disk& disk, const std::string& directory) {
   BlockStore::Extent extent;
-  const auto firsts = list_block_files(disk, directory);
-  if (!firsts) return firsts.error();
-  const auto start = read_first_block(disk, directory);
-  if (!start) return start.error();
-  extent.first = *start;
-  for (const Height first : *firsts) {
+  ASSIGN_OR_RETURN(firsts, list_block_files(disk, directory));
+  ASSIGN_OR_RETURN(start, read_first_block(disk, directory));
+  extent.first = start;
+  for (const Height first : firsts) {
     if (first < extent.first) continue;
-    const auto file = salvage_block_file(disk, directory + "/" + block_file_name(first));
-    if (!file) return file.error();
-    extent.files.push_back({first, file->size});
-    extent.bytes += file->size;
+    ASSIGN_OR_RETURN(file, salvage_block_file(disk, directory + "/" + block_file_name(first)));
+    extent.files.push_back({first, file.size});
+    extent.bytes += file.size;
   }
   return extent;
 }
@@ -237,12 +229,11 @@ class SnapshotVerifier {
 
   // Adds to `extent` what the snapshots tell about the blocks.
   Result<void> read(BlockStore::Extent& extent) {
-    const auto there = disk_.exists(directory_);
-    if (!there || !*there) return there ? Result<void>() : there.error();
+    ASSIGN_OR_RETURN(there, disk_.exists(directory_));
+    if (!there) return {};
     for (const std::string_view suffix : {kSnapshotSuffix, kReceivedSuffix}) {
-      const auto heights = list_heights(disk_, directory_, suffix);
-      if (!heights) return heights.error();
-      for (const Height height : *heights) {
+      ASSIGN_OR_RETURN(heights, list_heights(disk_, directory_, suffix));
+      for (const Height height : heights) {
         if (height.next() < extent.first) continue;
         const std::string path = directory_ + "/" + height_name(height, suffix);
         has_any_ = true;
@@ -272,10 +263,9 @@ class SnapshotVerifier {
  private:
   Result<void> read_one(const std::string& path, Height height, BlockStore::Extent& extent) {
     if (!load_) return check_snapshot(disk_, path, height);
-    const auto head = load_snapshot(disk_, path, height, load_);
-    if (!head) return head.error();
-    if (height.next() == extent.first) extent.previous = head->hash;
-    heads_.emplace_back(path, *head);
+    ASSIGN_OR_RETURN(head, load_snapshot(disk_, path, height, load_));
+    if (height.next() == extent.first) extent.previous = head.hash;
+    heads_.emplace_back(path, head);
     return {};
   }
 
@@ -291,13 +281,11 @@ class SnapshotVerifier {
 // still have earlier blocks.
 Result<VerifyReport> verify_unused(Disk& disk, const BlockPlace& place, const Progress& progress,
                                    const std::string& root) {
-  const auto there = disk.exists(place.directory);
-  if (!there) return there.error();
+  ASSIGN_OR_RETURN(there, disk.exists(place.directory));
   BlockStore::Extent extent;
-  if (*there) {
-    auto found = extent_on_disk(disk, place.directory);
-    if (!found) return found.error();
-    extent = std::move(*found);
+  if (there) {
+    ASSIGN_OR_RETURN(found, extent_on_disk(disk, place.directory));
+    extent = std::move(found);
   }
   auto report = Verifier(disk, place, progress, Height(0), true).run(extent);
   if (report) report->notes.push_back(root + " was created but never used");
@@ -329,20 +317,18 @@ Result<VerifyReport> verify_directory(Disk& disk, const std::string& root, const
   if (identity.state != Identity::State::ready) {
     return verify_unused(disk, place, progress, root);
   }
-  const auto scan =
-      scan_log(disk, {paths.log(), paths.quarantine(), identity.cluster, identity.node});
-  if (!scan) return scan.error();
-  auto extent = extent_on_disk(disk, paths.blocks());
-  if (!extent) return extent.error();
+  ASSIGN_OR_RETURN(
+      scan, scan_log(disk, {paths.log(), paths.quarantine(), identity.cluster, identity.node}));
+  ASSIGN_OR_RETURN(extent, extent_on_disk(disk, paths.blocks()));
   SnapshotVerifier snapshots(disk, paths.snapshots(), load);
-  if (auto read = snapshots.read(*extent); !read) return read.error();
-  auto report = Verifier(disk, place, progress, scan->report.blocks_through, true).run(*extent);
-  if (!report) return report.error();
-  snapshots.add_to(*report);
-  for (const LogDamage& damage : scan->damages) {
-    report->problems.push_back({damage.file, damage.offset, Height(0), damage.text});
+  RETURN_IF_ERROR(snapshots.read(extent));
+  ASSIGN_OR_RETURN(report,
+                   Verifier(disk, place, progress, scan.report.blocks_through, true).run(extent));
+  snapshots.add_to(report);
+  for (const LogDamage& damage : scan.damages) {
+    report.problems.push_back({damage.file, damage.offset, Height(0), damage.text});
   }
-  for (const Notice& notice : scan->report.notices) report->notes.push_back(notice.text);
+  for (const Notice& notice : scan.report.notices) report.notes.push_back(notice.text);
   return report;
 }
 

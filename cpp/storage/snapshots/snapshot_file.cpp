@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "storage/disk/crc32c.hpp"
 
 namespace paxledger::storage {
@@ -40,14 +41,12 @@ bool SnapshotFrame::is_intact() const {
 }
 
 Result<SnapshotReader> SnapshotReader::open(Disk& disk, const std::string& path, Height height) {
-  auto file = disk.open(path, Disk::Access::read);
-  if (!file) return file.error();
-  const auto size = (*file)->size();
-  if (!size) return size.error();
+  ASSIGN_OR_RETURN(file, disk.open(path, Disk::Access::read));
+  ASSIGN_OR_RETURN(size, file->size());
   SnapshotReader reader;
-  reader.file_ = std::move(*file);
+  reader.file_ = std::move(file);
   reader.height_ = height;
-  reader.size_ = *size;
+  reader.size_ = size;
   return reader;
 }
 
@@ -57,7 +56,7 @@ Result<SnapshotFrame> SnapshotReader::frame_at(std::uint64_t offset) {
   };
   if (offset > size_ || size_ - offset < kSnapshotFrameHeaderBytes) return damage("is cut short");
   std::string data(kSnapshotFrameHeaderBytes, '\0');
-  if (const auto read = file_->read_at(offset, data); !read) return read.error();
+  RETURN_IF_ERROR(file_->read_at(offset, data));
   if (read_le<std::uint32_t>(data, kSnapshotCrcAt) !=
       crc32c(std::string_view(data).substr(0, kSnapshotCrcAt))) {
     return damage("has a damaged header");
@@ -70,7 +69,7 @@ Result<SnapshotFrame> SnapshotReader::frame_at(std::uint64_t offset) {
   const std::uint64_t bytes = data.size() + read_le<std::uint32_t>(data, kPieceLengthAt);
   if (size_ - offset < bytes) return damage("is cut short");
   data.resize(bytes);
-  if (const auto read = file_->read_at(offset, data); !read) return read.error();
+  RETURN_IF_ERROR(file_->read_at(offset, data));
   SnapshotFrame frame{height_, offset, SharedBytes(std::move(data))};
   if (!frame.is_intact()) return damage("is not what was written");
   if (frame.is_last() && frame.end() != size_) return damage("is not at the end of the file");
@@ -80,28 +79,26 @@ Result<SnapshotFrame> SnapshotReader::frame_at(std::uint64_t offset) {
 Result<void> SnapshotReader::read_all(
     const std::function<Result<void>(const SharedBytes& piece)>& take) {
   for (std::uint64_t offset = 0;;) {
-    const auto frame = frame_at(offset);
-    if (!frame) return frame.error();
-    if (frame->is_last()) return {};
-    offset = frame->end();
+    ASSIGN_OR_RETURN(frame, frame_at(offset));
+    if (frame.is_last()) return {};
+    offset = frame.end();
     if (!take) continue;
-    if (auto taken = take(frame->piece()); !taken) return taken;
+    RETURN_IF_ERROR(take(frame.piece()));
   }
 }
 
 Result<ChainHead> load_snapshot(Disk& disk, const std::string& path, Height height,
                                 const SnapshotLoader& load) {
-  auto reader = SnapshotReader::open(disk, path, height);
-  if (!reader) return reader.error();
-  auto head = load(*reader);
+  ASSIGN_OR_RETURN(reader, SnapshotReader::open(disk, path, height));
+  auto head = load(reader);
   if (!head || head->height == height) return head;
   return Error{ErrorCode::damaged,
                "it holds the state at height " + std::to_string(head->height.value())};
 }
 
 Result<void> check_snapshot(Disk& disk, const std::string& path, Height height) {
-  auto reader = SnapshotReader::open(disk, path, height);
-  return reader ? reader->read_all({}) : reader.error();
+  ASSIGN_OR_RETURN(reader, SnapshotReader::open(disk, path, height));
+  return reader.read_all({});
 }
 
 }  // namespace paxledger::storage

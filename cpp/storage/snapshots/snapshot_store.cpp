@@ -42,7 +42,7 @@ Result<std::uint64_t> SnapshotStore::write(Height height, const Pieces& next, co
   std::uint64_t size = 0;
   const auto fill = [&](File& file) -> Result<void> {
     for (;;) {
-      if (auto paced = pace ? pace() : Result<void>(); !paced) return paced;
+      RETURN_IF_ERROR(pace ? pace() : Result<void>());
       const auto piece = next();
       invariant(!piece || !piece->empty(), "only the last frame of a snapshot is empty");
       const auto frame = SnapshotFrame::of(height, size, piece ? *piece : std::string_view());
@@ -51,31 +51,27 @@ Result<std::uint64_t> SnapshotStore::write(Height height, const Pieces& next, co
       if (!written || frame.is_last()) return written;
     }
   };
-  const auto done = write_atomically(disk_, path_of(height, kWritingSuffix), path_of(height), fill);
-  if (!done) return done.error();
+  RETURN_IF_ERROR(write_atomically(disk_, path_of(height, kWritingSuffix), path_of(height), fill));
   const std::lock_guard lock(mutex_);
   heights_.insert(height);
   return size;
 }
 
 Result<Height> SnapshotStore::trim(Height in_use, const Pace& pace) {
-  const auto files = list_heights(disk_, directory_, kSnapshotSuffix);
-  if (!files) return files.error();
+  ASSIGN_OR_RETURN(files, list_heights(disk_, directory_, kSnapshotSuffix));
   // Never give up blocks for a snapshot that somebody has deleted.
   for (const Height height : heights()) {
-    if (!std::binary_search(files->begin(), files->end(), height)) forget(height);
+    if (!std::binary_search(files.begin(), files.end(), height)) forget(height);
   }
   const std::set<Height> all = heights();
   if (all.size() < 2) return Height(0);
   const Height older = *std::next(all.rbegin());
-  for (const Height height : *files) {
+  for (const Height height : files) {
     if (height >= older || height == in_use) continue;
     forget(height);
-    if (auto removed = remove_steadily(disk_, path_of(height), pace); !removed)
-      return removed.error();
+    RETURN_IF_ERROR(remove_steadily(disk_, path_of(height), pace));
   }
-  if (auto removed = remove_heights(disk_, directory_, kPartialSuffix, older); !removed)
-    return removed.error();
+  RETURN_IF_ERROR(remove_heights(disk_, directory_, kPartialSuffix, older));
   return in_use == Height(0) ? older : std::min(older, in_use);
 }
 
@@ -116,13 +112,11 @@ Result<SnapshotFrame> SnapshotStore::read(Height height, std::uint64_t offset) {
 }
 
 Result<void> SnapshotStore::quarantine_from(Height first) {
-  const auto files = list_heights(disk_, directory_, kSnapshotSuffix);
-  if (!files) return files.error();
-  for (auto height = files->rbegin(); height != files->rend() && *height >= first; ++height) {
+  ASSIGN_OR_RETURN(files, list_heights(disk_, directory_, kSnapshotSuffix));
+  for (auto height = files.rbegin(); height != files.rend() && *height >= first; ++height) {
     forget(*height);
-    auto moved =
-        quarantine_durably(disk_, directory_, height_name(*height, kSnapshotSuffix), quarantine_);
-    if (!moved) return moved;
+    RETURN_IF_ERROR(
+        quarantine_durably(disk_, directory_, height_name(*height, kSnapshotSuffix), quarantine_));
   }
   return {};
 }
@@ -144,26 +138,22 @@ Result<SnapshotStore::Received> SnapshotStore::receive(const SnapshotFrame& fram
 Result<void> SnapshotStore::store_frame(const SnapshotFrame& frame) {
   if (frame.height != receiving_) {
     if (frame.offset != 0) return {};
-    const auto intact = resume(frame);
-    if (!intact) return intact.error();
-    if (*intact == 0) {
-      if (auto begun = begin_partial(frame.height); !begun) return begun;
-    }
+    ASSIGN_OR_RETURN(intact, resume(frame));
+    if (intact == 0) RETURN_IF_ERROR(begin_partial(frame.height));
     receiving_ = frame.height;
-    received_.next = *intact;
+    received_.next = intact;
   }
   if (frame.offset != received_.next) return {};
   const std::string path = path_of(frame.height, kPartialSuffix);
-  auto file = disk_.open(path, Disk::Access::write);
-  if (!file) return file.error();
-  auto done = write_steadily(**file, frame.offset, frame.bytes.view());
+  ASSIGN_OR_RETURN(file, disk_.open(path, Disk::Access::write));
+  RETURN_IF_ERROR(write_steadily(*file, frame.offset, frame.bytes.view()));
   received_.next = frame.end();
-  if (!frame.is_last()) return done;
-  if (done) done = (*file)->sync();
-  if (done) done = disk_.rename(path, path_of(frame.height, kReceivedSuffix));
-  if (done) done = disk_.sync_directory(directory_);
-  received_.complete = done.ok();
-  return done;
+  if (!frame.is_last()) return {};
+  RETURN_IF_ERROR(file->sync());
+  RETURN_IF_ERROR(disk_.rename(path, path_of(frame.height, kReceivedSuffix)));
+  RETURN_IF_ERROR(disk_.sync_directory(directory_));
+  received_.complete = true;
+  return {};
 }
 
 // Returns the length of the intact part of a partial file that starts with `frame`, or 0.
@@ -172,24 +162,22 @@ Result<std::uint64_t> SnapshotStore::resume(const SnapshotFrame& frame) {
   std::uint64_t end = 0;
   auto reader = SnapshotReader::open(disk_, path, frame.height);
   if (!reader) return end;
-  auto file = disk_.open(path, Disk::Access::write);
-  if (!file) return file.error();
+  ASSIGN_OR_RETURN(file, disk_.open(path, Disk::Access::write));
   for (;;) {
     const auto kept = reader->frame_at(end);
     if (!kept || kept->is_last() || (end == 0 && kept->bytes != frame.bytes)) break;
     // After a failed sync the kernel may hold clean pages that the disk does not have.
-    if (auto written = write_steadily(**file, end, kept->bytes.view()); !written)
-      return written.error();
+    RETURN_IF_ERROR(write_steadily(*file, end, kept->bytes.view()));
     end = kept->end();
   }
-  if (auto cut = (*file)->truncate(end); !cut) return cut.error();
+  RETURN_IF_ERROR(file->truncate(end));
   return end;
 }
 
 Result<void> SnapshotStore::begin_partial(Height height) {
-  if (auto removed = remove_heights(disk_, directory_, kPartialSuffix); !removed) return removed;
-  const auto file = disk_.open(path_of(height, kPartialSuffix), Disk::Access::create);
-  return file ? disk_.sync_directory(directory_) : file.error();
+  RETURN_IF_ERROR(remove_heights(disk_, directory_, kPartialSuffix));
+  ASSIGN_OR_RETURN(file, disk_.open(path_of(height, kPartialSuffix), Disk::Access::create));
+  return disk_.sync_directory(directory_);
 }
 
 }  // namespace paxledger::storage

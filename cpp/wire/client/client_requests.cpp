@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/try.hpp"
 #include "kv/commands/command.hpp"
 #include "wire/client/client_codec.hpp"
 #include "wire/client/client_kinds.hpp"
@@ -138,7 +139,7 @@ std::optional<Error> check(const ProveRequest& m) {
   return Error{ErrorCode::bad_request, "the range is empty"};
 }
 std::optional<Error> check(const ViewRequest& m) {
-  if (auto checked = kv::check_transaction(m.transaction.view()); !checked) return checked.error();
+  RETURN_IF_ERROR(kv::check_transaction(m.transaction.view()));
   if (kv::only_reads(kv::Transaction{m.transaction.view()})) return std::nullopt;
   return Error{ErrorCode::bad_request, "a view cannot write"};
 }
