@@ -152,18 +152,26 @@ void hash_in_lanes(char domain, std::span<const std::string_view> inputs, std::s
 
 bool are_lanes_faster() {
   unsigned a = 0, b = 0, c = 0, d = 0;
-  return __builtin_cpu_supports("avx512vl") && __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 &&
-         (b & bit_SHA) == 0;
+  return supports_lanes() && __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 && (b & bit_SHA) == 0;
 }
 
 }  // namespace
 #endif
 
-void hash_each(char domain, std::span<const std::string_view> inputs, std::span<Digest> digests) {
+bool supports_lanes() {
+#ifdef __x86_64__
+  return __builtin_cpu_supports("avx512vl");
+#else
+  return false;
+#endif
+}
+
+void hash_each(char domain, std::span<const std::string_view> inputs, std::span<Digest> digests,
+               [[maybe_unused]] UseLanes use_lanes) {
   std::size_t alone_from = 0;  // inputs of this size are hashed one by one
 #ifdef __x86_64__
-  static const bool uses_lanes = are_lanes_faster();
-  if (uses_lanes && inputs.size() >= 3) {
+  static const bool are_faster = are_lanes_faster();
+  if ((are_faster || use_lanes == UseLanes::always) && inputs.size() >= 3) {
     // A larger one would leave the other lanes idle for most of its time.
     std::size_t bytes = 0;
     for (const std::string_view input : inputs) bytes += input.size();

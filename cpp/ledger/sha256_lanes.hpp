@@ -8,9 +8,16 @@
 
 namespace paxledger::ledger {
 
+// Tells whether this processor has the instructions of AVX-512 that the lanes need.
+[[nodiscard]] bool supports_lanes();
+
+// Tests pass `always`, which requires supports_lanes().
+enum class UseLanes : bool { if_faster, always };
+
 // Sets digests[i] to SHA-256(domain inputs[i]). A processor with AVX-512 and without instructions
 // for SHA hashes eight inputs at a time, each in one lane of its vectors (docs/decisions/0066).
 // Precondition: there are as many digests as inputs, and they lie apart from them.
-void hash_each(char domain, std::span<const std::string_view> inputs, std::span<Digest> digests);
+void hash_each(char domain, std::span<const std::string_view> inputs, std::span<Digest> digests,
+               UseLanes use_lanes = UseLanes::if_faster);
 
 }  // namespace paxledger::ledger

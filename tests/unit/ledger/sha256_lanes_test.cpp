@@ -21,13 +21,15 @@ std::vector<std::string> random_inputs(const std::vector<std::size_t>& sizes) {
   return inputs;
 }
 
-TEST(HashEach, AgreesWithOpenSslForEveryPadding) {
+TEST(HashEach, LanesAgreeWithOpenSslForEveryPadding) {
+  if (!supports_lanes()) GTEST_SKIP() << "this processor lacks AVX-512, so the lanes cannot run";
   std::vector<std::size_t> every(300);
   for (std::size_t size = 0; size < every.size(); ++size) every[size] = size * 7 % every.size();
   for (const auto& sizes : {every, {}, {5}, {0, 0, 0}, {9, 100'000, 70}, {4096, 500, 4096, 4097}}) {
     const std::vector<std::string> inputs = random_inputs(sizes);
     std::vector<Digest> digests(inputs.size());
-    hash_each('\xf1', std::vector<std::string_view>(inputs.begin(), inputs.end()), digests);
+    hash_each('\xf1', std::vector<std::string_view>(inputs.begin(), inputs.end()), digests,
+              UseLanes::always);
     for (std::size_t i = 0; i < inputs.size(); ++i) {
       EXPECT_EQ(digests[i], sha256({"\xf1", inputs[i]})) << sizes[i] << " bytes";
     }
