@@ -16,7 +16,9 @@ from pathlib import Path
 # Which folder may include what, from low to high: a module, a subfolder or one header
 # (docs/decisions/0002). A subfolder without a row follows that of its module.
 # docs/internals/architecture.md describes the modules.
-NET = "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp"
+NET = (
+    "net/addresses net/polling net/sockets net/input_file.hpp net/key_file.hpp net/replace_file.hpp"
+)
 PACK = "base wire/pack.hpp wire/unpack.hpp"
 CLIENT = f"{PACK} {NET} json wire/client ledger kv"
 ROWS = {
@@ -41,7 +43,7 @@ ROWS = {
     "client/transport": f"{CLIENT} client/compat",
     "client/proofs": f"{CLIENT} client/transport",
     "client/keys": f"{CLIENT} client/transport client/proofs client/compat recipes/undo.hpp",
-    "members": "base kv client config",
+    "members": "base kv client config net/replace_file.hpp",
     "usage": "base net/input_file.hpp config",
     "terminal": f"base json {NET} client config members usage",
     "importer": "base net/input_file.hpp kv recipes client config terminal",
@@ -51,7 +53,7 @@ ROWS = {
     "node/service": "base json kv engine wire/client history upkeep config/configuration.hpp "
     "net/clients/connection_id.hpp node/counters.hpp",
     "control": "base json client net/addresses config members storage/directory.hpp "
-    "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp",
+    "storage/disk/posix_disk.hpp wire/peer/peer_messages.hpp net/replace_file.hpp",
     "paxledger": "base kv client ledger config members",
     "console": "base json client control ledger kv recipes net/addresses config members readable",
     "sim": "base json ledger paxos kv recipes engine wire storage history upkeep client "
@@ -62,7 +64,7 @@ ROWS = {
     "etcd/store": "base kv net/input_file.hpp etcd/api/auth_messages.hpp",
     "backup": "base net/input_file.hpp ledger kv client config members control etcd/store "
     "engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery storage/disk "
-    "history/reader.hpp terminal/format.hpp terminal/streams.hpp",
+    "history/reader.hpp terminal/format.hpp terminal/streams.hpp net/replace_file.hpp",
     "cli": f"base json {NET} ledger kv recipes client config members terminal control console sim "
     "compat engine/state/applied_state.hpp engine/checkpoints/snapshot.hpp storage/recovery "
     "storage/disk readable history/audit.hpp history/reader.hpp etcd/store usage importer backup",

@@ -11,6 +11,7 @@
 #include "compat/new_chain.hpp"
 #include "compat/old_directory.hpp"
 #include "compat/old_history.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "storage/recovery/recovery.hpp"
 #include "storage/stored_formats.hpp"
@@ -82,16 +83,6 @@ Result<void> move_durably(storage::Disk& disk, const std::string& from, const st
   RETURN_IF_ERROR(disk.rename(from, to));
   RETURN_IF_ERROR(disk.sync_directory(storage::parent_of(to)));
   return disk.sync_directory(storage::parent_of(from));
-}
-
-Result<void> replace_durably(storage::Disk& disk, const std::string& path, std::string_view text) {
-  const std::string fresh = path + ".new";
-  RETURN_IF_ERROR(remove_folder(fresh));
-  const auto file = disk.open(fresh, storage::Disk::Access::create);
-  auto done = file ? (*file)->write_at(0, text) : file.error();
-  if (done) done = (*file)->sync();
-  if (done) done = disk.rename(fresh, path);
-  return done ? disk.sync_directory(storage::parent_of(path)) : done;
 }
 
 // Writes an old chain into one block file.
@@ -243,7 +234,7 @@ class Upgrade {
     report_.warnings = std::move(history.warnings);
     RETURN_IF_ERROR(writer.finish());
     const std::string identity = encode_old_identity(options_.cluster, kNobody, false);
-    RETURN_IF_ERROR(replace_durably(disk_, folder + "/identity", identity));
+    RETURN_IF_ERROR(storage::write_atomically(disk_, folder + "/identity", identity));
     return write_new_nodes(state, history.head);
   }
 
@@ -285,10 +276,11 @@ class Upgrade {
     RETURN_IF_ERROR(disk_.make_directories(node.root + kOldFolder));
     if (old && !old->is_fence) {
       ASSIGN_OR_RETURN(text, storage::read_file(disk_, identity));
-      RETURN_IF_ERROR(replace_durably(disk_, node.root + kOldFolder + "/identity", text));
+      RETURN_IF_ERROR(storage::write_atomically(disk_, node.root + kOldFolder + "/identity", text));
     }
     RETURN_IF_ERROR(disk_.sync_directory(node.root));
-    return replace_durably(disk_, identity, encode_old_identity(options_.cluster, node.id, true));
+    return storage::write_atomically(disk_, identity,
+                                     encode_old_identity(options_.cluster, node.id, true));
   }
 
   // What has left the staging folder is in its place, so this can be repeated.

@@ -6,8 +6,8 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
-#include "config/replace_file.hpp"
 #include "json/text.hpp"
+#include "net/replace_file.hpp"
 
 namespace paxledger::control {
 namespace {
@@ -128,7 +128,8 @@ Result<FaultRecord> read_fault_record(const std::filesystem::path& file) {
 }
 
 Result<void> write_fault_record(const std::filesystem::path& file, const FaultRecord& record) {
-  if (!record.empty()) return config::replace_file(file, to_json(record));
+  if (!record.empty())
+    return net::replace_file(file, to_json(record), {.sync = net::Sync::nothing});
   std::error_code error;
   // A read-only disk refuses to remove even a file that does not exist.
   if (std::filesystem::exists(file, error)) std::filesystem::remove(file, error);

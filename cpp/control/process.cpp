@@ -21,7 +21,7 @@
 #include <system_error>
 #include <thread>
 
-#include "config/replace_file.hpp"
+#include "net/replace_file.hpp"
 
 extern char** environ;  // NOLINT: of POSIX
 
@@ -240,8 +240,10 @@ std::optional<Process> find_lock_holder(const std::filesystem::path& lock_file,
 }
 
 Result<void> write_pid_file(const std::filesystem::path& file, const Process& process) {
-  return config::replace_file(file, fmt::format("{} {} {}{}\n", process.pid, process.start_time,
-                                                boot_id(), process.stopping ? " stopping" : ""));
+  return net::replace_file(file,
+                           fmt::format("{} {} {}{}\n", process.pid, process.start_time, boot_id(),
+                                       process.stopping ? " stopping" : ""),
+                           {.sync = net::Sync::nothing});
 }
 
 Result<std::filesystem::path> find_program(const std::string& name) {

@@ -3,7 +3,7 @@
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
 #include "history/checked_bytes.hpp"
-#include "storage/disk/large_files.hpp"
+#include "storage/disk/atomic_write.hpp"
 
 namespace paxledger::history {
 namespace {

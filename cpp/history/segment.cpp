@@ -8,8 +8,8 @@
 #include "base/byte_reader.hpp"
 #include "base/try.hpp"
 #include "history/checked_bytes.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/height_files.hpp"
-#include "storage/disk/large_files.hpp"
 
 namespace paxledger::history {
 namespace {

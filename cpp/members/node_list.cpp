@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "config/replace_file.hpp"
 #include "kv/user.hpp"
+#include "net/replace_file.hpp"
 
 namespace paxledger::members {
 
@@ -88,7 +88,7 @@ Result<void> store_nodes(const config::Configuration& replicated) {
       stored->nodes_version >= replicated.nodes_version) {
     return {};
   }
-  return config::replace_file_durably(file, replicated.nodes_text());
+  return net::replace_file(file, replicated.nodes_text());
 }
 
 }  // namespace paxledger::members

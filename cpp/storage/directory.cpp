@@ -6,6 +6,7 @@
 
 #include "base/bytes.hpp"
 #include "base/try.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/crc32c.hpp"
 #include "storage/recovery/quarantine.hpp"
 #include "storage/stored_formats.hpp"
@@ -113,14 +114,7 @@ Result<bool> has_content(Disk& disk, const DirectoryPaths& paths) {
 }
 
 Result<void> write_identity(Disk& disk, const DirectoryPaths& paths, const Identity& identity) {
-  const std::string fresh = paths.identity() + ".new";
-  ASSIGN_OR_RETURN(there, disk.exists(fresh));
-  if (there) RETURN_IF_ERROR(disk.remove(fresh));
-  ASSIGN_OR_RETURN(file, disk.open(fresh, Disk::Access::create));
-  RETURN_IF_ERROR(file->write_at(0, encode_identity(identity)));
-  RETURN_IF_ERROR(file->sync());
-  RETURN_IF_ERROR(disk.rename(fresh, paths.identity()));
-  return disk.sync_directory(paths.root);
+  return write_atomically(disk, paths.identity(), encode_identity(identity));
 }
 
 }  // namespace

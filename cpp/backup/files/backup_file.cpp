@@ -1,9 +1,7 @@
 #include "backup/files/backup_file.hpp"
 
-#include <unistd.h>
 #include <zstd.h>
 
-#include <cstdlib>
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,7 +15,7 @@
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "kv/user.hpp"
-#include "storage/disk/posix_disk.hpp"
+#include "net/replace_file.hpp"
 #include "terminal/streams.hpp"
 
 namespace paxledger::backup {
@@ -180,19 +178,7 @@ Result<void> replace_backup(const std::filesystem::path& file,
       !std::filesystem::is_regular_file(std::filesystem::symlink_status(file))) {
     return Error{ErrorCode::io, "cannot replace " + file.string() + ": not a regular file"};
   }
-  std::string partial = file.string() + ".partial-XXXXXX";
-  const int descriptor = ::mkstemp(partial.data());  // with mode 0600
-  if (descriptor < 0) return client::io_error("write " + file.string());
-  ::close(descriptor);
-  storage::PosixDisk disk;
-  const auto write_and_rename = [&]() -> Result<void> {
-    RETURN_IF_ERROR(write(partial));
-    RETURN_IF_ERROR(disk.rename(partial, file));
-    return disk.sync_directory(std::filesystem::absolute(file).parent_path());
-  };
-  auto done = write_and_rename();
-  if (!done) (void)disk.remove(partial);
-  return done;
+  return net::replace_file_with(file, write, {.is_private = true});
 }
 
 Result<BackupSummary> write_backup(const std::filesystem::path& file, client::Spool& pages,

@@ -6,7 +6,7 @@
 
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
-#include "config/replace_file.hpp"
+#include "net/replace_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 
 namespace paxledger::backup {
@@ -57,15 +57,15 @@ Result<void> FolderChange::make_folder(const std::filesystem::path& folder) {
 Result<void> FolderChange::write(const std::filesystem::path& file, std::string_view text) {
   if (!entry_exists(file)) {
     undo_.emplace_back([file] { return remove_entry(file); });
-    return config::replace_file_durably(file, text);
+    return net::replace_file(file, text);
   }
   ASSIGN_OR_RETURN(before, net::read_whole_file(file));
   undo_.emplace_back([file, before]() -> Result<void> {
     const auto now = net::read_whole_file(file);
     if (now && *now == before) return {};
-    return config::replace_file_durably(file, before);
+    return net::replace_file(file, before);
   });
-  return config::replace_file_durably(file, text);
+  return net::replace_file(file, text);
 }
 
 Result<void> FolderChange::copy(const std::filesystem::path& from,

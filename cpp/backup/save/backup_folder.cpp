@@ -13,6 +13,7 @@
 #include "backup/concat.hpp"
 #include "base/try.hpp"
 #include "client/transport/files.hpp"
+#include "net/replace_file.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "terminal/streams.hpp"
 
@@ -89,7 +90,8 @@ class BackupFolder {
       last_number_ = file->number;
       if (file->suffix == kCompleteSuffix || file->suffix == kIncompleteSuffix) {
         files_.push_back(std::move(*file));
-      } else if (file->suffix.starts_with(std::string(kIncompleteSuffix) + ".partial-")) {
+      } else if (file->suffix.starts_with(
+                     std::string(kIncompleteSuffix).append(net::kPartialInfix))) {
         RETURN_IF_ERROR(disk_.remove(folder_ / name));
       }
     }

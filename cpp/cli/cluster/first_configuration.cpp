@@ -9,8 +9,8 @@
 #include "base/try.hpp"
 #include "cli/connection.hpp"
 #include "cli/members/own_address.hpp"
-#include "config/replace_file.hpp"
 #include "net/key_file.hpp"
+#include "net/replace_file.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -105,7 +105,7 @@ Result<bool> write_local_configuration(const CommonOptions& options, std::size_t
       "fault_injection: true  # allows `paxledger fault`; remove it where data matters\n",
       std::random_device()(), list);
   RETURN_IF_ERROR(net::make_folder_durably(wanted.file.parent_path()));
-  RETURN_IF_ERROR(config::replace_file_durably(wanted.file, text));
+  RETURN_IF_ERROR(net::replace_file(wanted.file, text));
   return true;
 }
 

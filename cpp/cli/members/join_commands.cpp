@@ -19,7 +19,6 @@
 #include "cli/members/own_address.hpp"
 #include "cli/members/ports.hpp"
 #include "cli/terminal.hpp"
-#include "config/replace_file.hpp"
 #include "control/start_plan.hpp"
 #include "control/voters.hpp"
 #include "kv/user.hpp"
@@ -27,6 +26,7 @@
 #include "members/node_list.hpp"
 #include "net/input_file.hpp"
 #include "net/key_file.hpp"
+#include "net/replace_file.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -74,7 +74,7 @@ Result<void> write_configuration(const config::Configuration& configuration,
   ASSIGN_OR_RETURN(valid, config::parse_configuration(text, configuration.file));
   const config::AddressBook book{.seen = valid.nodes, .seen_version = valid.nodes_version};
   RETURN_IF_ERROR(book.write(configuration.book_file()));
-  return config::replace_file_durably(configuration.file, text);
+  return net::replace_file(configuration.file, text);
 }
 
 Result<std::unique_ptr<control::LocalCluster>> start(const CommonOptions& options,

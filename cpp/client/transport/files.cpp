@@ -8,7 +8,7 @@
 #include <cstring>
 #include <thread>
 
-#include "client/transport/session.hpp"
+#include "net/replace_file.hpp"
 
 namespace paxledger::client {
 
@@ -17,23 +17,7 @@ Error io_error(const std::string& what) {
 }
 
 Result<void> write_atomically(const std::filesystem::path& file, std::string_view bytes) {
-  const std::string temporary = file.string() + "." + std::to_string(draw_random());
-  const int out = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-  if (out < 0) return io_error("write " + file.string());
-  Result<void> result;
-  if (!net::write_fully(out, bytes) || ::fdatasync(out) != 0 ||
-      ::rename(temporary.c_str(), file.c_str()) != 0) {
-    result = io_error("write " + file.string());
-    ::unlink(temporary.c_str());
-  }
-  ::close(out);
-  // The new name must survive a power failure, too. A directory that we cannot read has no sync.
-  const int directory = ::open((file.parent_path() / ".").c_str(), O_RDONLY | O_CLOEXEC);
-  if (directory < 0) return result;
-  if (result && ::fsync(directory) != 0 && errno != EINVAL)
-    result = io_error("sync " + file.string());
-  ::close(directory);
-  return result;
+  return net::replace_file(file, bytes, {.sync = net::Sync::file_and_readable_folder});
 }
 
 Result<std::shared_ptr<void>> lock_beside(const std::filesystem::path& file, Duration timeout) {

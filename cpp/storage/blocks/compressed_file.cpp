@@ -7,6 +7,7 @@
 
 #include "base/try.hpp"
 #include "storage/blocks/block_file.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/crc32c.hpp"
 
 namespace paxledger::storage {

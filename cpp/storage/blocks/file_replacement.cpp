@@ -1,6 +1,7 @@
 #include "storage/blocks/file_replacement.hpp"
 
 #include "base/try.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/disk/large_files.hpp"
 #include "storage/recovery/quarantine.hpp"

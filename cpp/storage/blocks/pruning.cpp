@@ -6,6 +6,7 @@
 #include "storage/blocks/block_file.hpp"
 #include "storage/blocks/compressed_file.hpp"
 #include "storage/blocks/file_replacement.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/height_files.hpp"
 
 namespace paxledger::storage {

@@ -26,19 +26,6 @@ Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view d
   return synced;
 }
 
-Result<void> write_atomically(Disk& disk, const std::string& temporary, const std::string& path,
-                              const std::function<Result<void>(File&)>& fill) {
-  ASSIGN_OR_RETURN(there, disk.exists(temporary));
-  if (there) RETURN_IF_ERROR(disk.remove(temporary));
-  ASSIGN_OR_RETURN(file, disk.open(temporary, Disk::Access::create));
-  auto done = fill(*file);
-  if (done) done = file->sync();
-  if (done) done = disk.rename(temporary, path);
-  if (done) return disk.sync_directory(parent_of(path));
-  (void)disk.remove(temporary);
-  return done;
-}
-
 Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pace) {
   // Remove the name first, so that a crash never leaves a shortened file.
   auto file = disk.open(path, Disk::Access::write);

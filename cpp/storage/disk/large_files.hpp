@@ -17,11 +17,6 @@ using Pace = std::function<Result<void>()>;
 // Writes at the end of a file, and keeps little of it in the cache.
 Result<void> write_steadily(File& file, std::uint64_t offset, std::string_view data);
 
-// Creates `temporary`, fills and syncs it, renames it to `path`, and syncs the directory of both.
-// Removes `temporary` after an error.
-Result<void> write_atomically(Disk& disk, const std::string& temporary, const std::string& path,
-                              const std::function<Result<void>(File&)>& fill);
-
 // Removes a file, durably. A file that is open elsewhere, or has a hard link, stays whole.
 Result<void> remove_steadily(Disk& disk, const std::string& path, const Pace& pace);
 // The same for the space of a file whose name is gone. It must be open for writing.

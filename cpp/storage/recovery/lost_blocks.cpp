@@ -9,6 +9,7 @@
 #include "base/try.hpp"
 #include "ledger/block.hpp"
 #include "storage/blocks/block_file.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/large_files.hpp"
 #include "storage/recovery/quarantine.hpp"
 

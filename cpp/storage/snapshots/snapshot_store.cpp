@@ -6,6 +6,7 @@
 
 #include "base/invariant.hpp"
 #include "base/try.hpp"
+#include "storage/disk/atomic_write.hpp"
 #include "storage/disk/height_files.hpp"
 #include "storage/disk/salvaged_file.hpp"
 #include "storage/recovery/quarantine.hpp"
