@@ -122,7 +122,7 @@ Result<std::vector<std::size_t>> Connection::select(const std::optional<std::uin
   std::string reasons;
   for (const std::size_t endpoint : all) {
     const client::Outcome& answer = answers[endpoint];
-    if (get_or(parse(answer.value.view()), "node", std::uint32_t{0}) == *node) {
+    if (status_in(answer).node == *node) {
       return std::vector{endpoint};
     }
     if (!answer.ok()) {

@@ -15,6 +15,7 @@
 #include "cli/terminal.hpp"
 #include "client/proofs/verifier.hpp"
 #include "client/transport/client.hpp"
+#include "client/transport/node_status.hpp"
 #include "config/configuration.hpp"
 #include "control/local_cluster.hpp"
 
@@ -54,7 +55,12 @@ struct Connection {
 // Errors: configuration, io.
 [[nodiscard]] Result<Connection> connect(const CommonOptions& options);
 
-// Why a node did not answer: "cannot connect", "does not answer", or its own words.
+// Parses an answer to `status`. A failed request gives the defaults.
+[[nodiscard]] inline client::NodeStatus status_in(const client::Outcome& answer) {
+  return client::NodeStatus::parse(answer.value.view());
+}
+
+// Says why a node did not answer: "cannot connect", "does not answer", or its own words.
 [[nodiscard]] std::string no_answer_reason(const Error& error);
 
 // Errors: configuration, if -f is a pipe.

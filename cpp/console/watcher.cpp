@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "control/health.hpp"
-#include "json/text.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::console {
@@ -16,20 +15,6 @@ constexpr auto kSampleInterval = std::chrono::seconds(1);
 constexpr int kWritesPerInterval = 2;
 constexpr std::uint64_t kBlocksAtStart = 32;  // also how many are repeated to a new page
 constexpr std::uint64_t kBlocksPerInterval = 8;
-
-// A field of a node's answer; a node of another version may answer more or less.
-template <class Value>
-Value field(const Json& status, const char* name, Value otherwise) {
-  const auto found = status.is_object() ? status.find(name) : status.end();
-  if (!status.is_object() || found == status.end() || found->type() != Json(otherwise).type()) {
-    return otherwise;
-  }
-  return found->template get<Value>();
-}
-
-std::uint64_t height_of(const Json& status) {
-  return field(status, "height", std::uint64_t{0});
-}
 
 Json latency_at(const std::vector<double>& sorted, double part) {
   if (sorted.empty()) return nullptr;
@@ -118,7 +103,7 @@ void Watcher::take_answers() {
     nodes_[i].asked = false;
     nodes_[i].answering = outcome.ok();
     if (!outcome.ok()) continue;
-    nodes_[i].status = json::parse<Json>(outcome.value.view());
+    nodes_[i].status = client::NodeStatus::parse(outcome.value.view());
     add_messages(i, messages);
   }
   if (!messages.empty()) events_.add("messages", {{"messages", messages}}, Keep::no);
@@ -128,13 +113,8 @@ void Watcher::take_answers() {
 void Watcher::add_messages(std::size_t endpoint, Json& messages) {
   Node& node = nodes_[endpoint];
   MessageCounts sent;
-  const Json peers = field(node.status, "peers", Json::array());
-  for (const Json& peer : peers) {
-    const auto to = field(peer, "node", std::uint32_t{0});
-    const Json by_kind = field(peer, "sent", Json::object());
-    for (const auto& [kind, count] : by_kind.items()) {
-      if (count.is_number_unsigned()) sent[{to, kind}] = count.get<std::uint64_t>();
-    }
+  for (const client::PeerView& peer : node.status.peers) {
+    for (const auto& [kind, count] : peer.sent) sent[{peer.node, kind}] = count;
   }
   if (node.sent) {
     for (const auto& [what, count] : sent) {
@@ -159,23 +139,23 @@ void Watcher::add_nodes(const control::FaultRecord& faults) {
                             (process == control::ProcessState::stopped && node.answering);
     const bool is_answering = is_running && !is_killed && node.answering;
     std::string problem;
-    if (is_answering) problem = field(node.status, "repair_reason", std::string());
+    if (is_answering) problem = node.status.repair_reason;
     if (is_answering && problem.empty()) {
-      problem = field(node.status, "not_ready_reason", std::string());
+      problem = node.status.not_ready_reason;
     }
     if (is_running && !is_answering) problem = "does not answer";
     Json event{{"node", id.value()},
                {"state", is_killed    ? "killed"
                          : is_running ? "running"
                                       : control::to_string(process)},
-               {"role", is_answering ? field(node.status, "role", std::string()) : ""},
-               {"ballot", field(node.status, "ballot", std::string())},
+               {"role", is_answering ? node.status.role : ""},
+               {"ballot", node.status.ballot},
                {"problem", std::move(problem)}};
     if (event != node.event) {
       node.event = event;
       events_.add("node", std::move(event), Keep::history, "node " + std::to_string(id.value()));
     }
-    heights[std::to_string(id.value())] = height_of(node.status);
+    heights[std::to_string(id.value())] = node.status.height;
   }
   if (heights == heights_) return;
   heights_ = heights;
@@ -183,12 +163,10 @@ void Watcher::add_nodes(const control::FaultRecord& faults) {
 }
 
 void Watcher::add_voters() {
-  const auto newest =
-      std::max_element(nodes_.begin(), nodes_.end(), [](const Node& a, const Node& b) {
-        return field(a.status, "epoch", std::uint64_t{0}) <
-               field(b.status, "epoch", std::uint64_t{0});
-      });
-  Json voters = field(newest->status, "voters", Json::array());
+  const auto newest = std::max_element(
+      nodes_.begin(), nodes_.end(),
+      [](const Node& a, const Node& b) { return a.status.epoch < b.status.epoch; });
+  Json voters = newest->status.voters;
   if (voters.empty() || voters == voters_) return;
   voters_ = voters;
   events_.add("voters", {{"voters", std::move(voters)}}, Keep::history, "voters");
@@ -196,18 +174,21 @@ void Watcher::add_voters() {
 
 // The page sees stopped nodes and cut links sooner than the nodes do. This adds what it cannot see.
 void Watcher::add_health() {
-  Json reports = Json::array();
-  for (const Node& node : nodes_) {
-    const bool answers = !field(node.event, "role", std::string()).empty();
-    const Json silent = {{"node", node.event["node"]}, {"process", node.event["state"]}};
-    reports.push_back(answers ? node.status : silent);
-  }
-  for (const auto& [id, state] : control::front_states(configuration_)) {
-    for (Json& report : reports) {
-      if (report["node"] == id.value()) report["etcd_front"] = control::to_string(state);
+  const auto fronts = control::front_states(configuration_);
+  std::vector<control::NodeReport> reports;
+  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+    const Node& node = nodes_[i];
+    control::NodeReport& report = reports.emplace_back();
+    if (node.event.at("role").get<std::string>().empty()) {
+      report.node = configuration_.nodes[i].id.value();
+      report.process = node.event.at("state").get<std::string>();
+    } else {
+      report = {node.status, /*is_reachable=*/true};
     }
+    const auto front = fronts.find(NodeId(report.node));
+    if (front != fronts.end()) report.etcd_front = control::to_string(front->second);
   }
-  const control::Health health = control::assess(json::to_text(reports));
+  const control::Health health = control::assess(reports);
   // These kinds do not replace the page's own headline.
   static constexpr auto kNotShown =
       std::to_array<std::string_view>({"down", "cut_off", "repairing", "non_voting", "behind",
@@ -229,13 +210,13 @@ void Watcher::add_health() {
 void Watcher::add_checkpoints() {
   Json all = Json::object();
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    const Json checkpoint = field(nodes_[i].status, "checkpoint", Json::object());
-    if (checkpoint.empty()) continue;
+    const auto& checkpoint = nodes_[i].status.checkpoint;
+    if (!checkpoint) continue;
     all[std::to_string(configuration_.nodes[i].id.value())] = {
-        {"height", height_of(checkpoint)},
-        {"state", field(checkpoint, "state", std::string())},
-        {"signers", field(checkpoint, "signers", Json::array())},
-        {"snapshot", field(nodes_[i].status, "snapshot", std::uint64_t{0})}};
+        {"height", checkpoint->height},
+        {"state", checkpoint->state},
+        {"signers", checkpoint->signers},
+        {"snapshot", nodes_[i].status.snapshot}};
   }
   if (all == checkpoints_) return;
   checkpoints_ = all;
@@ -267,18 +248,18 @@ void Watcher::ask_for_blocks() {
   std::size_t tallest = 0;  // of the nodes that answer
   std::uint64_t top = 0;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    top = std::max(top, height_of(nodes_[i].status));
-    const bool is_taller = height_of(nodes_[i].status) > height_of(nodes_[tallest].status);
+    top = std::max(top, nodes_[i].status.height);
+    const bool is_taller = nodes_[i].status.height > nodes_[tallest].status.height;
     if (nodes_[i].answering && (is_taller || !nodes_[tallest].answering)) tallest = i;
   }
   if (top < std::exchange(top_, top)) newest_block_ = Height(0);  // the data was removed
-  const std::uint64_t height = height_of(nodes_[tallest].status);
+  const std::uint64_t height = nodes_[tallest].status.height;
   if (asked_for_blocks_ || !nodes_[tallest].answering || height <= newest_block_.value()) return;
   asked_for_blocks_ = true;
   const std::uint64_t count = newest_block_ == Height(0) ? kBlocksAtStart : kBlocksPerInterval;
   const std::uint64_t first =
       std::max({newest_block_.value() + 1, height - std::min(height, count) + 1,
-                field(nodes_[tallest].status, "first_block", std::uint64_t{1})});
+                nodes_[tallest].status.first_block.value_or(1)});
   const client::CallOptions call{.deadline = kStatusTimeout, .endpoint = tallest};
   db_.chain(Height(first), call, [answers = answers_](Result<wire::ChainReply> reply) {
     const std::lock_guard locked(answers->mutex);
@@ -315,10 +296,10 @@ void Watcher::add_sample(Clock::time_point now) {
   std::uint64_t revision = 0;
   std::uint64_t keys = 0;
   for (const Node& node : nodes_) {
-    const auto its_revision = field(node.status, "revision", std::uint64_t{0});
+    const auto its_revision = node.status.revision;
     if (its_revision <= revision) continue;
     revision = its_revision;
-    keys = field(node.status, "keys", std::uint64_t{0});
+    keys = node.status.keys;
   }
   const std::uint64_t writes = revision_ && revision > *revision_ ? revision - *revision_ : 0;
   const std::chrono::duration<double> passed = now - sampled_;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/transport/client.hpp"
+#include "client/transport/node_status.hpp"
 #include "config/configuration.hpp"
 #include "console/demo_workload.hpp"
 #include "console/event_log.hpp"
@@ -40,10 +41,10 @@ class Watcher {
 
   // What is known of a node.
   struct Node {
-    bool asked = false;      // and not answered yet
-    bool answering = false;  // the last question was answered
-    Json status;             // its last answer
-    Json event;              // the last event about it
+    bool asked = false;         // and not answered yet
+    bool answering = false;     // the last question was answered
+    client::NodeStatus status;  // its last answer
+    Json event;                 // the last event about it
     std::optional<MessageCounts> sent;
   };
   // Shared with callbacks, which may outlive the watcher.

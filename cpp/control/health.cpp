@@ -19,6 +19,7 @@ namespace paxledger::control {
 namespace {
 
 using Json = nlohmann::ordered_json;
+using client::PeerView;
 
 // In blocks. Heights that a node knows from heartbeats are a little old.
 constexpr std::uint64_t kHearsayLagMax = 1000;
@@ -38,22 +39,20 @@ std::string node_list(const std::vector<std::uint32_t>& nodes) {
 // it. Such a node vouches for a majority too, since a leader without one steps down (rule E3).
 class Assessment {
  public:
-  explicit Assessment(const Json& reports) {
-    for (const Json& report : reports) {
-      const std::uint32_t node = id_in(report, "node");
+  explicit Assessment(const std::vector<NodeReport>& reports) {
+    for (const NodeReport& report : reports) {
+      const std::uint32_t node = report.node;
       if (node == 0) {
         all_are_stopped_ = false;
         continue;
       }
-      listed_[node] = reported<std::string>(report, "process").value_or("");
+      listed_[node] = report.process;
       all_are_stopped_ = all_are_stopped_ && listed_[node] == "stopped";
-      const auto front = reported<std::string>(report, "etcd_front").value_or("running");
-      if (front != "running") add("front_down", node, "etcd front " + front);
-      if (!report.contains("height")) continue;
+      const std::string& front = report.etcd_front;
+      if (!front.empty() && front != "running") add("front_down", node, "etcd front " + front);
+      if (!report.is_reachable) continue;
       answers_[node] = report;
-      for (const Json& peer : list_in(report, "peers")) {
-        if (peer.is_object()) views_[{node, id_in(peer, "node")}] = peer;
-      }
+      for (const PeerView& peer : report.peers) views_[{node, peer.node}] = peer;
     }
   }
 
@@ -71,13 +70,13 @@ class Assessment {
   }
 
  private:
-  [[nodiscard]] const Json& answer_of(std::uint32_t node) const {
+  [[nodiscard]] const NodeReport& answer_of(std::uint32_t node) const {
     const auto found = answers_.find(node);
-    return found == answers_.end() ? nothing_ : found->second;
+    return found == answers_.end() ? no_answer_ : found->second;
   }
-  [[nodiscard]] const Json& view(std::uint32_t of, std::uint32_t by) const {
+  [[nodiscard]] const PeerView& view(std::uint32_t of, std::uint32_t by) const {
     const auto found = views_.find({by, of});
-    return found == views_.end() ? nothing_ : found->second;
+    return found == views_.end() ? no_view_ : found->second;
   }
   // "stopped" or "paused" if that is why the node does not answer; otherwise empty.
   [[nodiscard]] std::string halted(std::uint32_t node) const {
@@ -88,27 +87,27 @@ class Assessment {
   [[nodiscard]] std::vector<std::uint32_t> contradicted_by(std::uint32_t node) const {
     std::vector<std::uint32_t> others;
     for (const auto& [pair, seen] : views_) {
-      if (pair.first == node && says(seen, "conflicting")) others.push_back(pair.second);
+      if (pair.first == node && seen.conflicting) others.push_back(pair.second);
     }
     return others;
   }
   [[nodiscard]] bool is_disputed(std::uint32_t node) const {
-    return says(answer_of(node), "repairing") && !contradicted_by(node).empty();
+    return answer_of(node).repairing && !contradicted_by(node).empty();
   }
   // The leader that a node vouches for; 0 if there is none.
   [[nodiscard]] std::uint32_t leader_of(std::uint32_t node) const {
-    const Json& answer = answer_of(node);
-    if (reported<std::string>(answer, "role") == "leader") {
-      return says(answer, "hears_quorum") ? node : 0;
+    const NodeReport& answer = answer_of(node);
+    if (answer.role == "leader") {
+      return answer.hears_quorum ? node : 0;
     }
-    const std::uint32_t leader = id_in(answer, "leader");
+    const std::uint32_t leader = answer.leader;
     return answers_.contains(leader) || !halted(leader).empty() ? 0 : leader;
   }
   [[nodiscard]] std::optional<bool> has_full_disk(std::uint32_t node) const {
-    if (const auto own = reported<bool>(answer_of(node), "disk_full")) return own;
+    if (const auto own = answer_of(node).disk_full) return own;
     for (const auto& [pair, seen] : views_) {
-      if (pair.second != node || !says(seen, "heard")) continue;
-      if (const auto full = reported<bool>(seen, "disk_full")) return full;
+      if (pair.second != node || !seen.is_heard()) continue;
+      if (const auto full = seen.disk_full) return full;
     }
     return std::nullopt;
   }
@@ -129,73 +128,69 @@ class Assessment {
 
   void choose_witness() {
     const auto rank = [this](std::uint32_t node) {
-      const Json& answer = answer_of(node);
-      return std::tuple(leader_of(node) != 0, number_in(answer, "epoch"), leader_of(node) == node,
-                        number_in(answer, "height"));
+      const NodeReport& answer = answer_of(node);
+      return std::tuple(leader_of(node) != 0, answer.epoch, leader_of(node) == node, answer.height);
     };
     witness_ = answers_.begin()->first;
     for (const auto& [node, answer] : answers_) {
       if (rank(node) > rank(witness_)) witness_ = node;
     }
     leader_ = leader_of(witness_);
-    if (auto voters = reported<std::vector<std::uint32_t>>(answer_of(witness_), "voters")) {
-      health_.voters = std::move(*voters);
-    }
+    health_.voters = answer_of(witness_).voters;
   }
 
   // What matters of any node, voter or not.
-  void check_answer(std::uint32_t node, const Json& answer) {
-    if (answer.contains("lost_writes") && !answer.at("lost_writes").is_null()) {
+  void check_answer(std::uint32_t node, const NodeReport& answer) {
+    if (answer.lost_writes) {
       add("lost_writes", node, "writes may have been lost, see `paxledger lost show`");
     }
     if (const auto others = contradicted_by(node); !others.empty()) {
       add("history_differs", node, "another history than " + node_list(others));
     }
-    if (says(answer, "directory_deleted")) {
+    if (answer.directory_deleted) {
       // All else that the node says about its disk follows from this.
       return add("directory_deleted", node,
                  "data directory or log deleted, run `paxledger backup` before any restart");
     }
     std::ranges::move(upkeep_problems(node, answer), std::back_inserter(health_.attention));
-    if (says(answer, "disk_full")) add("disk_full", node, "disk full");
-    const std::uint64_t growth = number_in(answer, "growth_bytes_per_day");
+    if (answer.has_full_disk()) add("disk_full", node, "disk full");
+    const std::uint64_t growth = answer.growth_bytes_per_day;
     const std::uint64_t days =
-        growth > 0 ? number_in(answer, "disk_free_bytes") / growth : UINT64_MAX;
-    if (days < kDiskWarningDays && !says(answer, "disk_full")) {
+        growth > 0 ? answer.disk_free_bytes.value_or(0) / growth : UINT64_MAX;
+    if (days < kDiskWarningDays && !answer.has_full_disk()) {
       add("disk_fills", node,
           fmt::format("disk full within {}, see `paxledger prune`",
                       days == 0 ? "a day" : fmt::format("{} days", days + 1)));
     }
-    if (says(answer, "disk_stalled")) add("disk_stalled", node, "disk stalled");
-    if (answer.contains("version") && !answer.contains("lost_writes")) {
+    if (answer.disk_stalled) add("disk_stalled", node, "disk stalled");
+    if (answer.version && !answer.reports_lost_writes) {
       add("old_version", node, "an older version, which reports fewer problems");
     }
   }
 
   // Whether a voter is in touch with the leader, or with the witness if there is no leader.
   bool check_contact(std::uint32_t node) {
-    const Json& seen = view(node, witness_);
+    const PeerView& seen = view(node, witness_);
     if (!answers_.contains(node)) {
-      const bool heard = says(seen, "heard") && halted(node).empty();
+      const bool heard = seen.is_heard() && halted(node).empty();
       if (!listed_.contains(node)) {
-        health_.unlisted.push_back({node, node == leader_, heard, number_in(seen, "height"),
-                                    reported<std::string>(seen, "head").value_or("")});
+        health_.unlisted.push_back({node, node == leader_, heard, seen.height, seen.head});
       } else if (heard) {
         add("unreachable", node, fmt::format("no answer here, but node {} hears it", witness_));
       }
       if (!heard) add("down", node, halted(node).empty() ? "down or cut off" : halted(node));
       return heard;
     }
-    const bool follows = node == leader_ || id_in(answer_of(node), "leader") == leader_;
+    const bool follows = node == leader_ || answer_of(node).leader == leader_;
     // A node that reads its directory again ignores its peers.
-    if (leader_ != 0 && !(follows && reported<bool>(seen, "heard").value_or(true))) {
-      const bool repairs = says(answer_of(node), "repairing");
+    if (leader_ != 0 && !(follows && seen.heard.value_or(true))) {
+      const bool repairs = answer_of(node).repairing;
       add(repairs ? "repairing" : "cut_off", node, repairs ? "repairing" : "cut off");
       return false;
     }
     for (const std::uint32_t other : health_.voters) {
-      if (!answers_.contains(other) || view(other, node).value("heard", Json()) != false) continue;
-      if (leader_ != 0 && !says(view(other, witness_), "heard")) continue;  // it is cut off
+      if (!answers_.contains(other) || view(other, node).heard != false) continue;
+      if (leader_ != 0 && !view(other, witness_).is_heard()) continue;  // it is cut off
       add("unheard", node, fmt::format("no messages from node {}", other));
     }
     return true;
@@ -203,61 +198,65 @@ class Assessment {
 
   void check_voter(std::uint32_t node) {
     if (!check_contact(node)) return;
-    const Json& seen = view(node, witness_);
-    const Json& best = answers_.contains(node) ? answer_of(node) : seen;
-    const std::uint64_t top = number_in(answer_of(witness_), "height");
-    const std::uint64_t lag = top - std::min(top, number_in(best, "height"));
+    const PeerView& seen = view(node, witness_);
+    const NodeReport& own = answer_of(node);
+    // What a node says of itself is newer than what the witness has heard.
+    const client::NodeBasics* best = &seen;
+    if (answers_.contains(node)) best = &own;
+    const std::uint64_t top = answer_of(witness_).height;
+    const std::uint64_t lag = top - std::min(top, best->height);
     const auto full = has_full_disk(node);
-    const bool votes = !says(best, "non_voting");
-    const bool differs = says(seen, "conflicting") || says(view(witness_, node), "conflicting");
-    const bool stalls = says(best, "disk_stalled");
+    const bool votes = !best->non_voting;
+    const bool differs = seen.conflicting || view(witness_, node).conflicting;
+    const bool stalls = own.disk_stalled;
     bool works = false;
-    if (says(best, "repairing")) {
+    if (own.repairing) {
       if (!is_disputed(node)) add("repairing", node, "repairing");
     } else if (!votes) {
       add("non_voting", node, "not voting yet");
-    } else if (lag > kHearsayLagMax || (leader_ != 0 && best.value("ready", Json()) == false)) {
+    } else if (lag > kHearsayLagMax || (leader_ != 0 && own.ready == false)) {
       add("behind", node, fmt::format("{} blocks behind", lag));
     } else {
       works = !differs && full != true && !stalls;
     }
-    if (leader_ != 0 && differs && best.value("lost_writes", Json()).is_null()) {
+    if (leader_ != 0 && differs && !own.lost_writes) {
       add("lost_writes", node, "blocks that the leader lacks, so writes may have been lost");
     }
-    if (full == true && !says(answer_of(node), "disk_full")) add("disk_full", node, "disk full");
+    if (full == true && !own.has_full_disk()) add("disk_full", node, "disk full");
     voting_ += votes ? 1 : 0;
     stalled_ += votes && stalls ? 1 : 0;
     full_ += full == true ? 1 : 0;
-    deleted_ += says(best, "directory_deleted") ? 1 : 0;
+    deleted_ += own.directory_deleted ? 1 : 0;
     with_room_ += votes && full != true ? 1 : 0;
     with_known_room_ += votes && full == false ? 1 : 0;
     working_ += works ? 1 : 0;
   }
 
   // A program that reports no versions has the first.
-  [[nodiscard]] static std::uint32_t version_in(const Json& node, const char* name) {
-    return std::max(id_in(object_in(node, "versions"), name), std::uint32_t{1});
+  [[nodiscard]] static client::ReportedVersions versions_of(const client::NodeBasics& node) {
+    const auto [program, allowed, cluster] = node.versions.value_or(client::ReportedVersions());
+    return {std::max(program, 1U), std::max(allowed, 1U), std::max(cluster, 1U)};
   }
 
   void check_versions() {
     std::uint32_t& cluster = health_.cluster_version;
-    std::map<std::uint32_t, const Json*> nodes;
+    std::map<std::uint32_t, client::ReportedVersions> nodes;
     for (const auto& [pair, seen] : views_) {
-      if (says(seen, "heard") && seen.contains("versions")) nodes[id_in(seen, "node")] = &seen;
+      if (seen.is_heard() && seen.versions) nodes[seen.node] = versions_of(seen);
     }
-    for (const auto& [node, answer] : answers_) nodes[node] = &answer;
+    for (const auto& [node, answer] : answers_) nodes[node] = versions_of(answer);
     std::uint32_t newest = 0;
-    for (const auto& [node, json] : nodes) {
-      cluster = std::max(cluster, version_in(*json, "cluster"));
-      newest = std::max(newest, version_in(*json, "program"));
+    for (const auto& [node, versions] : nodes) {
+      cluster = std::max(cluster, versions.cluster);
+      newest = std::max(newest, versions.program);
     }
     std::vector<std::string> reasons;
-    for (const auto& [node, json] : nodes) {
-      const std::uint32_t program = version_in(*json, "program");
+    for (const auto& [node, versions] : nodes) {
+      const std::uint32_t program = versions.program;
       if (program < cluster) add("old_version", node, "a program that is too old for the cluster");
       if (program < newest) {
         reasons.push_back(fmt::format("node {} runs an older program", node));
-      } else if (version_in(*json, "allowed") < newest) {
+      } else if (versions.allowed < newest) {
         reasons.push_back(fmt::format("node {} holds it back with cluster_version", node));
       }
     }
@@ -269,13 +268,12 @@ class Assessment {
   }
 
   void check_data() {
-    const Json& answer = answer_of(witness_);
-    const auto limit = static_cast<double>(number_in(answer, "data_bytes_max"));
-    const auto used = static_cast<double>(number_in(answer, "data_bytes"));
-    const std::uint32_t node =
-        reported<std::uint32_t>(answer, "data_limit_node").value_or(witness_);
+    const NodeReport& answer = answer_of(witness_);
+    const auto limit = static_cast<double>(answer.data_bytes_max);
+    const auto used = static_cast<double>(answer.data_bytes);
+    const std::uint32_t node = answer.data_limit_node.value_or(witness_);
     const std::string size = fmt::format("{:.0f} MiB", limit / (1 << 20));
-    if (says(answer, "data_full")) {
+    if (answer.data_full) {
       add("data_full", node, "data at the limit of " + size + ", delete keys or add memory");
     } else if (limit > 0 && used > kDataNearLimit * limit) {
       add("data_near_limit", node,
@@ -315,7 +313,7 @@ class Assessment {
                                     ? "survives no further failure"
                                     : fmt::format("survives {} more failure{}", health_.survives,
                                                   health_.survives == 1 ? "" : "s");
-    if (says(answer_of(witness_), "data_full")) {
+    if (answer_of(witness_).data_full) {
       health_.takes_writes = false;
       health_.verdict = "The cluster takes NO writes that grow the data, and " + reserve + ".";
     } else if (with_known_room_ < std::min(quorum, with_room_)) {
@@ -352,10 +350,11 @@ class Assessment {
     }
   }
 
-  const Json nothing_ = Json::object();
+  const NodeReport no_answer_{};
+  const PeerView no_view_{};
   std::map<std::uint32_t, std::string> listed_;  // with the state of the process, if known
   NodeReports answers_;
-  std::map<std::pair<std::uint32_t, std::uint32_t>, Json> views_;  // of a node on a peer
+  std::map<std::pair<std::uint32_t, std::uint32_t>, PeerView> views_;  // of a node on a peer
   bool all_are_stopped_ = true;
   std::uint32_t witness_ = 0;
   std::uint32_t leader_ = 0;
@@ -370,11 +369,29 @@ class Assessment {
   Health health_;
 };
 
+std::string text_member(const Json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
 }  // namespace
 
+Health assess(const std::vector<NodeReport>& reports, WallTime now) {
+  return Assessment(reports).run(now);
+}
+
 Health assess(std::string_view reports, WallTime now) {
-  const Json parsed = json::parse<Json>(reports);
-  return Assessment(parsed.is_array() ? parsed : Json::array()).run(now);
+  const Json list = json::parse<Json>(reports);
+  std::vector<NodeReport> parsed;
+  if (!list.is_array()) return assess(parsed, now);
+  for (const Json& each : list) {
+    NodeReport report{client::NodeStatus::parse(json::to_text(each))};
+    report.is_reachable = each.contains("height");
+    report.process = text_member(each, "process");
+    report.etcd_front = text_member(each, "etcd_front");
+    parsed.push_back(std::move(report));
+  }
+  return assess(parsed, now);
 }
 
 std::string to_json(const Health& health) {

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "control/node_report.hpp"
+
 namespace paxledger::control {
 
 using WallTime = std::chrono::system_clock::time_point;
@@ -54,10 +56,12 @@ struct Health {
   [[nodiscard]] std::string summary() const { return verdict + " " + advice; }
 };
 
-// `reports` is a JSON array with an object for each node that was asked: its answer to `status`
-// (docs/reference/http.md), or else only "node", if that is known. "process" may say that the node
-// is "stopped" or "paused", and "etcd_front" the same of its front. Fields that are missing or have
-// another type count as unknown. `now` only serves to tell ages.
+// `reports` has an item for each node that was asked. `now` only serves to tell ages.
+[[nodiscard]] Health assess(const std::vector<NodeReport>& reports,
+                            WallTime now = std::chrono::system_clock::now());
+
+// Does the same for a JSON array, which Python passes. Each item is a node's answer to `status`, or
+// else has only "node", if that is known. It may also have "process" and "etcd_front".
 [[nodiscard]] Health assess(std::string_view reports,
                             WallTime now = std::chrono::system_clock::now());
 

@@ -9,14 +9,13 @@
 #include <chrono>
 #include <csignal>
 #include <cstring>
-#include <nlohmann/json.hpp>
 #include <thread>
 #include <utility>
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "client/transport/node_status.hpp"
 #include "control/voters.hpp"
-#include "json/text.hpp"
 #include "members/client_options.hpp"
 #include "storage/directory.hpp"
 
@@ -435,7 +434,7 @@ Result<void> LocalCluster::restart_all(Duration timeout) {
   ASSIGN_OR_RETURN(client, connect());
   for (const NodeId node : configuration_.node_ids()) {
     const auto status = await(client->admin("status", {}, call_to(node)));
-    RETURN_IF_ERROR(check_peer_protocol(node, status.value.view()));
+    RETURN_IF_ERROR(check_peer_protocol(node, client::NodeStatus::parse(status.value.view())));
   }
   for (const NodeId node : configuration_.nodes_here()) {
     RETURN_IF_ERROR(restart(node));
@@ -519,10 +518,10 @@ void LocalCluster::wait_for_version() const {
     std::uint32_t reached = UINT32_MAX;
     for (const NodeId node : configuration_.node_ids()) {
       const auto answer = await((*client)->admin("status", {}, call_to(node)));
-      const auto status = json::parse<nlohmann::json>(answer.value.view());
-      if (!status.is_object() || !status.contains("versions")) return;
-      allowed = std::min(allowed, status["versions"].value("allowed", 1U));
-      reached = std::min(reached, status["versions"].value("cluster", 1U));
+      const auto versions = client::NodeStatus::parse(answer.value.view()).versions;
+      if (!versions) return;
+      allowed = std::min(allowed, versions->allowed);
+      reached = std::min(reached, versions->cluster);
     }
     if (reached >= allowed || !sleep()) return;
   }
@@ -532,10 +531,8 @@ bool LocalCluster::is_spare(client::Client& client, NodeId node) const {
   for (const NodeId other : configuration_.node_ids()) {
     if (other == node) continue;
     const auto answer = await(client.admin("status", {}, call_to(other)));
-    const auto status = json::parse<nlohmann::json>(answer.value.view());
-    if (!status.is_object() || !status.value("ready", false)) continue;
-    const auto voters = status.value("voters", std::vector<std::uint32_t>());
-    return std::find(voters.begin(), voters.end(), node.value()) == voters.end();
+    const auto status = client::NodeStatus::parse(answer.value.view());
+    if (status.is_ready()) return !status.has_voter(node.value());
   }
   return false;
 }

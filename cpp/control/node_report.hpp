@@ -1,52 +1,32 @@
-// Reads what a node answers to `status` (docs/reference/http.md). Nodes of other releases answer
-// more or less, so a field that is missing or has another type counts as unknown.
+// What a program learns by asking one node for its status, also if the node does not answer.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "client/transport/node_status.hpp"
+
 namespace paxledger::control {
 
-using NodeReport = nlohmann::ordered_json;
-using NodeReports = std::map<std::uint32_t, NodeReport>;  // by the id of the node
+// Without an answer, the status has its defaults, but `node` is set if the caller knows the id.
+struct NodeReport : client::NodeStatus {
+  bool is_reachable = false;
+  std::string answer;  // This is the JSON as the node sent it, if the caller prints it.
+  std::string error;   // It says why there is no answer.
+  // These name a ProcessState. They are empty unless the process belongs on this machine.
+  std::string process;
+  std::string etcd_front;
 
-template <class Value>
-[[nodiscard]] std::optional<Value> reported(const NodeReport& json, const char* name) {
-  if (!json.contains(name) || json.at(name).is_null()) return std::nullopt;
-  try {
-    return std::optional<Value>(std::in_place, json.at(name).get<Value>());
-  } catch (const NodeReport::exception&) {
-    return std::nullopt;
-  }
-}
+  // Tells whether nothing runs there, not even as a service.
+  [[nodiscard]] bool is_stopped() const { return !is_reachable && process == "stopped"; }
+};
 
-[[nodiscard]] inline bool says(const NodeReport& json, const char* name) {
-  return reported<bool>(json, name).value_or(false);
-}
+// The keys are the ids of the nodes.
+using NodeReports = std::map<std::uint32_t, NodeReport>;
 
-[[nodiscard]] inline std::uint64_t number_in(const NodeReport& json, const char* name) {
-  return reported<std::uint64_t>(json, name).value_or(0);
-}
-
-[[nodiscard]] inline std::uint32_t id_in(const NodeReport& json, const char* name) {
-  return reported<std::uint32_t>(json, name).value_or(0);
-}
-
-[[nodiscard]] inline std::string text_in(const NodeReport& json, const char* name) {
-  return reported<std::string>(json, name).value_or("");
-}
-
-[[nodiscard]] inline NodeReport object_in(const NodeReport& json, const char* name) {
-  return reported<NodeReport>(json, name).value_or(NodeReport::object());
-}
-
-template <class Value = NodeReport>
-[[nodiscard]] std::vector<Value> list_in(const NodeReport& json, const char* name) {
-  return reported<std::vector<Value>>(json, name).value_or(std::vector<Value>());
-}
+// Tells whether a voter has a full disk, and too few others that run have room.
+[[nodiscard]] bool full_disks_stop_writes(const std::vector<NodeReport>& nodes);
 
 }  // namespace paxledger::control

@@ -5,11 +5,9 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
-#include <nlohmann/json.hpp>
 
 #include "base/try.hpp"
 #include "control/process.hpp"
-#include "json/text.hpp"
 #include "storage/directory.hpp"
 #include "storage/disk/posix_disk.hpp"
 #include "wire/peer/peer_messages.hpp"
@@ -77,17 +75,16 @@ Result<void> mark_uninitialized(const config::Configuration& configuration) {
   return disk.sync_directory(configuration.data_dir.string());
 }
 
-Result<void> check_peer_protocol(NodeId node, std::string_view status) {
-  const auto json = json::parse<nlohmann::json>(status);
-  if (!json.is_object()) return {};  // it does not answer
-  const std::uint64_t spoken = json.value("peer_protocol", std::uint64_t{0});
+Result<void> check_peer_protocol(NodeId node, const client::NodeStatus& status) {
+  if (!status.is_parsed) return {};  // It does not answer.
+  const std::uint64_t spoken = status.peer_protocol;
   if (wire::is_peer_protocol(spoken)) return {};
   return Error{
       ErrorCode::configuration,
       fmt::format(
           "{} runs version {} with peer protocol {}, and the installed version has {}: they "
           "do not understand each other. Stop all nodes before you start one",
-          names({node}), json.value("version", "?"), spoken, wire::kPeerProtocolVersion)};
+          names({node}), status.version.value_or("?"), spoken, wire::kPeerProtocolVersion)};
 }
 
 StartPlan plan_start(const std::vector<NodeData>& nodes, const std::set<NodeId>& wanted,

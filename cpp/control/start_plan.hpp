@@ -18,6 +18,7 @@
 
 #include "base/ids.hpp"
 #include "base/result.hpp"
+#include "client/transport/node_status.hpp"
 #include "config/configuration.hpp"
 
 namespace paxledger::control {
@@ -60,7 +61,7 @@ struct StartPlan {
 
 // Whether a node that is started now understands one that runs, whose `status` this is. Errors:
 // configuration.
-[[nodiscard]] Result<void> check_peer_protocol(NodeId node, std::string_view status);
+[[nodiscard]] Result<void> check_peer_protocol(NodeId node, const client::NodeStatus& status);
 
 // "node 2", "nodes 2, 3".
 [[nodiscard]] std::string names(const std::vector<NodeId>& nodes);

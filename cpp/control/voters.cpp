@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/try.hpp"
+#include "client/transport/node_status.hpp"
 #include "json/text.hpp"
 
 namespace paxledger::control {
@@ -23,21 +24,14 @@ constexpr auto kCallTimeout = std::chrono::seconds(1);
 
 // Nothing if the node does not answer, or does not lead.
 std::optional<Leader> parse_leader(std::size_t endpoint, const client::Outcome& answer) {
-  const Json status = json::parse<Json>(answer.value.view());
-  try {
-    if (!status.at("ready").get<bool>() || status.at("role") != "leader") return std::nullopt;
-    Leader leader;
-    leader.endpoint = endpoint;
-    status.at("epoch").get_to(leader.epoch);
-    status.at("voters").get_to(leader.voters);
-    leader.nodes.push_back({status.at("node"), true, status.at("height")});
-    for (const Json& peer : status.at("peers")) {
-      leader.nodes.push_back({peer.at("node"), peer.at("heard"), peer.at("height")});
-    }
-    return leader;
-  } catch (const Json::exception&) {
-    return std::nullopt;
+  const auto status = client::NodeStatus::parse(answer.value.view());
+  if (!status.is_ready_leader() || status.voters.empty()) return std::nullopt;
+  Leader leader{endpoint, status.epoch, Voters(status.voters.begin(), status.voters.end())};
+  leader.nodes.push_back({status.node, true, status.height});
+  for (const client::PeerView& peer : status.peers) {
+    leader.nodes.push_back({peer.node, peer.is_heard(), peer.height});
   }
+  return leader;
 }
 
 // Returns false once it is interrupted.

@@ -58,15 +58,16 @@ Result<BackupSource> BackupSource::open(const Nodes& nodes,
 }
 
 bool BackupSource::survey_nodes() {
-  const std::vector<control::NodeSummary> nodes = nodes_->read_status();
+  const std::vector<control::NodeReport> nodes = nodes_->read_status();
   endpoints_.clear();
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    const control::NodeSummary& node = nodes[endpoint];
+    const control::NodeReport& node = nodes[endpoint];
     if (!node.is_reachable) continue;
     endpoints_.push_back(endpoint);
-    if (node.has_first_block && !node.is_non_voting) keeps_first_block_ = true;
+    if (node.first_block == 1U && !node.non_voting) keeps_first_block_ = true;
   }
-  std::ranges::stable_partition(endpoints_, [&](std::size_t each) { return nodes[each].is_ready; });
+  std::ranges::stable_partition(endpoints_,
+                                [&](std::size_t each) { return nodes[each].is_ready(); });
   // Nodes behind a slow link miss the short deadline of a status.
   if (2 * endpoints_.size() <= nodes.size()) {
     keeps_first_block_ = keeps_first_block_ || endpoints_.empty();

@@ -17,14 +17,14 @@ std::vector<client::Outcome> Nodes::ask_all(std::string_view action, Duration ti
   return outcomes;
 }
 
-std::vector<control::NodeSummary> Nodes::read_status() const {
-  std::vector<control::NodeSummary> summaries;
-  summaries.reserve(names.size());
+std::vector<control::NodeReport> Nodes::read_status() const {
+  std::vector<control::NodeReport> reports;
+  reports.reserve(names.size());
   for (const client::Outcome& answer : ask_all("status", status_timeout)) {
     const std::string_view status = answer.ok() ? answer.value.view() : "{}";
-    summaries.push_back(control::NodeSummary::parse(status, answer.ok()));
+    reports.push_back({client::NodeStatus::parse(status), answer.ok()});
   }
-  return summaries;
+  return reports;
 }
 
 }  // namespace paxledger::backup

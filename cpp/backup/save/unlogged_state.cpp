@@ -78,7 +78,7 @@ Result<UnloggedState> sign_unlogged_state(const Nodes& nodes,
   constexpr int kRoundsMax = 3;
   const std::size_t voters = trust.keys->keys.size();
   std::string said;
-  bool is_local = std::ranges::none_of(nodes.read_status(), &control::NodeSummary::has_leader);
+  bool is_local = std::ranges::none_of(nodes.read_status(), &control::NodeReport::has_leader);
   for (int round = 0; round < kRoundsMax; ++round) {
     std::map<std::size_t, std::future<client::Outcome>> answers;
     for (const std::size_t endpoint : endpoints) {

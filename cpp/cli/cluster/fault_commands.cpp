@@ -66,7 +66,7 @@ Result<ExitCode> change_links(const CommonOptions& options, control::LocalCluste
                               const LinkChange& change) {
   ASSIGN_OR_RETURN(connection, connect(options));
   const auto nodes = node_status(connection);
-  if (std::all_of(nodes.begin(), nodes.end(), is_stopped)) {
+  if (std::ranges::all_of(nodes, &NodeReport::is_stopped)) {
     return Error{ErrorCode::bad_request, "no node is running; start them with `paxledger up`"};
   }
   ASSIGN_OR_RETURN(record, cluster.faults());
@@ -171,17 +171,14 @@ Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
   ASSIGN_OR_RETURN(connection, connect(options));
   // LocalCluster waits only for nodes that `up` started.
   const auto until = steady_clock::now() + wait;
-  std::vector<Json> nodes = node_status(connection);
-  // Of the nodes that do not vote, nothing is expected.
-  const auto votes = [&](const Json& node) {
-    const auto ready = std::find_if(nodes.begin(), nodes.end(), is_ready);
-    if (ready == nodes.end()) return true;
-    const auto voters = ready->value("voters", std::vector<std::uint32_t>());
-    return std::find(voters.begin(), voters.end(), get_or(node, "node", std::uint32_t{0})) !=
-           voters.end();
+  std::vector<NodeReport> nodes = node_status(connection);
+  // A node that does not vote need not become ready.
+  const auto votes = [&](const NodeReport& node) {
+    const auto ready = std::ranges::find_if(nodes, &NodeReport::is_ready);
+    return ready == nodes.end() || ready->has_voter(node.node);
   };
-  const auto is_settled = [&](const Json& node) {
-    return is_ready(node) || is_stopped(node) || !votes(node);
+  const auto is_settled = [&](const NodeReport& node) {
+    return node.is_ready() || node.is_stopped() || !votes(node);
   };
   while (!std::all_of(nodes.begin(), nodes.end(), is_settled)) {
     if (steady_clock::now() >= until) {
@@ -192,8 +189,8 @@ Result<ExitCode> fault_heal(const CommonOptions& options, Duration wait) {
     nodes = node_status(connection);
   }
   std::vector<NodeId> stopped;
-  for (const Json& node : nodes) {
-    if (is_stopped(node)) stopped.push_back(NodeId(get_or(node, "node", std::uint32_t{0})));
+  for (const NodeReport& node : nodes) {
+    if (node.is_stopped()) stopped.push_back(NodeId(node.node));
   }
   if (!stopped.empty()) {
     return Error{ErrorCode::io, fmt::format("{} stopped without `paxledger fault`; `paxledger up` "

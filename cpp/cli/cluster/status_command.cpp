@@ -9,20 +9,18 @@
 #include "cli/terminal.hpp"
 #include "control/health.hpp"
 #include "control/start_plan.hpp"
-#include "json/text.hpp"
 
 namespace paxledger::cli {
 namespace {
 
-// The nodes that answer, but not this one. A majority may then be less than it seems.
-std::vector<std::uint32_t> unheard_by(const Json& node, const std::vector<Json>& nodes) {
+// Returns the nodes that answer this command, but that `node` does not hear.
+std::vector<std::uint32_t> unheard_by(const NodeReport& node,
+                                      const std::vector<NodeReport>& nodes) {
   std::vector<std::uint32_t> unheard;
-  for (const Json& peer : node.value("peers", Json::array())) {
-    const auto id = get_or(peer, "node", std::uint32_t{0});
-    const bool answers = std::any_of(nodes.begin(), nodes.end(), [&](const Json& each) {
-      return get_or(each, "reachable", false) && get_or(each, "node", std::uint32_t{0}) == id;
-    });
-    if (answers && !get_or(peer, "heard", false)) unheard.push_back(id);
+  for (const client::PeerView& peer : node.peers) {
+    const bool answers = std::ranges::any_of(
+        nodes, [&](const NodeReport& each) { return each.is_reachable && each.node == peer.node; });
+    if (answers && !peer.is_heard()) unheard.push_back(peer.node);
   }
   return unheard;
 }
@@ -31,59 +29,59 @@ const char* unlisted_text(const control::Health::UnlistedVoter& voter) {
   return voter.heard ? "not asked; another node hears it" : "not asked; down or cut off";
 }
 
-std::string state_text(const Json& node) {
-  if (!get_or(node, "reachable", false)) {
-    const auto process = get_or(node, "process", std::string("running"));
-    return process == "running" ? get_or(node, "error", std::string()) : process;
+std::string or_unknown(const std::string& text) {
+  return text.empty() ? "?" : text;
+}
+
+std::string state_text(const NodeReport& node, const std::vector<NodeReport>& nodes) {
+  if (!node.is_reachable) {
+    return node.process.empty() || node.process == "running" ? node.error : node.process;
   }
-  std::string text = is_ready(node) ? "ready" : get_or(node, "not_ready_reason", std::string("?"));
-  if (get_or(node, "non_voting", false)) text += ", non-voting";
-  if (get_or(node, "directory_deleted", false)) {
+  std::string text = node.is_ready() ? "ready" : or_unknown(node.not_ready_reason);
+  if (node.non_voting) text += ", non-voting";
+  if (node.directory_deleted) {
     text += ", directory deleted";
-  } else if (get_or(node, "disk_full", false)) {
+  } else if (node.has_full_disk()) {
     text += ", disk full";
   }
-  if (!node.value("holes", Json()).empty()) text += ", history incomplete";
-  if (get_or(node, "disk_stalled", false)) {
-    text += fmt::format(", disk stalled for {} s",
-                        get_or(node, "disk_wait_ms", std::uint64_t{0}) / 1000);
+  if (!node.holes.empty()) text += ", history incomplete";
+  if (node.disk_stalled) {
+    text += fmt::format(", disk stalled for {} s", node.disk_wait_ms / 1000);
   }
-  if (const Json lost = node.value("lost_writes", Json()); !lost.is_null()) {
+  if (node.lost_writes) {
     text += fmt::format(", keeps blocks up to height {} that the majority lacks",
-                        get_or(lost, "height", std::uint64_t{0}));
+                        node.lost_writes->height);
   }
-  const auto damage = get_or(node, "damage", std::string());
-  if (!damage.empty() && is_ready(node)) text += ", damage: " + damage;
-  for (const auto peer : node.value("unheard", std::vector<std::uint32_t>())) {
+  if (!node.damage.empty() && node.is_ready()) text += ", damage: " + node.damage;
+  for (const std::uint32_t peer : unheard_by(node, nodes)) {
     text += fmt::format(", does not hear node {}", peer);
   }
   return escape_message(text);
 }
 
-std::string status_table(const Connection& connection, const std::vector<Json>& nodes,
+std::string status_table(const Connection& connection, const std::vector<NodeReport>& nodes,
                          const control::Health& health) {
   std::uint64_t top = 0;
-  for (const Json& node : nodes) top = std::max(top, get_or(node, "height", std::uint64_t{0}));
+  for (const NodeReport& node : nodes) top = std::max(top, node.height);
   for (const auto& voter : health.unlisted) top = std::max(top, voter.height);
   Rows rows = {
       {"NODE", "ROLE", "BALLOT", "HEIGHT", "HEAD", "LAG", "KEYS", "UPTIME", "PROGRAM", "STATE"}};
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    const Json& node = nodes[i];
-    if (!get_or(node, "reachable", false)) {
+    const NodeReport& node = nodes[i];
+    if (!node.is_reachable) {
       rows.push_back(
-          {connection.name(i), "-", "-", "-", "-", "-", "-", "-", "-", state_text(node)});
+          {connection.name(i), "-", "-", "-", "-", "-", "-", "-", "-", state_text(node, nodes)});
       continue;
     }
-    const auto height = get_or(node, "height", std::uint64_t{0});
-    const auto uptime = static_cast<std::int64_t>(get_or(node, "uptime_s", 0.0));
-    rows.push_back(
-        {fmt::format("node {}", get_or(node, "node", std::uint32_t{0})),
-         get_or(node, "role", std::string("?")), get_or(node, "ballot", std::string("?")),
-         std::to_string(height), get_or(node, "head", std::string()).substr(0, kHashDigits),
-         std::to_string(top - height), std::to_string(get_or(node, "keys", std::uint64_t{0})),
-         fmt::format("{}d {:02}:{:02}:{:02}", uptime / 86400, uptime / 3600 % 24, uptime / 60 % 60,
-                     uptime % 60),
-         escape(get_or(node, "version", std::string("?"))), state_text(node)});
+    const auto height = node.height;
+    const auto uptime = static_cast<std::int64_t>(node.uptime_s);
+    rows.push_back({fmt::format("node {}", node.node), or_unknown(node.role),
+                    or_unknown(node.ballot), std::to_string(height),
+                    node.head.substr(0, kHashDigits), std::to_string(top - height),
+                    std::to_string(node.keys),
+                    fmt::format("{}d {:02}:{:02}:{:02}", uptime / 86400, uptime / 3600 % 24,
+                                uptime / 60 % 60, uptime % 60),
+                    escape(node.version.value_or("?")), state_text(node, nodes)});
   }
   for (const auto& voter : health.unlisted) {
     Rows::value_type& row = rows.emplace_back(rows.front().size(), "-");
@@ -98,21 +96,18 @@ std::string status_table(const Connection& connection, const std::vector<Json>& 
   return format_table(rows);
 }
 
-// Of the node whose disk will be full first.
-std::string disk_text(std::vector<Json> nodes) {
-  std::erase_if(nodes, [](const Json& node) { return get_or(node, "directory_deleted", false); });
-  const auto bytes = [](const Json& node, const char* name) {
-    return get_or(node, name, std::uint64_t{0});
-  };
-  const auto first = std::ranges::min_element(nodes, {}, [&](const Json& node) {
-    const std::uint64_t growth = std::max<std::uint64_t>(bytes(node, "growth_bytes_per_day"), 1);
-    return std::pair(!node.contains("disk_free_bytes"), bytes(node, "disk_free_bytes") / growth);
+// Returns a line on the node whose disk will be full first.
+std::string disk_text(std::vector<NodeReport> nodes) {
+  std::erase_if(nodes, [](const NodeReport& node) {
+    return node.directory_deleted || !node.disk_free_bytes;
   });
-  if (first == nodes.end() || !first->contains("disk_free_bytes")) return {};
-  return fmt::format("Node {} has {} of blocks, grows by {} a day, and has {} free.\n",
-                     bytes(*first, "node"), format_size(bytes(*first, "history_bytes")),
-                     format_size(bytes(*first, "growth_bytes_per_day")),
-                     format_size(bytes(*first, "disk_free_bytes")));
+  const auto first = std::ranges::min_element(nodes, {}, [](const NodeReport& node) {
+    return *node.disk_free_bytes / std::max<std::uint64_t>(node.growth_bytes_per_day, 1);
+  });
+  if (first == nodes.end()) return {};
+  return fmt::format("Node {} has {} of blocks, grows by {} a day, and has {} free.\n", first->node,
+                     format_size(first->history_bytes), format_size(first->growth_bytes_per_day),
+                     format_size(*first->disk_free_bytes));
 }
 
 std::string upkeep_text(const control::Health::Upkeep& upkeep) {
@@ -121,16 +116,31 @@ std::string upkeep_text(const control::Health::Upkeep& upkeep) {
   return lines.empty() ? "" : escape_message(lines) + "\n";
 }
 
+// Passes each answer on whole, because a node of another release may have other fields.
+Json nodes_json(const Connection& connection, const std::vector<NodeReport>& nodes) {
+  Json list = Json::array();
+  for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
+    const NodeReport& node = nodes[endpoint];
+    Json& json = list.emplace_back(connection.identity(endpoint));
+    if (!node.process.empty()) json["process"] = node.process;
+    if (!node.etcd_front.empty()) json["etcd_front"] = node.etcd_front;
+    json["reachable"] = node.is_reachable;
+    if (node.is_parsed) json.update(parse(node.answer));
+    if (!node.is_reachable) json["error"] = node.error;
+    json["unheard"] = unheard_by(node, nodes);
+  }
+  return list;
+}
+
 Result<ExitCode> show_status(const CommonOptions& options, Connection& connection) {
   const auto nodes = node_status(connection);
-  for (const Json& node : nodes) {
-    if (!get_or(node, "reachable", false)) continue;
-    const auto fits =
-        control::check_peer_protocol(NodeId(get_or(node, "node", 0U)), json::to_text(node));
+  for (const NodeReport& node : nodes) {
+    if (!node.is_reachable) continue;
+    const auto fits = control::check_peer_protocol(NodeId(node.node), node);
     if (!fits) std::cerr << "warning: " << escape_message(fits.error().message) << "\n";
   }
-  Json json{{"nodes", nodes}};
-  const control::Health health = control::assess(dump(json["nodes"]));
+  Json json{{"nodes", nodes_json(connection, nodes)}};
+  const control::Health health = control::assess(nodes);
   for (const auto& voter : health.unlisted) {
     json["nodes"].push_back({{"endpoint", ""},
                              {"node", voter.node},
@@ -144,12 +154,12 @@ Result<ExitCode> show_status(const CommonOptions& options, Connection& connectio
   print(options, json,
         status_table(connection, nodes, health) + "\n" + upkeep_text(health.upkeep) +
             disk_text(nodes) + version + escape_message(health.summary()));
-  return std::any_of(nodes.begin(), nodes.end(), is_ready) ? ExitCode::ok : ExitCode::no_quorum;
+  return std::ranges::any_of(nodes, &NodeReport::is_ready) ? ExitCode::ok : ExitCode::no_quorum;
 }
 
 }  // namespace
 
-std::vector<Json> node_status(Connection& connection) {
+std::vector<NodeReport> node_status(Connection& connection) {
   const auto endpoints = *connection.select(std::nullopt);
   const auto answers = connection.ask("status", endpoints);
   std::optional<control::LocalCluster> local;
@@ -162,31 +172,22 @@ std::vector<Json> node_status(Connection& connection) {
   };
   std::map<NodeId, control::ProcessState> fronts;
   if (local) fronts = control::front_states(*connection.configuration);
-  std::vector<Json> nodes;
+  std::vector<NodeReport> nodes;
   for (const std::size_t endpoint : endpoints) {
-    Json& node = nodes.emplace_back(connection.identity(endpoint));
-    if (local) {
-      const NodeId id = connection.configuration->nodes[endpoint].id;
-      if (is_here(id)) node["process"] = control::to_string(local->process(id).state);
-      if (fronts.contains(id)) node["etcd_front"] = control::to_string(fronts.at(id));
-    }
-    node["reachable"] = answers[endpoint].ok();
-    if (answers[endpoint].ok()) {
-      node.update(parse(answers[endpoint].value.view()));
+    const client::Outcome& answer = answers[endpoint];
+    NodeReport& node = nodes.emplace_back();
+    if (answer.ok()) {
+      node = {status_in(answer), /*is_reachable=*/true, std::string(answer.value.view())};
     } else {
-      node["error"] = no_answer_reason(answers[endpoint].error());
+      node.error = no_answer_reason(answer.error());
     }
+    if (!local) continue;
+    const NodeId id = connection.configuration->nodes[endpoint].id;
+    if (node.node == 0) node.node = id.value();
+    if (is_here(id)) node.process = control::to_string(local->process(id).state);
+    if (fronts.contains(id)) node.etcd_front = control::to_string(fronts.at(id));
   }
-  for (Json& node : nodes) node["unheard"] = unheard_by(node, nodes);
   return nodes;
-}
-
-bool is_ready(const Json& node) {
-  return get_or(node, "ready", false);
-}
-
-bool is_stopped(const Json& node) {
-  return !get_or(node, "reachable", false) && get_or(node, "process", std::string()) == "stopped";
 }
 
 void add_status_command(CommandLine& line) {

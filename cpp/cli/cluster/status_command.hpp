@@ -6,15 +6,15 @@
 #include "cli/commands.hpp"
 #include "cli/connection.hpp"
 #include "cli/terminal.hpp"
+#include "control/node_report.hpp"
 
 namespace paxledger::cli {
 
 void add_status_command(CommandLine& line);
 
-// What `status -o json` prints of the node at each endpoint.
-[[nodiscard]] std::vector<Json> node_status(Connection& connection);
-[[nodiscard]] bool is_ready(const Json& node);
-// Whether nothing runs there, not even as a service.
-[[nodiscard]] bool is_stopped(const Json& node);
+using control::NodeReport;
+
+// Asks all nodes at the same time. The result has one report for each endpoint, in their order.
+[[nodiscard]] std::vector<NodeReport> node_status(Connection& connection);
 
 }  // namespace paxledger::cli

@@ -156,7 +156,7 @@ Result<ExitCode> set_old_link(const CommonOptions& options, const OldLinkArgumen
     RETURN_IF_ERROR(control::check_node(cluster->configuration(), node));
   }
   ASSIGN_OR_RETURN(connection, connect(options));
-  if (std::ranges::all_of(node_status(connection), is_stopped)) {
+  if (std::ranges::all_of(node_status(connection), &NodeReport::is_stopped)) {
     return Error{ErrorCode::bad_request, "no node is running; start them with `paxledger up`"};
   }
   std::vector<control::LinkFaultSetting> directions(arguments.one_way ? 1 : 2, setting);

@@ -147,8 +147,7 @@ class HistoryCheck {
     const std::size_t endpoint = endpoints_[whole->first];
     const auto status = connection_.ask("status", {endpoint}).front();
     if (!status.ok()) return status.error();
-    engine::AppliedState state(
-        ledger::cluster_id(get_or(parse(status.value.view()), "cluster", std::string())));
+    engine::AppliedState state(ledger::cluster_id(status_in(status).cluster));
     state.keep_recent_changes(0);
     Digest digest;
     const auto apply = [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {

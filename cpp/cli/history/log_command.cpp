@@ -172,7 +172,7 @@ Result<ExitCode> export_chain(const CommonOptions& options, const std::string& f
   if (found == answers.end()) return answers.front().error();
   const client::CallOptions call{.endpoint =
                                      endpoints[static_cast<std::size_t>(found - answers.begin())]};
-  const std::string cluster = get_or(parse(found->value.view()), "cluster", std::string());
+  const std::string cluster = status_in(*found).cluster;
   ASSIGN_OR_RETURN(head, read_height(*connection.client, call));
   ASSIGN_OR_RETURN(first, read_first_height(*connection.client, call));
   if (first > std::max(head, Height(1)))

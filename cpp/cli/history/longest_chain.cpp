@@ -11,17 +11,17 @@ Result<Height> find_first_height(client::Client& client, const client::CallOptio
   if (first || first.error().code != ErrorCode::repairing) return first;
   const client::Outcome status = client.admin("status", "", call).get();
   if (!status.ok()) return first;
-  return Height(get_or(parse(status.value.view()), "first_block", std::uint64_t{1}));
+  return Height(status_in(status).first_block.value_or(1));
 }
 
 Result<LongestChain> find_longest_chain(Connection& connection) {
   client::Client& client = *connection.client;
-  const std::vector<Json> nodes = node_status(connection);
+  const std::vector<NodeReport> nodes = node_status(connection);
   client::CallOptions call;
   std::uint64_t oldest = UINT64_MAX;
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    const auto first = get_or(nodes[endpoint], "first_block", UINT64_MAX);
-    if (!is_ready(nodes[endpoint]) || first >= oldest) continue;
+    const std::uint64_t first = nodes[endpoint].first_block.value_or(UINT64_MAX);
+    if (!nodes[endpoint].is_ready() || first >= oldest) continue;
     oldest = first;
     call.endpoint = endpoint;
   }

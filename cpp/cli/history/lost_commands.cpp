@@ -20,14 +20,12 @@ namespace paxledger::cli {
 namespace {
 
 // Adds the hashes that the cluster has at the heights of a file. False if it does not tell all.
-bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
+bool add_agreed_hashes(Connection& connection, const std::vector<NodeReport>& nodes,
                        const storage::LostFile& file, std::set<Digest>& hashes) {
-  const auto leader = std::ranges::find_if(nodes, [](const Json& node) {
-    return is_ready(node) && get_or(node, "role", std::string()) == "leader";
-  });
+  const auto leader = std::ranges::find_if(nodes, &NodeReport::is_ready_leader);
   if (leader == nodes.end()) return false;
-  const Height oldest(get_or(*leader, "first_block", std::uint64_t{1}));
-  const Height newest(get_or(*leader, "height", std::uint64_t{0}));
+  const Height oldest(leader->first_block.value_or(1));
+  const Height newest(leader->height);
   const auto read = client::read_blocks(
       *connection.client, {.endpoint = static_cast<std::size_t>(leader - nodes.begin())},
       std::max(file.first, oldest), std::min(file.last, newest),
@@ -40,7 +38,7 @@ bool add_agreed_hashes(Connection& connection, const std::vector<Json>& nodes,
 
 // Lists {"node": …, "files": […], "blocks": […]}, or a table. False if the node keeps no blocks.
 Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
-                          const std::vector<Json>& nodes, NodeId node, Listing& listing) {
+                          const std::vector<NodeReport>& nodes, NodeId node, Listing& listing) {
   storage::PosixDisk disk;
   ASSIGN_OR_RETURN(files, storage::list_lost_blocks(
                               disk, {connection.configuration->node_directory(node).string()}));
@@ -87,9 +85,9 @@ Result<ExitCode> show_lost(const CommonOptions& options, Connection& connection)
     has_any |= *found;
   }
   listing.close();
-  for (const Json& node : nodes) {
-    const NodeId id(get_or(node, "node", std::uint32_t{0}));
-    if (node.value("lost_writes", Json()).is_null() || std::ranges::count(here, id) > 0) continue;
+  for (const NodeReport& node : nodes) {
+    const NodeId id(node.node);
+    if (!node.lost_writes || std::ranges::count(here, id) > 0) continue;
     has_any = true;
     listing.add_text(
         fmt::format("Node {} keeps such blocks; run this command on its machine.\n", id.value()));
@@ -101,8 +99,7 @@ Result<ExitCode> show_lost(const CommonOptions& options, Connection& connection)
 Result<ExitCode> dismiss_lost(const CommonOptions& options, Connection& connection,
                               std::uint32_t node) {
   const auto nodes = node_status(connection);
-  const auto found = std::ranges::find(
-      nodes, node, [](const Json& each) { return get_or(each, "node", std::uint32_t{0}); });
+  const auto found = std::ranges::find(nodes, node, &NodeReport::node);
   if (found == nodes.end()) {
     return Error{ErrorCode::configuration,
                  fmt::format("unknown node {}; `paxledger status` shows the nodes", node)};

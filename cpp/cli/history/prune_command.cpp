@@ -7,7 +7,6 @@
 #include <thread>
 
 #include "base/try.hpp"
-#include "cli/cluster/full_disks.hpp"
 #include "cli/cluster/status_command.hpp"
 #include "cli/history/block_search.hpp"
 #include "cli/history/longest_chain.hpp"
@@ -16,6 +15,7 @@
 #include "client/keys/block_reader.hpp"
 #include "client/keys/diff.hpp"
 #include "config/moments.hpp"
+#include "control/node_report.hpp"
 #include "kv/commands/prune.hpp"
 
 namespace paxledger::cli {
@@ -40,8 +40,8 @@ Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
       [&](const auto& done) { client::find_revision(*connection.client, moment, {}, done); });
   // Nodes with full disks answer no question about the past, but they tell their revision.
   if (!known && known.error().code == ErrorCode::repairing) {
-    for (const Json& node : node_status(connection)) {
-      if (get_or(node, "revision", std::uint64_t{0}) >= moment.revision->value()) return {};
+    for (const NodeReport& node : node_status(connection)) {
+      if (node.revision >= moment.revision->value()) return {};
     }
   }
   return known || known.error().code == ErrorCode::pruned ? Result<void>() : known.error();
@@ -52,11 +52,9 @@ struct Horizon {
   bool is_now = false;
 };
 
-Height first_above_holes(const Json& node) {
+Height first_above_holes(const NodeReport& node) {
   Height last;
-  for (const Json& hole : node.value("holes", Json::array())) {
-    last = std::max(last, Height(get_or(hole, "last", std::uint64_t{0})));
-  }
+  for (const NodeReport::Hole& hole : node.holes) last = std::max(last, Height(hole.last));
   return last.next();
 }
 
@@ -75,26 +73,25 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
 }
 
 // Whether the node has a hole in this state among the blocks that are to go.
-bool has_old_hole(const Json& node, std::string_view state, Height first) {
-  return std::ranges::any_of(node.value("holes", Json::array()), [&](const Json& hole) {
-    return get_or(hole, "state", std::string()) == state &&
-           get_or(hole, "first", std::uint64_t{0}) < first.value();
+bool has_old_hole(const NodeReport& node, std::string_view state, Height first) {
+  return std::ranges::any_of(node.holes, [&](const NodeReport::Hole& hole) {
+    return hole.state == state && hole.first < first.value();
   });
 }
 
 // The history that stays needs old values from the blocks that go, and nodes fetch no such block
 // once the prune is logged. So one node must have them all. Freeing a full disk comes first.
 Result<void> await_whole_node(Connection& connection, Height first, Clock::time_point until) {
-  const auto is_filling = [first](const Json& node) {
+  const auto is_filling = [first](const NodeReport& node) {
     return has_old_hole(node, "filling", first);
   };
-  const auto is_whole = [&](const Json& node) {
+  const auto is_whole = [&](const NodeReport& node) {
     return !is_filling(node) && !has_old_hole(node, "waiting", first);
   };
   for (;;) {
-    std::vector<Json> nodes = node_status(connection);
-    std::erase_if(nodes, [](const Json& node) { return !get_or(node, "reachable", false); });
-    if (nodes.empty() || std::ranges::any_of(nodes, has_full_disk)) return {};
+    std::vector<NodeReport> nodes = node_status(connection);
+    std::erase_if(nodes, [](const NodeReport& node) { return !node.is_reachable; });
+    if (nodes.empty() || std::ranges::any_of(nodes, &NodeReport::has_full_disk)) return {};
     if (std::ranges::any_of(nodes, is_whole)) return {};
     if (std::ranges::none_of(nodes, is_filling) || Clock::now() >= until) {
       return Error{
@@ -110,9 +107,10 @@ Result<void> await_whole_node(Connection& connection, Height first, Clock::time_
 
 // A node with a full disk cannot log the command, so it hears of it directly. Errors: the refusal
 // of a node, if waiting would not help.
-Result<void> free_full_disks(Connection& connection, const std::vector<Json>& nodes, Height first) {
+Result<void> free_full_disks(Connection& connection, const std::vector<NodeReport>& nodes,
+                             Height first) {
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    if (!has_full_disk(nodes[endpoint])) continue;
+    if (!nodes[endpoint].has_full_disk()) continue;
     const std::string argument = std::to_string(first.value());
     const client::Outcome told =
         connection.client->admin("prune", argument, {connection.status_timeout, endpoint}).get();
@@ -123,19 +121,19 @@ Result<void> free_full_disks(Connection& connection, const std::vector<Json>& no
 }
 
 // Errors: disk_full, if waiting cannot give a majority of the nodes room.
-Result<void> check_can_make_room(const Connection& connection, const std::vector<Json>& nodes,
+Result<void> check_can_make_room(const Connection& connection, const std::vector<NodeReport>& nodes,
                                  PruningWatch& watch) {
-  std::vector<Json> at_best = nodes;
+  std::vector<NodeReport> at_best = nodes;
   std::string reasons;
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
     const std::string obstacle = watch.obstacle(endpoint, nodes[endpoint]);
     if (obstacle.empty()) {
-      at_best[endpoint]["disk_full"] = false;
+      at_best[endpoint].disk_full = false;
     } else {
       reasons += fmt::format("{}: {}. ", connection.name(endpoint), obstacle);
     }
   }
-  if (!lacks_room(at_best)) return {};
+  if (!control::full_disks_stop_writes(at_best)) return {};
   return Error{ErrorCode::disk_full, "pruning cannot make room. " + reasons +
                                          "Enlarge the disks or free other space, and prune again"};
 }
@@ -143,16 +141,16 @@ Result<void> check_can_make_room(const Connection& connection, const std::vector
 Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, PruningWatch& watch,
                                 Clock::time_point until) {
   for (;;) {
-    const std::vector<Json> nodes = node_status(connection);
+    const std::vector<NodeReport> nodes = node_status(connection);
     RETURN_IF_ERROR(free_full_disks(connection, nodes, horizon.first));
-    if (lacks_room(nodes) && Clock::now() < until) {
+    if (control::full_disks_stop_writes(nodes) && Clock::now() < until) {
       RETURN_IF_ERROR(check_can_make_room(connection, nodes, watch));
     } else {
       const kv::Prune command{horizon.is_now ? Height(UINT64_MAX) : horizon.first};
       const client::Outcome logged = connection.client->execute(command).get();
       if (logged.ok()) break;
-      const bool was_full =
-          std::ranges::any_of(nodes, has_full_disk) || lacks_room(node_status(connection));
+      const bool was_full = std::ranges::any_of(nodes, &NodeReport::has_full_disk) ||
+                            control::full_disks_stop_writes(node_status(connection));
       if (!was_full || Clock::now() >= until) return logged.error();
     }
     show_progress("waiting for room on the disks");
@@ -163,24 +161,30 @@ Result<kv::PruneMark> log_prune(Connection& connection, const Horizon& horizon, 
   return kv::PruneMark::parse(mark.value.view());
 }
 
-bool has_pruned(const Json& node, const kv::PruneMark& mark) {
-  return get_or(node, "pruned", std::uint64_t{0}) >= mark.asked_at.value();
+bool has_pruned(const NodeReport& node, const kv::PruneMark& mark) {
+  return node.pruned >= mark.asked_at.value();
 }
 
-// Returns the status of each node. One that is not done also has its `obstacle`.
-std::vector<Json> await_nodes(Connection& connection, const kv::PruneMark& mark,
-                              PruningWatch& watch, Clock::time_point until) {
+// Both lists have one item for each endpoint.
+struct PruningState {
+  std::vector<NodeReport> nodes;
+  std::vector<std::string> obstacles;  // An item is empty unless waiting for that node is useless.
+};
+
+// Waits until each node has pruned, is silent or has met an obstacle, or until the time is up.
+PruningState await_nodes(Connection& connection, const kv::PruneMark& mark, PruningWatch& watch,
+                         Clock::time_point until) {
   for (;;) {
-    std::vector<Json> nodes = node_status(connection);
+    std::vector<NodeReport> nodes = node_status(connection);
+    std::vector<std::string> obstacles(nodes.size());
     std::size_t working = 0;
     for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-      Json& node = nodes[endpoint];
-      if (!get_or(node, "reachable", false) || has_pruned(node, mark)) continue;
-      const std::string obstacle = watch.obstacle(endpoint, node);
-      node["obstacle"] = obstacle;
-      if (obstacle.empty()) ++working;
+      const NodeReport& node = nodes[endpoint];
+      if (!node.is_reachable || has_pruned(node, mark)) continue;
+      obstacles[endpoint] = watch.obstacle(endpoint, node);
+      if (obstacles[endpoint].empty()) ++working;
     }
-    if (working == 0 || Clock::now() >= until) return nodes;
+    if (working == 0 || Clock::now() >= until) return {std::move(nodes), std::move(obstacles)};
     (void)free_full_disks(connection, nodes, mark.first);  // the report names such a node
     show_progress(fmt::format("waiting for {} of {} nodes", working, nodes.size()));
     std::this_thread::sleep_for(std::chrono::milliseconds(200));
@@ -188,22 +192,23 @@ std::vector<Json> await_nodes(Connection& connection, const kv::PruneMark& mark,
 }
 
 // The result is empty if the node is done.
-std::string why_not_pruned(const Json& node, const kv::PruneMark& mark) {
-  if (!get_or(node, "reachable", false)) return "does not answer; it prunes when it is back";
-  const auto obstacle = get_or(node, "obstacle", std::string());
+std::string why_not_pruned(const NodeReport& node, const std::string& obstacle,
+                           const kv::PruneMark& mark) {
+  if (!node.is_reachable) return "does not answer; it prunes when it is back";
   if (!obstacle.empty()) return "not done: " + obstacle + ". It keeps trying";
   if (!has_pruned(node, mark)) return "not done; it goes on, and its log names any failure";
-  if (node.value("lost_writes", Json()).is_null()) return {};
+  if (!node.lost_writes) return {};
   return "keeps blocks that the majority lacks; see `paxledger lost show`, dismiss them, and "
          "prune again";
 }
 
 // Says which nodes are done, and where the old values may still be.
 ExitCode report_pruning(const CommonOptions& options, const Connection& connection,
-                        const std::vector<Json>& nodes, const kv::PruneMark& mark) {
+                        const PruningState& pruning, const kv::PruneMark& mark) {
+  const auto& [nodes, obstacles] = pruning;
   std::map<std::string, std::string> states;
-  for (const Json& node : nodes) {
-    for (const auto voter : node.value("voters", std::vector<std::uint32_t>()))
+  for (const NodeReport& node : nodes) {
+    for (const std::uint32_t voter : node.voters)
       states[fmt::format("node {}", voter)] = "not asked; it prunes by itself if it runs";
   }
   Json json{{"first_block", mark.first.value()},
@@ -213,11 +218,11 @@ ExitCode report_pruning(const CommonOptions& options, const Connection& connecti
             {"archives", Json::array()}};
   std::string copies;
   for (std::size_t endpoint = 0; endpoint < nodes.size(); ++endpoint) {
-    const Json& node = nodes[endpoint];
-    const auto id = get_or(node, "node", std::uint32_t{0});
+    const NodeReport& node = nodes[endpoint];
+    const auto id = node.node;
     const std::string name = id == 0 ? connection.name(endpoint) : fmt::format("node {}", id);
-    states[name] = why_not_pruned(node, mark);
-    if (const auto archive = get_or(node, "archive", std::string()); !archive.empty()) {
+    states[name] = why_not_pruned(node, obstacles[endpoint], mark);
+    if (const std::string& archive = node.archive; !archive.empty()) {
       json["archives"].push_back({{"name", name}, {"folder", archive}});
       copies += fmt::format("{} has moved its blocks to the archive {}\n", name, escape(archive));
     }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cli/cluster/full_disks.hpp"
+#include "control/node_report.hpp"
 
 namespace paxledger::cli {
 namespace {
@@ -11,26 +11,26 @@ constexpr auto kPruningPatience = std::chrono::seconds(5);
 // Removing or archiving the files, and the next snapshots, take their time.
 constexpr auto kPatienceAfterProgress = std::chrono::seconds(30);
 
-std::string pruning_trouble(const Json& node) {
-  const auto pruning = get_or(node, "pruning_error", std::string());
+std::string pruning_trouble(const NodeReport& node) {
+  const std::string& pruning = node.pruning_error;
   if (!pruning.empty()) return "it cannot prune: " + escape(pruning);
-  if (has_full_disk(node)) {
+  if (node.has_full_disk()) {
     return "its disk is full, and it has no further block file that is old enough and that two "
            "snapshots cover";
   }
-  const auto snapshot = get_or(node, "snapshot_error", std::string());
+  const std::string& snapshot = node.snapshot_error;
   return snapshot.empty() ? "" : "it cannot write a snapshot: " + escape(snapshot);
 }
 
 }  // namespace
 
-std::string PruningWatch::obstacle(std::size_t endpoint, const Json& node) {
-  if (!get_or(node, "reachable", false)) return {};
-  if (has_full_disk(node) && get_or(node, "snapshot", std::uint64_t{0}) == 0) {
+std::string PruningWatch::obstacle(std::size_t endpoint, const NodeReport& node) {
+  if (!node.is_reachable) return {};
+  if (node.has_full_disk() && node.snapshot == 0) {
     return "its disk is full, and it has no snapshot, so it needs all its blocks";
   }
   const auto now = std::chrono::steady_clock::now();
-  const auto first_block = get_or(node, "first_block", std::uint64_t{0});
+  const std::uint64_t first_block = node.first_block.value_or(0);
   Progress& progress =
       nodes_.try_emplace(endpoint, Progress{first_block, now + kPruningPatience}).first->second;
   if (first_block > progress.first_block) progress = {first_block, now + kPatienceAfterProgress};

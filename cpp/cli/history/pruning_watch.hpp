@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include "cli/cluster/status_command.hpp"
 #include "cli/terminal.hpp"
 
 namespace paxledger::cli {
@@ -15,7 +16,7 @@ namespace paxledger::cli {
 class PruningWatch {
  public:
   // Takes the newest status of a node, and returns why waiting does not help; empty if it may.
-  [[nodiscard]] std::string obstacle(std::size_t endpoint, const Json& node);
+  [[nodiscard]] std::string obstacle(std::size_t endpoint, const NodeReport& node);
 
  private:
   struct Progress {

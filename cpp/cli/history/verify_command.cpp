@@ -366,8 +366,7 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
   if (chain.verdict != "intact") return;
   if (chain.first > 1) return (void)chain.notes.emplace_back(kOutcomesUnchecked);
   const auto status = connection.ask("status", {endpoint}).front();
-  OutcomeCheck check(
-      ledger::cluster_id(get_or(parse(status.value.view()), "cluster", std::string())));
+  OutcomeCheck check(ledger::cluster_id(status_in(status).cluster));
   std::uint64_t missing = 0;
   const auto compare_block = [&](const ledger::Block& block,
                                  const client::Outcomes& told) -> Result<void> {

@@ -199,7 +199,8 @@ Result<Voters> ask_for_voters(client::Client& client, const net::Address& server
                                   "; check the address, and that the token is for this cluster"};
   }
   if (!status.ok()) return status.error();
-  return parse(status.value.view()).value("voters", Voters());
+  const std::vector<std::uint32_t> voters = status_in(status).voters;
+  return Voters(voters.begin(), voters.end());
 }
 
 // The line of cluster.yaml by which a repeated join knows its own folder.
@@ -261,10 +262,9 @@ Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration
         leader.nodes, [&](const auto& node) { return node.id == id && node.heard; });
     const std::uint32_t leads = leader.nodes.front().id;
     if (leads == id) return {};
-    const Json status = parse(connection.ask("status", own).front().value.view());
-    for (const Json& peer : status.is_object() ? status.value("peers", Json()) : Json()) {
-      const bool is_leader = get_or(peer, "node", std::uint32_t{0}) == leads;
-      if (is_heard && is_leader && get_or(peer, "heard", false)) return {};
+    const client::NodeStatus status = status_in(connection.ask("status", own).front());
+    for (const client::PeerView& peer : status.peers) {
+      if (is_heard && peer.node == leads && peer.is_heard()) return {};
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   } while (std::chrono::steady_clock::now() < until);
@@ -301,10 +301,9 @@ std::jthread show_catching_up(const CommonOptions& options, std::uint32_t id) {
       std::uint64_t top = 0;
       std::optional<std::uint64_t> own;
       for (const auto& answer : connection->ask("status", all, std::chrono::milliseconds(500))) {
-        const Json status = parse(answer.value.view());
-        const auto height = get_or(status, "height", std::uint64_t{0});
-        top = std::max(top, height);
-        if (get_or(status, "node", std::uint32_t{0}) == id) own = height;
+        const client::NodeStatus status = status_in(answer);
+        top = std::max(top, status.height);
+        if (status.node == id) own = status.height;
       }
       if (own) show_progress(fmt::format("node {} has block {} of {}", id, *own, top));
       std::this_thread::sleep_for(std::chrono::milliseconds(100));

@@ -57,7 +57,7 @@ Result<ExitCode> print_keys(const CommonOptions& options, Connection& connection
   const std::string text = ledger::to_text(keys);
   std::set<std::string> in_use;
   for (const auto& status : connection.ask("status", *connection.select(std::nullopt))) {
-    in_use.insert(get_or(parse(status.value.view()), "signing_key", std::string()));
+    in_use.insert(status_in(status).signing_key);
   }
   Json json{{"keys", Json::array()}, {"unconfirmed", Json::array()}, {"text", text}};
   for (const auto& [node, key] : keys.keys) {
@@ -174,8 +174,8 @@ Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving)
   control::NodeReports reports;
   for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
     if (!answer.ok()) continue;
-    const Json report = parse(answer.value.view());
-    reports[control::id_in(report, "node")] = report;
+    const control::NodeReport report{status_in(answer), /*is_reachable=*/true};
+    reports[report.node] = report;
   }
   const auto warning = control::last_copy_warning(reports, leaving.id);
   if (!warning) return {};

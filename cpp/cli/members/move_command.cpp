@@ -71,14 +71,13 @@ struct Census {
   explicit Census(Connection& connection) {
     for (const auto& answer : connection.ask("status", *connection.select(std::nullopt))) {
       if (!answer.ok()) continue;
-      const Json status = parse(answer.value.view());
-      const auto node = get_or(status, "node", std::uint32_t{0});
-      answering.insert(node);
-      if (!get_or(status, "ready", false)) continue;
-      voters = status.value("voters", control::Voters());
-      heard.insert(node);
-      for (const Json& peer : status.value("peers", Json::array())) {
-        if (get_or(peer, "heard", false)) heard.insert(get_or(peer, "node", std::uint32_t{0}));
+      const client::NodeStatus status = status_in(answer);
+      answering.insert(status.node);
+      if (!status.is_ready()) continue;
+      voters = control::Voters(status.voters.begin(), status.voters.end());
+      heard.insert(status.node);
+      for (const client::PeerView& peer : status.peers) {
+        if (peer.is_heard()) heard.insert(peer.node);
       }
     }
   }

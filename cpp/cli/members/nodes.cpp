@@ -7,6 +7,7 @@
 
 #include "base/text.hpp"
 #include "base/try.hpp"
+#include "cli/connection.hpp"
 #include "cli/terminal.hpp"
 #include "config/quantities.hpp"
 #include "kv/user.hpp"
@@ -72,15 +73,15 @@ Result<std::string> invite(client::Client& client, const config::Configuration& 
   ASSIGN_OR_RETURN(nodes, members::publish_moves(client, known, kNobody));
   const auto status = client.admin("status").get();
   if (!status.ok()) return status.error();
-  const Json answer = parse(status.value.view());
-  const auto now = get_or(answer, "cluster_time_us", std::uint64_t{0});
+  const client::NodeStatus answer = status_in(status);
+  const std::uint64_t now = answer.cluster_time_us;
   const net::KeyPair keys = net::draw_key_pair();
   const std::string key = std::string(kv::kUserPrefix) + keys.public_key;
   const std::string user =
       kv::encode_user({kTokenUser, kv::Role::admin, {}, ClusterTime(now + kTokenMicroseconds)});
   const auto added = client.execute(kv::Put{key, user}).get();
   if (!added.ok()) return added.error();
-  const auto* const server = nodes.find(NodeId(get_or(answer, "node", std::uint32_t{0})));
+  const auto* const server = nodes.find(NodeId(answer.node));
   if (server == nullptr) {
     return Error{ErrorCode::no_quorum, "the cluster does not know all its nodes yet; try again"};
   }

@@ -50,15 +50,15 @@ struct Survivor {
   std::vector<std::string> warnings;
 };
 
-Survivor running_survivor(NodeId node, const Json& status) {
+Survivor running_survivor(NodeId node, const NodeReport& status) {
   return {.node = node,
           .runs = true,
-          .votes = !get_or(status, "non_voting", true) || get_or(status, "awaits_peers", false),
-          .repairs = get_or(status, "repairing", false),
-          .disk_full = get_or(status, "disk_full", false),
-          .height = get_or(status, "height", std::uint64_t{0}),
-          .epoch = get_or(status, "epoch", std::uint64_t{0}),
-          .voters = status.value("voters", Json::array()).size()};
+          .votes = !status.non_voting || status.awaits_peers,
+          .repairs = status.repairing,
+          .disk_full = status.has_full_disk(),
+          .height = status.height,
+          .epoch = status.epoch,
+          .voters = status.voters.size()};
 }
 
 Result<Survivor> stopped_survivor(const config::Configuration& configuration, NodeId node) {
@@ -92,8 +92,8 @@ Result<std::vector<Survivor>> find_survivors(const CommonOptions& options) {
   std::vector<Survivor> survivors;
   for (std::size_t i = 0; i < reports.size(); ++i) {
     const NodeId node = configuration.nodes[i].id;
-    const auto process = get_or(reports[i], "process", std::string());  // only of this machine
-    const bool answers = get_or(reports[i], "reachable", false);
+    const std::string& process = reports[i].process;  // It is empty on other machines.
+    const bool answers = reports[i].is_reachable;
     if (answers && process == "stopped") {
       return Error{ErrorCode::bad_request,
                    fmt::format("a service runs node {}: stop it first. After the recovery, use "

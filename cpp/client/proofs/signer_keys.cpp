@@ -4,13 +4,12 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
 #include "client/transport/async_calls.hpp"
+#include "client/transport/node_status.hpp"
 #include "client/transport/request.hpp"
-#include "json/text.hpp"
 #include "kv/state_keys.hpp"
 #include "kv/tree/proof.hpp"
 #include "ledger/block.hpp"
@@ -36,24 +35,21 @@ struct Claim {
 };
 
 std::optional<Claim> claim_of(const Result<wire::ScanReply>& signers, const Outcome& answer) {
-  const auto status = json::parse<nlohmann::json>(answer.value.view());
-  try {
-    const auto own = ledger::parse_cluster_keys(ledger::to_text(ledger::ClusterKeys{}) +
-                                                status.at("signing_key").get<std::string>() + "\n");
-    if (!own || own->keys.size() != 1) return std::nullopt;
-    const ClusterId cluster = ledger::cluster_id(status.at("cluster").get<std::string>());
-    Claim claim{own->keys.begin()->first, cluster, status.at("voters"), own->keys};
-    // Nodes that do not vote serve no reads. A voter that serves none may be out of date.
-    if (!signers)
-      return claim.voters.contains(claim.node.value()) ? std::nullopt : std::optional(claim);
-    for (const kv::ScanItem& item : signers->items) {
-      const NodeId node(static_cast<std::uint32_t>(kv::number_of(item.key.view())));
-      if (item.value.size() == ledger::kPublicKeyBytes) claim.keys.emplace(node, item.value.view());
-    }
-    return claim;
-  } catch (const nlohmann::json::exception&) {
-    return std::nullopt;
+  const NodeStatus status = NodeStatus::parse(answer.value.view());
+  const auto own = ledger::parse_cluster_keys(ledger::to_text(ledger::ClusterKeys{}) +
+                                              status.signing_key + "\n");
+  if (!own || own->keys.size() != 1 || status.cluster.empty()) return std::nullopt;
+  const ClusterId cluster = ledger::cluster_id(status.cluster);
+  Claim claim{
+      own->keys.begin()->first, cluster, {status.voters.begin(), status.voters.end()}, own->keys};
+  // Nodes that do not vote serve no reads. A voter that serves none may be out of date.
+  if (!signers)
+    return claim.voters.contains(claim.node.value()) ? std::nullopt : std::optional(claim);
+  for (const kv::ScanItem& item : signers->items) {
+    const NodeId node(static_cast<std::uint32_t>(kv::number_of(item.key.view())));
+    if (item.value.size() == ledger::kPublicKeyBytes) claim.keys.emplace(node, item.value.view());
   }
+  return claim;
 }
 
 // Applies the rules in the header. `claims` lacks the endpoints that did not answer.

@@ -1,12 +1,11 @@
 #include "etcd/service/backend.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "base/try.hpp"
+#include "client/transport/node_status.hpp"
 #include "etcd/service/errors.hpp"
 #include "etcd/service/keys.hpp"
-#include "json/text.hpp"
 #include "kv/commands/compaction.hpp"
 #include "kv/commands/origin.hpp"
 #include "kv/state_keys.hpp"
@@ -33,18 +32,18 @@ Result<Rules> rules_in(std::string_view reads, std::string_view results) {
 
 // Such a node may show a user neither the cluster version nor settings.
 bool is_before_rules(const client::Outcome& status) {
-  const auto json = json::parse<nlohmann::json>(status.value.view());
-  return json.is_object() && json.value("versions", nlohmann::json::object()).value("cluster", 0U) <
-                                 kv::Via::need().version.value();
+  const auto node = client::NodeStatus::parse(status.value.view());
+  return node.is_parsed &&
+         (!node.versions || node.versions->cluster < kv::Via::need().version.value());
 }
 
 }  // namespace
 
 Result<std::string> cluster_name_in(const client::Outcome& status) {
   if (!status.ok()) return status.error();
-  const auto json = json::parse<nlohmann::json>(status.value.view());
-  if (!json.contains("cluster")) return Error{ErrorCode::io, "the node names no cluster"};
-  return json.value("cluster", "");
+  std::string name = client::NodeStatus::parse(status.value.view()).cluster;
+  if (name.empty()) return Error{ErrorCode::io, "the node names no cluster"};
+  return name;
 }
 
 Result<void> Present::check(Revision wanted) const {

@@ -1,13 +1,12 @@
 #include "etcd/service/monitor.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <sstream>
 #include <vector>
 
 #include "client/transport/background.hpp"
+#include "client/transport/node_status.hpp"
 #include "etcd/auth/registration.hpp"
-#include "json/text.hpp"
 #include "ledger/block.hpp"
 
 namespace paxledger::etcd {
@@ -23,14 +22,13 @@ std::uint64_t term_of(const std::string& ballot) {
 }
 
 // Whether the cluster refuses writes for lack of room. Full disks of a minority do not count.
-bool is_full(const nlohmann::json& status) {
-  const auto voters = status.value("voters", std::vector<std::uint32_t>());
-  const auto is_full_voter = [&voters](const nlohmann::json& node) {
-    return node.value("disk_full", false) && std::ranges::count(voters, node.value("node", 0U)) > 0;
+bool is_full(const client::NodeStatus& status) {
+  const auto is_full_voter = [&status](const client::NodeBasics& node) {
+    return node.has_full_disk() && status.has_voter(node.node);
   };
-  const auto peers = status.value("peers", nlohmann::json::array());
-  const auto full = std::ranges::count_if(peers, is_full_voter) + (is_full_voter(status) ? 1 : 0);
-  return status.value("data_full", false) || (full > 0 && 2 * full >= std::ssize(voters));
+  const auto full =
+      std::ranges::count_if(status.peers, is_full_voter) + (is_full_voter(status) ? 1 : 0);
+  return status.data_full || (full > 0 && 2 * full >= std::ssize(status.voters));
 }
 
 }  // namespace
@@ -46,20 +44,19 @@ Monitor::Monitor(Backend& backend, std::function<void(const Error&)> on_failure)
 
 Async<bool> Monitor::ask(std::optional<std::size_t> endpoint) {
   const client::Outcome outcome = co_await backend_->status(endpoint);
-  const auto status = json::parse<nlohmann::json>(outcome.value.view());
-  if (!outcome.ok() || !status.is_object()) co_return false;
-  facts_ = {std::max(facts_.height, status.value("height", std::uint64_t{0})),
-            status.value("data_bytes", std::int64_t{0}),
-            status.value("data_bytes_max", std::int64_t{0}),
+  const auto status = client::NodeStatus::parse(outcome.value.view());
+  if (!outcome.ok() || !status.is_parsed) co_return false;
+  facts_ = {std::max(facts_.height, status.height),
+            static_cast<std::int64_t>(status.data_bytes),
+            static_cast<std::int64_t>(status.data_bytes_max),
             is_full(status),
-            status.value("leader", 0U) != 0,
-            status.value("keys", std::uint64_t{0})};
+            status.has_leader(),
+            status.keys};
   std::uint64_t& term = backend_->identity.raft_term;
-  term = std::max(term, term_of(status.value("ballot", "")));
-  backend_->identity.cluster_id = ledger::cluster_id(status.value("cluster", "")).value();
-  if (status.value("role", "") != "leader" || !status.value("ready", false)) co_return false;
-  const std::uint32_t node = status.value("node", 0U);
-  if (std::exchange(last_leader_, node) != node) ++leader_changes_;
+  term = std::max(term, term_of(status.ballot));
+  backend_->identity.cluster_id = ledger::cluster_id(status.cluster).value();
+  if (!status.is_ready_leader()) co_return false;
+  if (std::exchange(last_leader_, status.node) != status.node) ++leader_changes_;
   co_return true;
 }
 
@@ -79,12 +76,10 @@ Detached Monitor::survey() {
   const Duration pause = std::chrono::seconds(1);
   for (std::size_t next = 0;; next = (next + 1) % backend_->endpoints()) {
     const client::Outcome outcome = co_await backend_->status(next);
-    const auto status = json::parse<nlohmann::json>(outcome.value.view());
-    if (outcome.ok() && status.contains("log_sync")) {
-      Histogram& syncs = syncs_[status.value("node", 0U)];
-      status.at("log_sync").at("buckets").get_to(syncs.buckets);
-      status.at("log_sync").at("seconds").get_to(syncs.seconds);
-      status.at("counters").at("log_syncs").get_to(syncs.count);
+    const auto status = client::NodeStatus::parse(outcome.value.view());
+    if (outcome.ok() && status.log_sync) {
+      syncs_[status.node] = {status.log_sync->buckets, status.counters.log_syncs,
+                             status.log_sync->seconds};
     }
     co_await pause_for(backend_->loop(), pause);
   }

@@ -131,7 +131,7 @@ TEST(StartPlan, FoundsNothingWhileTheClusterServes) {
 
 TEST(PeerProtocol, OfRunningNodesMustBeTheInstalledOne) {
   const auto check = [](const std::string& status) {
-    return check_peer_protocol(NodeId(2), status);
+    return check_peer_protocol(NodeId(2), client::NodeStatus::parse(status));
   };
   const std::string own = std::to_string(wire::kPeerProtocolVersion);
   EXPECT_TRUE(check(R"({"version": "9", "peer_protocol": )" + own + "}").ok());

@@ -1,3 +1,5 @@
+#include <nlohmann/json.hpp>
+
 #include "control/upkeep_health.hpp"
 
 #include <gmock/gmock.h>
@@ -11,14 +13,15 @@ class UpkeepHealth : public testing::Test {
  protected:
   UpkeepHealth() {
     for (const std::uint32_t node : {1U, 2U, 3U}) {
-      reports_[node] = NodeReport::parse(R"({"holes": [], "history_copies": 3, "last_backup": null,
+      change(node, R"({"holes": [], "history_copies": 3, "last_backup": null,
           "history_since": "2026-01-02T09:00:00.000000Z", "has_last_copy": false,
           "scrub": {"interval_s": 604800.0, "completed": "2026-02-01T11:00:00.000000Z"}})");
     }
   }
 
   void change(std::uint32_t node, std::string_view fields) {
-    reports_[node].merge_patch(NodeReport::parse(fields));
+    answers_[node].merge_patch(nlohmann::json::parse(fields));
+    reports_[node] = {client::NodeStatus::parse(answers_[node].dump())};
   }
 
   [[nodiscard]] std::vector<std::string> lines() const {
@@ -31,6 +34,7 @@ class UpkeepHealth : public testing::Test {
     return all;
   }
 
+  std::map<std::uint32_t, nlohmann::json> answers_;
   NodeReports reports_;
 };
 
@@ -62,7 +66,7 @@ TEST_F(UpkeepHealth, ALostRangeIsShownOnceWithItsHeightsAndTimes) {
 }
 
 TEST_F(UpkeepHealth, ClaimsNothingThatOlderNodesDoNotReport) {
-  reports_[2] = reports_[3] = NodeReport::object();
+  reports_[2] = reports_[3] = NodeReport();
   change(1, R"({"history_copies": null})");
   EXPECT_THAT(lines(), testing::ElementsAre("history since 2026-01-02, number of copies unknown",
                                             "scrub complete 1 h ago; off on node 2, node 3",

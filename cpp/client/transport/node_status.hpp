@@ -1,0 +1,157 @@
+// A node's answer to the admin request `status` (docs/reference/http.md), parsed once.
+//
+// node/http/report.cpp writes the JSON. This file has the fields that C++ code reads; commands that
+// print a status pass the node's own text on, so that no field of another release is lost.
+//
+// Nodes of older releases answer less. A field that is missing or has another type keeps its
+// default. Where a reader must tell "unknown" from "no" or 0, the member is optional. Times are
+// texts of one width in UTC, so they compare as texts.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace paxledger::client {
+
+// These are cluster versions. A program that reports none has the first.
+struct ReportedVersions {
+  std::uint32_t program = 1;  // The program knows none above this one.
+  std::uint32_t allowed = 1;  // The configuration allows none above this one.
+  std::uint32_t cluster = 1;
+};
+
+// A node reports these fields both of itself and of each peer.
+struct NodeBasics {
+  std::uint32_t node = 0;
+  std::uint64_t height = 0;
+  std::string head;
+  bool non_voting = false;
+  std::optional<bool> disk_full;
+  std::optional<ReportedVersions> versions;
+
+  [[nodiscard]] bool has_full_disk() const { return disk_full == true; }
+};
+
+// A node knows this of a peer from its heartbeats.
+struct PeerView : NodeBasics {
+  std::optional<bool> heard;
+  bool conflicting = false;
+  std::map<std::string, std::uint64_t> sent;  // It counts the messages to the peer by their kind.
+
+  [[nodiscard]] bool is_heard() const { return heard == true; }
+};
+
+struct NodeStatus : NodeBasics {
+  struct Hole {
+    std::string part;
+    std::string state;
+    std::uint64_t first = 0;
+    std::uint64_t last = 0;
+    std::string after;  // These two times are empty if they are unknown.
+    std::string before;
+  };
+  struct Scrub {
+    std::optional<double> interval_s;  // It is missing if the scrub is off.
+    std::string completed;
+    std::optional<std::uint32_t> percent;
+    std::string error;
+  };
+  struct Checkpoint {
+    std::uint64_t height = 0;
+    std::string state;
+    std::vector<std::uint32_t> signers;
+  };
+  struct LogSync {
+    std::vector<std::pair<double, std::uint64_t>>
+        buckets;  // Each has a bound in seconds, and a count.
+    double seconds = 0;
+  };
+  struct LostWrites {
+    std::uint64_t height = 0;
+  };
+  struct Counters {
+    std::uint64_t log_syncs = 0;
+    std::uint64_t files_repaired = 0;
+  };
+
+  // Never fails. Text that is not a JSON object gives all defaults, and `is_parsed` is false.
+  [[nodiscard]] static NodeStatus parse(std::string_view text);
+
+  [[nodiscard]] bool is_ready() const { return ready == true; }
+  [[nodiscard]] bool is_ready_leader() const { return is_ready() && role == "leader"; }
+  [[nodiscard]] bool has_leader() const { return leader != 0; }
+  [[nodiscard]] bool has_voter(std::uint32_t id) const;
+
+  bool is_parsed = false;
+
+  // --- The program ---
+  std::string cluster;
+  std::optional<std::string> version;
+  std::uint64_t peer_protocol = 0;
+  std::string signing_key;
+  double uptime_s = 0;
+  Counters counters;
+
+  // --- Consensus ---
+  std::string role;
+  std::string ballot;
+  std::uint32_t leader = 0;
+  std::uint32_t epoch = 0;
+  std::vector<std::uint32_t> voters;
+  std::vector<PeerView> peers;
+  std::optional<bool> ready;
+  std::string not_ready_reason;
+  bool hears_quorum = false;
+  bool awaits_peers = false;
+
+  // --- The replicated state ---
+  std::uint64_t revision = 0;
+  std::uint64_t keys = 0;
+  std::uint64_t cluster_time_us = 0;
+  std::uint64_t data_bytes = 0;
+  std::uint64_t data_bytes_max = 0;
+  std::optional<std::uint32_t> data_limit_node;
+  bool data_full = false;
+  std::optional<Checkpoint> checkpoint;
+
+  // --- The disk ---
+  std::optional<std::uint64_t> first_block;
+  std::uint64_t snapshot = 0;
+  std::uint64_t pruned = 0;
+  std::string archive;
+  std::uint64_t history_bytes = 0;
+  std::uint64_t growth_bytes_per_day = 0;
+  std::optional<std::uint64_t> disk_free_bytes;
+  bool directory_deleted = false;
+  bool disk_stalled = false;
+  std::uint64_t disk_wait_ms = 0;
+  std::optional<LogSync> log_sync;
+
+  // --- Damage ---
+  bool repairing = false;
+  std::string repair_reason;
+  std::string damage;
+  bool reports_lost_writes = false;  // Old nodes do not look for them.
+  std::optional<LostWrites> lost_writes;
+
+  // --- The upkeep ---
+  bool reports_upkeep = false;  // Old nodes have none of the fields below.
+  std::vector<Hole> holes;
+  std::optional<std::uint32_t> history_copies;
+  std::optional<std::string> history_since;
+  std::optional<std::uint32_t> copied_percent;
+  std::optional<bool> has_last_copy;
+  std::vector<std::uint32_t> wrong_peers;
+  std::string snapshot_error;
+  std::string pruning_error;
+  std::string repair_error;
+  Scrub scrub;
+  std::optional<std::string> last_backup;
+};
+
+}  // namespace paxledger::client

@@ -1,0 +1,64 @@
+// A node writes its status and a client reads it. A name that differs would silently read as 0.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "client/transport/node_status.hpp"
+#include "node/http/report.hpp"
+
+namespace paxledger::node {
+namespace {
+
+using client::NodeStatus;
+
+TEST(StatusFields, AClientReadsWhatTheNodeSaysOfConsensus) {
+  Report report;
+  report.status.self = report.status.leader = NodeId(2);
+  report.status.role = engine::Role::leader;
+  report.status.epoch = Epoch(3);
+  report.status.head.height = Height(100);
+  report.status.voters = {NodeId(1), NodeId(2)};
+  engine::PeerStatus& peer = report.status.peers.emplace_back();
+  peer.node = NodeId(1);
+  peer.heard = peer.disk_full = true;
+
+  const NodeStatus status = NodeStatus::parse(status_json(report));
+  EXPECT_TRUE(status.is_ready_leader());
+  EXPECT_EQ(status.node, 2U);
+  EXPECT_EQ(status.epoch, 3U);
+  EXPECT_EQ(status.height, 100U);
+  EXPECT_THAT(status.voters, testing::ElementsAre(1U, 2U));
+  ASSERT_EQ(status.peers.size(), 1U);
+  EXPECT_TRUE(status.peers[0].is_heard());
+  EXPECT_TRUE(status.peers[0].has_full_disk());
+}
+
+TEST(StatusFields, AClientReadsWhatTheNodeSaysOfItsDisk) {
+  Report report;
+  report.status.disk_full = true;
+  report.first_block = Height(7);
+  report.lost_writes.through = Height(9);
+  report.log.latencies = {{0.5, 4}};
+  report.upkeep.holes.emplace_back().last = Height(8);
+  report.upkeep.scrub_error = "unreadable";
+
+  const NodeStatus status = NodeStatus::parse(status_json(report));
+  EXPECT_TRUE(status.has_full_disk());
+  EXPECT_EQ(status.first_block, 7U);
+  EXPECT_EQ(status.lost_writes.value().height, 9U);
+  EXPECT_THAT(status.log_sync.value().buckets, testing::ElementsAre(testing::Pair(0.5, 4U)));
+  EXPECT_EQ(status.holes.at(0).last, 8U);
+  EXPECT_EQ(status.scrub.error, "unreadable");
+}
+
+TEST(StatusFields, AMissingOrMalformedFieldIsUnknown) {
+  const auto status = NodeStatus::parse(R"({"node": 1, "ready": "yes", "peers": [7], "scrub": 1})");
+  EXPECT_EQ(status.node, 1U);
+  EXPECT_FALSE(status.ready.has_value());
+  EXPECT_FALSE(status.disk_full.has_value());
+  EXPECT_FALSE(status.reports_upkeep);
+  EXPECT_TRUE(status.peers.empty());
+  for (const char* text : {"", "[]", "{"}) EXPECT_FALSE(NodeStatus::parse(text).is_parsed) << text;
+}
+
+}  // namespace
+}  // namespace paxledger::node
