@@ -66,10 +66,6 @@ struct SizeBound {
   void text(std::string_view data) { bytes(data); }
 };
 
-struct Text {
-  std::string_view text;
-};
-
 // Writes one item by its type. A string is bytes, an optional an array of no or one item, and a
 // function writes the item itself.
 template <class Out, class T>
@@ -82,8 +78,6 @@ void pack(Out& out, const T& item) {
     out.number(item.value());
   } else if constexpr (std::is_same_v<T, Timestamp>) {
     out.number(item.microseconds());
-  } else if constexpr (std::is_same_v<T, Text>) {
-    out.text(item.text);
   } else if constexpr (std::is_same_v<T, std::string>) {
     out.bytes(item);
   } else if constexpr (requires { item.view(); }) {

@@ -7,8 +7,7 @@
 #include "base/try.hpp"
 #include "kv/commands/command.hpp"
 #include "wire/client/client_codec.hpp"
-#include "wire/client/client_kinds.hpp"
-#include "wire/client/client_place.hpp"
+#include "wire/client/field_codec.hpp"
 #include "wire/pack.hpp"
 
 namespace paxledger::wire {
@@ -20,81 +19,13 @@ constexpr std::size_t kCommandBytesMax =
 constexpr std::uint32_t kScanCountMax = 4096;
 constexpr std::size_t kRequestItemsMax = 16;  // more fields than any request has
 
-void put(auto& out, const ExecuteRequest& m) {
-  pack_array(out, RequestKind::execute, m.id, m.budget_ms, m.command);
-}
-void put(auto& out, const GetRequest& m) {
-  pack_array(out, RequestKind::get, m.id, m.budget_ms, m.consistency, m.key);
-}
-void put(auto& out, const ScanRequest& m) {
-  pack_array(out, RequestKind::scan, m.id, m.budget_ms, m.consistency, m.prefix, m.after,
-             m.count_max, m.at);
-}
-void put(auto& out, const ProveRequest& m) {
-  pack_array(out, RequestKind::prove, m.id, m.budget_ms, m.from, m.to, m.known, m.at);
-}
-void put(auto& out, const ChainRequest& m) {
-  pack_array(out, m.with_outcomes ? RequestKind::chain_with_outcomes : RequestKind::chain, m.id,
-             m.budget_ms, m.first, m.bytes_max);
-}
-void put(auto& out, const ViewRequest& m) {
-  pack_array(out, RequestKind::view, m.id, m.budget_ms, m.consistency, m.transaction, m.revision,
-             m.is_page);
-}
-void put(auto& out, const HistoryRequest& m) {
-  pack_array(out, RequestKind::history, m.id, m.budget_ms, m.query.range.from, m.query.range.to,
-             packed(m.query.from), m.query.time, m.query.after, m.query.count_max,
-             m.query.is_lookup);
-}
-void put(auto& out, const WatchRequest& m) {
-  pack_array(out, m.is_turn ? RequestKind::turn : RequestKind::watch, m.id, m.budget_ms,
-             m.query.range.from, m.query.range.to, packed(m.query.from), m.query.previous,
-             m.wait_ms);
-}
-void put(auto& out, const LeasesRequest& m) {
-  if (!m.query.keys_from.empty()) {
-    pack_array(out, RequestKind::lease_keys, m.id, m.budget_ms, m.query.first, m.query.count_max,
-               m.query.keys_max, m.query.keys_from);
-    return;
-  }
-  pack_array(out, RequestKind::leases, m.id, m.budget_ms, m.query.first, m.query.count_max,
-             m.query.keys_max);
-}
-void put(auto& out, const TopicsRequest& m) {
-  pack_array(out, RequestKind::topics, m.id, m.budget_ms, m.query.prefix, m.query.from);
-}
-void put(auto& out, const DiffRequest& m) {
-  pack_array(out, RequestKind::diff, m.id, m.budget_ms, kv::encode_diff_query(m.query));
-}
-void put(auto& out, const AdminRequest& m) {
-  pack_array(out, RequestKind::admin, m.id, m.budget_ms, Text{m.action}, Text{m.argument});
+void put_request(auto& out, const ClientRequest& request) {
+  FieldWriter writer(out);
+  std::visit([&writer](const auto& m) { writer.message(kRequestTable, m, m.id, m.budget_ms); },
+             request);
 }
 
-std::optional<std::uint64_t> get_optional(Unpacker& in) {
-  if (in.array(1) == 0) return std::nullopt;
-  return in.number();
-}
-
-kv::PastQuery get_past_query(Unpacker& in) {
-  kv::PastQuery query{{std::string(in.bytes_view()), std::string(in.bytes_view())}, get_place(in)};
-  if (const auto time = get_optional(in)) query.time = Timestamp(*time);
-  query.after = in.position<Revision>();
-  query.count_max = in.integer<std::uint32_t>();
-  query.is_lookup = in.boolean();
-  return query;
-}
-
-kv::ChangeQuery get_change_query(Unpacker& in) {
-  return {
-      {std::string(in.bytes_view()), std::string(in.bytes_view())}, get_place(in), in.boolean()};
-}
-
-kv::Consistency get_consistency(Unpacker& in) {
-  return static_cast<kv::Consistency>(
-      in.number(static_cast<std::uint64_t>(kv::Consistency::local)));
-}
-
-// What is wrong with a request that is well-formed.
+// Each check says what is wrong with a request that is well-formed.
 std::optional<Error> check_key(const SharedBytes& key, bool may_be_empty) {
   if (key.empty() && !may_be_empty) return Error{ErrorCode::bad_request, "the key is empty"};
   if (key.size() > kv::kKeyBytesMax) {
@@ -180,85 +111,12 @@ std::optional<Error> check(const AdminRequest& /*m*/) {
 }
 
 ClientRequest get_request(Unpacker& in) {
-  const std::size_t items = in.array(kRequestItemsMax);
-  const auto kind = static_cast<RequestKind>(in.integer<std::uint8_t>());
-  const std::uint64_t id = in.number();
-  const auto budget_ms = in.integer<std::uint32_t>();
-  const auto arity = [&](std::size_t fields) {
-    if (items != 3 + fields) in.fail("as many fields as a request of this kind has");
-  };
+  const MessageHead head{.items = in.array(kRequestItemsMax),
+                         .kind = in.integer<std::uint8_t>(),
+                         .id = in.number(),
+                         .budget_ms = in.integer<std::uint32_t>()};
   if (in.failed()) return ExecuteRequest{};
-  switch (kind) {
-    case RequestKind::execute:
-      arity(1);
-      return ExecuteRequest{id, budget_ms, in.bytes()};
-    case RequestKind::get:
-      arity(2);
-      return GetRequest{id, budget_ms, get_consistency(in), in.bytes()};
-    case RequestKind::scan:
-      arity(5);
-      return ScanRequest{id,
-                         budget_ms,
-                         get_consistency(in),
-                         in.bytes(),
-                         in.bytes(),
-                         in.integer<std::uint32_t>(),
-                         in.position<Height>()};
-    case RequestKind::prove:
-      arity(4);
-      return ProveRequest{
-          id, budget_ms, in.bytes(), in.bytes(), in.position<Height>(), in.position<Height>()};
-    case RequestKind::view: {
-      arity(4);
-      ViewRequest m{id, budget_ms, get_consistency(in), in.bytes()};
-      if (const auto revision = get_optional(in)) m.revision = Revision(*revision);
-      m.is_page = in.boolean();
-      return m;
-    }
-    case RequestKind::history:
-      arity(7);
-      return HistoryRequest{id, budget_ms, get_past_query(in)};
-    case RequestKind::topics:
-      arity(2);
-      return TopicsRequest{
-          id, budget_ms, {std::string(in.bytes_view()), std::string(in.bytes_view())}};
-    case RequestKind::watch:
-    case RequestKind::turn:
-      arity(5);
-      return WatchRequest{id, budget_ms, get_change_query(in), in.integer<std::uint32_t>(),
-                          kind == RequestKind::turn};
-    case RequestKind::leases:
-      arity(3);
-      return LeasesRequest{
-          id,
-          budget_ms,
-          {in.id<LeaseId>(), in.integer<std::uint32_t>(), in.integer<std::uint32_t>()}};
-    case RequestKind::lease_keys: {
-      arity(4);
-      kv::LeaseQuery query{in.id<LeaseId>(), in.integer<std::uint32_t>(),
-                           in.integer<std::uint32_t>(), std::string(in.bytes_view())};
-      if (query.keys_from.empty()) in.fail("the first key to name");
-      return LeasesRequest{id, budget_ms, std::move(query)};
-    }
-    case RequestKind::diff: {
-      arity(1);
-      auto query = kv::decode_diff_query(in.bytes_view());
-      if (!query) in.fail("a question about changes");
-      return DiffRequest{id, budget_ms, query ? std::move(*query) : kv::DiffQuery()};
-    }
-    case RequestKind::chain:
-    case RequestKind::chain_with_outcomes:
-      arity(2);
-      return ChainRequest{id, in.position<Height>(),
-                          std::min<std::uint32_t>(in.integer<std::uint32_t>(), kChainReplyBytesMax),
-                          budget_ms, kind == RequestKind::chain_with_outcomes};
-    case RequestKind::admin:
-      arity(2);
-      return AdminRequest{id, budget_ms, in.text(kAdminActionBytesMax),
-                          in.text(kAdminArgumentBytesMax)};
-  }
-  in.fail("a known kind of request");
-  return ExecuteRequest{};
+  return FieldReader<ClientRequest>(in).message(kRequestTable, head);
 }
 
 // The id of the request that begins at the reader's place, or 0. Moves the reader.
@@ -299,8 +157,11 @@ bool PacketWriter::make_room(std::size_t items, std::size_t bytes) {
   if (empty()) {
     Packer out(packet_);
     const auto list = [this](Packer&) { count_at_ = begin_counted_array(packet_); };
-    node_ ? pack_array(out, kClientProtocolVersion, cluster_, *node_, list)
-          : pack_array(out, kClientProtocolVersion, cluster_, list);
+    if (node_) {
+      pack_array(out, kClientProtocolVersion, cluster_, *node_, list);
+    } else {
+      pack_array(out, kClientProtocolVersion, cluster_, list);
+    }
   } else if (packet_.size() + bytes > kClientPacketBytesGoal ||
              count_ + items > kClientPacketItemsMax) {
     return false;
@@ -318,10 +179,10 @@ std::string PacketWriter::finish() {
 
 bool RequestWriter::add(const ClientRequest& request) {
   SizeBound bound;
-  std::visit([&bound](const auto& m) { put(bound, m); }, request);
+  put_request(bound, request);
   if (!make_room(1, bound.size)) return false;
   Packer out(packet_);
-  std::visit([&out](const auto& m) { put(out, m); }, request);
+  put_request(out, request);
   return true;
 }
 
