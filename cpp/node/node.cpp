@@ -137,18 +137,16 @@ std::optional<StartFailure> Node::open(storage::OpenMode mode) {
 
 void Node::start_replica(NodeStorage::Opened opened) {
   for (const storage::Notice& notice : opened.notices) log_notice(notice);
-  damage_ = opened.recovered.damage;
-  if (!damage_.empty()) {
+  repairs_.damage = opened.recovered.damage;
+  if (!repairs_.damage.empty()) {
     ++counters_.repairs;
     logging::warn("serves no reads until the missing blocks are restored from peers");
   }
   storage_ = std::move(opened.node_storage);
-  pending_sends_ = PendingSends();
-  reported_ = Ticket();
-  log_position_ = 0;
-  stored_sightings_ = opened.recovered.sightings;
-  disk_state_ = {};
-  repair_from_ = opened.recovered.applied.height().next();
+  log_writes_ = LogWrites();
+  sightings_.on_disk = opened.recovered.sightings;
+  room_.reported = {};
+  repairs_.first_missing = opened.recovered.applied.height().next();
   const storage::Identity& identity = storage_->identity();
   peers_->set_incarnation(identity.incarnation);
   engine::Settings settings{.self = self_,
@@ -175,29 +173,38 @@ void Node::start_replica(NodeStorage::Opened opened) {
 
 void Node::run() {
   admit_connections();
-  while (!stop_by_ || (has_work() && now_ < *stop_by_)) poll_once();
+  while (!shutdown_ || (has_work() && now_ < shutdown_->deadline)) {
+    poll_once();
+    check_invariants();
+  }
   stop();
 }
 
+void Node::check_invariants() const {
+  invariant((storage_ == nullptr) == is_reopening(), "a node has a storage, or reopens it");
+  invariant(!repairs_.wanted, "a repair begins in the poll that asks for it");
+  invariant(admin_.voters_wanted.empty(), "the replica gets a change of voters in the same poll");
+}
+
 Node::Ready Node::wait() {
-  Instant deadline =
-      is_reopening()
-          ? now_ + kReopeningPoll
-          : std::min({replica_->next_deadline(), peers_->next_deadline(), upkeep_link_.next_tick});
-  if (stop_by_) deadline = std::min(deadline, *stop_by_);
+  Instant deadline = is_reopening() ? now_ + kReopeningPoll
+                                    : std::min({replica_->next_deadline(), peers_->next_deadline(),
+                                                upkeep_link_.ticks.next_tick()});
+  if (shutdown_) deadline = std::min(deadline, shutdown_->deadline);
   deadline = std::min(deadline, service_->next_deadline(now_));
   if (clients_->has_requests()) deadline = now_;
   std::optional<Duration> timeout;
   if (deadline != Instant::never()) timeout = deadline - monotonic_now();
   poller_.wait(timeout);
   warn_if_late(monotonic_now() - std::max(deadline, now_));
-  return {poller_.readable(0),
-          poller_.readable(1) || clients_->has_requests(),
-          poller_.readable(2),
-          poller_.readable(3),
-          poller_.readable(4) && !stop_by_,
-          poller_.readable(5),
-          authenticator_ && poller_.readable(6)};
+  // open_ports() has added the descriptors in this order.
+  return {.peers = poller_.readable(0),
+          .clients = poller_.readable(1) || clients_->has_requests(),
+          .log_durable = poller_.readable(2),
+          .events = poller_.readable(3),
+          .stop = poller_.readable(4) && !shutdown_,
+          .dialers = poller_.readable(5),
+          .connections = authenticator_ && poller_.readable(6)};
 }
 
 void Node::warn_if_late(Duration late) const {
@@ -210,7 +217,7 @@ void Node::poll_once() {
   const Ready ready = wait();
   now_ = std::max(now_, monotonic_now());
   ++counters_.wake_ups;
-  admin_bytes_ = 0;
+  admin_.reply_bytes = 0;
   engine::Output out;
   if (ready.stop) begin_to_stop(out);
   if (ready.connections) admit_connections();
@@ -218,7 +225,7 @@ void Node::poll_once() {
   if (is_reopening()) return poll_while_reopening(ready);
 
   notice_deletion();
-  if (std::exchange(nodes_changed_, false)) {
+  if (std::exchange(node_list_.has_changed, false)) {
     replica_->step(engine::NodesChanged{configuration_.node_ids()}, now_, out);
   }
   if (ready.log_durable) release_durable(out);
@@ -230,7 +237,7 @@ void Node::poll_once() {
   begin_reads(out);
   if (replica_->next_deadline() <= now_) replica_->step(engine::TimerFired{wall_now()}, now_, out);
   carry_out(out);
-  if (repair_wanted_) repair(*std::exchange(repair_wanted_, std::nullopt));
+  if (repairs_.wanted) repair(*std::exchange(repairs_.wanted, std::nullopt));
 }
 
 ClusterTime Node::cluster_time() const {
@@ -241,10 +248,8 @@ ClusterTime Node::cluster_time() const {
 void Node::release_durable(engine::Output& out) {
   log_durable_event_.clear();  // before durable(), so that no later ticket is missed
   const Ticket durable = storage_->durable();
-  if (durable <= reported_) return;
-  reported_ = durable;
-  log_position_ = storage_->log_position();
-  auto released = pending_sends_.release(durable);
+  if (durable <= log_writes_.durable()) return;
+  auto released = log_writes_.confirm(durable, storage_->log_position());
   counters_.peer_messages_out += released.size();
   peers_->post(std::move(released));
   replica_->step(engine::Persisted{durable, wall_now()}, now_, out);
@@ -253,14 +258,14 @@ void Node::release_durable(engine::Output& out) {
 void Node::report_disk_state(engine::Output& out) {
   engine::DiskChanged state = storage_->disk_state();
   if (is_deleted_) state.full = true;
-  if (state == disk_state_) return;
-  if (state.full && !disk_state_.full && !disk_.is_deleted()) {
+  if (state == room_.reported) return;
+  if (state.full && !room_.reported.full && !disk_.is_deleted()) {
     logging::error("disk full: {}; serves reads only until there is room",
                    configuration_.node_directory(self_).string());
-  } else if (disk_state_.full && !state.full) {
+  } else if (room_.reported.full && !state.full) {
     logging::info("the disk has room again; serves writes");
   }
-  disk_state_ = state;
+  room_.reported = state;
   replica_->step(state, now_, out);
 }
 
@@ -274,17 +279,17 @@ void Node::stop_for_version(Version unknown) {
 }
 
 void Node::store_sightings() {
-  store_sightings_at_ = now_ + kSightingsInterval;
+  sightings_.next_look = now_ + kSightingsInterval;
   // Only directories of later versions have the file.
   if (replica_->applied().store().version() == kFirstVersion) return;
-  if (replica_->sightings() == stored_sightings_) return;
-  stored_sightings_ = replica_->sightings();
-  storage_->store_sightings(stored_sightings_);
+  if (replica_->sightings() == sightings_.on_disk) return;
+  sightings_.on_disk = replica_->sightings();
+  storage_->store_sightings(sightings_.on_disk);
 }
 
 void Node::carry_out(engine::Output& out) {
   if (out.unknown_version) stop_for_version(*out.unknown_version);
-  peers_->set_standing(replica_->applied().store().version(), log_position_);
+  peers_->set_standing(replica_->applied().store().version(), log_writes_.position());
   counters_.peer_messages_out += out.send_now.size();
   peers_->post(std::move(out.send_now));
   if (!out.new_blocks.empty()) applied_at_ = now_;
@@ -295,11 +300,11 @@ void Node::carry_out(engine::Output& out) {
   flush_replies();
   peers_->flush(now_);
   if (!out.persist.empty()) {
-    pending_sends_.add(out.persist.ticket, std::move(out.persist.send_after));
+    log_writes_.submit(out.persist.ticket, std::move(out.persist.send_after));
     storage_->submit(out.persist.ticket, std::move(out.persist.records));
   }
   if (out.raise_directory) storage_->raise_directory(*out.raise_directory);
-  if (now_ >= store_sightings_at_) store_sightings();
+  if (now_ >= sightings_.next_look) store_sightings();
   if (!out.new_blocks.empty()) {
     counters_.blocks_applied += out.new_blocks.size();
     for (const ledger::Block& block : out.new_blocks) {
@@ -323,7 +328,7 @@ void Node::carry_out(engine::Output& out) {
   }
   carry_out_snapshots(out);
   if (out.outdated) {
-    repair_wanted_ = {
+    repairs_.wanted = {
         .reason =
             "comes back as a new incarnation, which votes once the leader has made it a voter",
         .kind = RepairRequest::Kind::outdated,
@@ -331,11 +336,12 @@ void Node::carry_out(engine::Output& out) {
     return;
   }
   if (out.diverged_at) {
-    const Height first = repair_from(*out.diverged_at);
-    repair_wanted_ = {first, "its chain differs from the majority's at or below height " +
-                                 std::to_string(out.diverged_at->value()) +
-                                 "; quarantines its blocks from height " +
-                                 std::to_string(first.value())};
+    const Height first =
+        repairs_.divergence.next_attempt(std::min(*out.diverged_at, height()), now_);
+    repairs_.wanted = {first, "its chain differs from the majority's at or below height " +
+                                  std::to_string(out.diverged_at->value()) +
+                                  "; quarantines its blocks from height " +
+                                  std::to_string(first.value())};
   }
 }
 
@@ -343,17 +349,18 @@ void Node::carry_out(engine::Output& out) {
 
 void Node::begin_to_stop(engine::Output& out) {
   logging::info("stopping; {} requests are unanswered", service_->pending().size());
-  stop_by_ = now_ + kStopTimeout;
+  shutdown_ = Shutdown{.deadline = now_ + kStopTimeout};
   service_->end_polls({ErrorCode::shutting_down, "the node is stopping; try another one"});
   if (is_reopening()) return;
-  hands_over_ = replica_->role() == engine::Role::leader && configuration_.nodes.size() > 1;
+  shutdown_->hands_over =
+      replica_->role() == engine::Role::leader && configuration_.nodes.size() > 1;
   replica_->step(engine::HandOver{}, now_, out);
 }
 
 // Whether requests wait for answers, or no other node leads yet: it may need blocks of this one.
 bool Node::has_work() const {
   if (service_->pending().size() > 0 || clients_->has_requests()) return true;
-  if (!hands_over_ || is_reopening()) return false;
+  if (!shutdown_->hands_over || is_reopening()) return false;
   const NodeId leader = replica_->status(now_).leader;
   return leader == self_ || leader == kNobody;
 }
@@ -382,7 +389,7 @@ void Node::stop() {
   authenticator_.reset();
   clients_.reset();
   // Stop answering the HTTP server, which would otherwise wait for this thread.
-  reports_wanted_ = kReportsWantedMax;
+  report_requests_.close();
   static_cast<void>(events_->take_all());
   http_->close();
   store_sightings();

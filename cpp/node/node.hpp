@@ -1,7 +1,17 @@
 // One node of a cluster: the event loop between sockets, disk and replica.
+//
+// The replica (engine/replica.hpp) decides everything, but does no I/O. One poll of the loop waits
+// for input, steps the replica with all of it, and then carries out the collected output. Start
+// reading at poll_once() and carry_out() in node.cpp.
+//
+// A node is in one of four conditions:
+//  - It serves.
+//  - It reopens: another thread reads the directory again, after which the node gets a new storage
+//    and a new replica (storage/node_repair.cpp).
+//  - Its directory was deleted, and it keeps its state for a backup (storage/node_deleted.cpp).
+//  - It stops: it hands the lead over, and answers the requests that it has accepted.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <future>
 #include <map>
@@ -29,12 +39,16 @@
 #include "node/extensions.hpp"
 #include "node/http/http_server.hpp"
 #include "node/http/report.hpp"
+#include "node/http/report_requests.hpp"
 #include "node/peers/address_keeper.hpp"
 #include "node/peers/pending_sends.hpp"
 #include "node/service/block_reads.hpp"
 #include "node/service/client_service.hpp"
 #include "node/signer.hpp"
+#include "node/storage/log_writes.hpp"
 #include "node/storage/node_storage.hpp"
+#include "node/storage/repairs.hpp"
+#include "node/storage/upkeep_link.hpp"
 #include "storage/disk/guarded_disk.hpp"
 
 namespace paxledger::node {
@@ -46,6 +60,8 @@ namespace paxledger::node {
 // Invariants:
 //  1. Messages in send_after leave only after storage_ reported their ticket as durable.
 //  2. Every accepted request is answered once, unless its connection or the process ends first.
+//  3. Between two polls, the node either has a storage or reopens it, and no repair or change of
+//     the voters waits to begin.
 class Node {
  public:
   // Opens the data directory and the ports, and starts the threads. `stop_descriptor`, owned by the
@@ -71,18 +87,37 @@ class Node {
   static constexpr std::size_t kBytesPerPoll = std::size_t{2} << 20;
 
   static constexpr std::size_t kAdminBytesPerPoll = std::size_t{1} << 20;
-  static constexpr int kReportsWantedMax = 16;
 
-  struct RepairRequest {
-    std::optional<Height> first;  // quarantine from here on
-    std::string reason;
-    enum class Kind : std::uint8_t {
-      blocks,    // they have diverged, and come from peers
-      state,     // it is built again from the blocks; `first` applies to snapshots only
-      install,   // a peer's snapshot is complete
-      outdated,  // the directory was put back to an older state
-    } kind = Kind::blocks;
-    bool starts_over = false;  // as a new incarnation, with an empty log
+  // The file of sightings says how far each peer's log had come (storage/sightings_file.hpp).
+  struct StoredSightings {
+    std::map<NodeId, paxos::Sighting> on_disk;
+    Instant next_look;
+  };
+
+  // A secured cluster keeps its list of nodes in the replicated state.
+  struct NodeList {
+    std::unique_ptr<AddressKeeper> keeper;
+    Revision revision;         // update_nodes() has seen this revision of the list.
+    bool has_changed = false;  // The replica hears of it in the next poll.
+  };
+
+  struct AdminWork {
+    std::size_t reply_bytes = 0;                      // It counts the replies of this poll.
+    std::size_t verifications = 0;                    // These are under way.
+    std::vector<engine::VotersWanted> voters_wanted;  // The replica gets them after the commands.
+  };
+
+  // Each limits how often one kind of trouble is logged.
+  struct LogPacers {
+    net::LogPacer peer_errors;
+    net::LogPacer dial_errors{std::chrono::minutes(1)};
+    net::LogPacer refused_keys{std::chrono::minutes(1)};  // A removed node tries for ever.
+    net::LogPacer disk_errors;
+  };
+
+  struct Shutdown {
+    Instant deadline;
+    bool hands_over = false;  // The node led when it was told to stop.
   };
 
   // node.cpp: start, the loop, stop
@@ -91,6 +126,7 @@ class Node {
   // Waits for input, steps the replica, and carries out its output once, so that everything for one
   // peer, connection or disk travels together.
   void poll_once();
+  void check_invariants() const;
   struct Ready {
     bool peers = false;
     bool clients = false;
@@ -140,8 +176,6 @@ class Node {
   [[nodiscard]] bool is_reopening() const { return reopened_.valid(); }
   void poll_while_reopening(const Ready& ready);
   void finish_reopening();
-  // The first block to quarantine after a divergence at or below `at`.
-  [[nodiscard]] Height repair_from(Height at);
   void dismiss_lost_writes(net::ConnectionId connection, const wire::AdminRequest& request);
   void take(LostWritesChanged& event);
 
@@ -195,75 +229,53 @@ class Node {
   void start_verify(net::ConnectionId connection, const wire::AdminRequest& request);
   void answer_json(net::ConnectionId connection, std::uint64_t id, std::string json);
 
+  // Members are destroyed from the last to the first, so each comes after those that it uses.
   config::Configuration configuration_;  // only its nodes change
   const NodeId self_;
   const int stop_descriptor_;
   const Instant started_;
   Counters counters_;
   Extensions extensions_;
+  Instant now_;  // The loop reads the clock once in each poll.
 
+  // The other parts and their threads use these.
   storage::GuardedDisk disk_;
-  bool is_deleted_ = false;  // what disk_ said at the start of this poll
+  bool is_deleted_ = false;  // `disk_` said so at the start of this poll.
   net::Context context_;
   net::Wakeup log_durable_event_;
   std::unique_ptr<EventMailbox> events_;
-  std::atomic<int> reports_wanted_ = 0;  // in the mailbox
+  ReportRequests report_requests_;
 
+  // --- The storage ---
   std::unique_ptr<NodeStorage> storage_;
-  std::future<std::variant<NodeStorage::Opened, StartFailure>> reopened_;  // during a repair
+  upkeep::Status::Counters upkeep_counters_;  // They pass from the old storage to the new one.
+  std::future<std::variant<NodeStorage::Opened, StartFailure>> reopened_;
+  LogWrites log_writes_;
+  StoredSightings sightings_;
+  UpkeepLink upkeep_link_;
+  DiskRoom room_;
+  Repairs repairs_;
+
+  // --- The replica ---
   std::optional<engine::Replica> replica_;
   std::uint64_t replicas_started_ = 0;
+  Instant applied_at_;  // The replica last applied a block at this time.
   std::unique_ptr<Signer> signer_;
-  std::string damage_;              // found on disk and not repaired yet
-  Height repair_from_;              // the first block that was missing when replica_ started
-  Ticket reported_;                 // as durable, to the replica
-  std::uint64_t log_position_ = 0;  // the same; 0 before the first write of this replica
-  std::map<NodeId, paxos::Sighting> stored_sightings_;
-  Instant store_sightings_at_;
-  engine::DiskChanged disk_state_;  // as reported to the replica
-  PendingSends pending_sends_;
 
+  // --- The network ---
   std::optional<net::PeerTransport> peers_;
   std::optional<ClientServer> clients_;
-  // With keys. Closed first: sockets wait for its answers before they close.
+  // Only a secured cluster has it. It closes first, because sockets would wait for its answers.
   std::optional<net::Authenticator> authenticator_;
   net::Poller poller_;
   std::optional<ClientService> service_;
   std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<AddressKeeper> address_keeper_;  // with keys
-
-  // Collected within one poll.
-  Instant now_;
-  Instant applied_at_;          // when there were new blocks last
-  Revision nodes_revision_;     // of the nodes that update_nodes() has seen
-  bool nodes_changed_ = false;  // the replica hears of it in the next poll
-
-  std::size_t admin_bytes_ = 0;
-
+  NodeList node_list_;
   BlockReads block_reads_;
-  net::LogPacer peer_errors_;
-  net::LogPacer dial_errors_{std::chrono::minutes(1)};
-  net::LogPacer refused_keys_{std::chrono::minutes(1)};  // a removed node tries for ever
-  net::LogPacer disk_errors_;
-  // It begins anew with each storage_.
-  struct UpkeepLink {
-    Instant next_tick;
-    Instant next_look;
-    upkeep::Situation last;
-    bool wants_state = false;
-    bool notes_backup = false;
-  } upkeep_link_;
-  upkeep::Status::Counters upkeep_counters_;  // of the storage that is being reopened
-  Height urgent_first_;                       // see upkeep::Situation
-  DiskGrowth growth_;
-  std::size_t verifications_under_way_ = 0;
-  std::optional<RepairRequest> repair_wanted_;
-  std::uint64_t repairs_in_a_row_ = 0;
-  LostWrites lost_writes_;
-  std::optional<Instant> last_repair_;
-  std::optional<Instant> stop_by_;
-  bool hands_over_ = false;  // it led when it was told to stop
-  std::vector<engine::VotersWanted> voters_wanted_;
+  AdminWork admin_;
+
+  LogPacers pacers_;
+  std::optional<Shutdown> shutdown_;
 };
 
 }  // namespace paxledger::node

@@ -14,8 +14,6 @@
 namespace paxledger::node {
 namespace {
 
-using std::chrono::seconds;
-
 void add_drops(std::map<std::string, std::uint64_t>& reasons, const std::string& where,
                const net::DropCounter& drops) {
   for (std::size_t i = 0; i < net::kDropReasons; ++i) {
@@ -65,7 +63,7 @@ void Node::take_events(engine::Output& out) {
 }
 
 void Node::log_disk_error(std::string_view what, const Error& error) {
-  if (const auto held_back = disk_errors_.allow(now_)) {
+  if (const auto held_back = pacers_.disk_errors.allow(now_)) {
     logging::error("{}: {} ({} more since the last line)", what, error.message, *held_back);
   }
 }
@@ -122,7 +120,7 @@ void Node::take(ChainVerified& event) {
     storage_->upkeep().verify(event.request, false);
     return;
   }
-  --verifications_under_way_;
+  --admin_.verifications;
   const auto request = service_->take_pending(event.request);
   if (!event.report.ok()) {
     if (request) {
@@ -139,7 +137,7 @@ void Node::take(ChainVerified& event) {
     repair.restored = status.head.height;
     repair.reason = status.repair_reason;
     if (status.non_voting || status.repair_through > Height(0)) {
-      repair.from = repair_from_;
+      repair.from = repairs_.first_missing;
       repair.through = status.repair_through;
     }
     const std::vector<upkeep::Hole> holes = storage_->upkeep().status().holes;
@@ -160,32 +158,15 @@ void Node::sign(engine::StateCopy copy) {
 }
 
 void Node::take(ReportWanted& event) {
-  --reports_wanted_;
   Report answer = report();
   if (replica_) answer.topics = replica_->applied().store().topics({}).topics;
-  event.answer.set_value(std::move(answer));
+  report_requests_.answer(event, std::move(answer));
 }
 
 std::optional<Report> Node::ask_for_report() {
-  // Requests that timed out stay in the mailbox until the loop takes them.
-  if (reports_wanted_.fetch_add(1) >= kReportsWantedMax) {
-    --reports_wanted_;
-    return std::nullopt;
-  }
-  ReportWanted wanted;
-  auto answer = wanted.answer.get_future();
-  if (!events_->push(std::move(wanted))) {
-    --reports_wanted_;
-    return std::nullopt;
-  }
-  if (answer.wait_for(seconds(1)) != std::future_status::ready) return std::nullopt;
-  try {
-    Report report = answer.get();
-    report.resources = read_resources(configuration_.node_directory(self_));
-    return report;
-  } catch (const std::future_error&) {
-    return std::nullopt;  // the node stops
-  }
+  std::optional<Report> answer = report_requests_.ask(*events_);
+  if (answer) answer->resources = read_resources(configuration_.node_directory(self_));
+  return answer;
 }
 
 Report Node::report() const {
@@ -203,12 +184,12 @@ Report Node::report() const {
     report.status.repairing = true;
     report.status.non_voting = true;
     report.status.repair_reason =
-        lost_writes_.is_copying
+        repairs_.lost_writes.is_copying
             ? "copying the blocks that the majority lacks, which needs room on the disk"
             : "reading the data directory again";
   }
-  report.lost_writes = lost_writes_;
-  if (report.status.repairing) report.damage = damage_;
+  report.lost_writes = repairs_.lost_writes;
+  if (report.status.repairing) report.damage = repairs_.damage;
   report.counters = counters_;
   const net::PeerTransport& peers = *peers_;
   const net::ClientListener& clients = clients_->listener();
@@ -234,9 +215,9 @@ Report Node::report() const {
     report.upkeep.since.reset();
   }
   fill_in_from_upkeep(report);
-  report.growth_per_day = growth_.bytes_per_day();
+  report.growth_per_day = room_.growth.bytes_per_day();
   report.archive = configuration_.archive_directory(self_).string();
-  report.pending_sends = pending_sends_.tickets();
+  report.pending_sends = log_writes_.under_way();
   report.client_requests = service_->pending().size();
   report.client_connections = service_->pending().connections();
   report.client_reply_bytes = clients.queued_bytes();

@@ -25,7 +25,7 @@ constexpr std::uint32_t kChainBytesDefault = 1u << 20;
 void Node::drain_clients(engine::Output& out) {
   using Phase = ClientService::Phase;
   const Phase running = is_reopening() ? Phase::reopening : Phase::serving;
-  const ClientService::Moment moment{now_, cluster_time(), stop_by_ ? Phase::stopping : running};
+  const ClientService::Moment moment{now_, cluster_time(), shutdown_ ? Phase::stopping : running};
   clients_->drain(
       kPacketsPerPoll, kRequestsPerPoll, kBytesPerPoll, now_,
       [&](net::ConnectionId connection, std::string_view key, wire::ClientRequest request) {
@@ -39,7 +39,7 @@ void Node::drain_clients(engine::Output& out) {
   if (auto commands = service_->take_commands(); !commands.empty()) {
     replica_->step(engine::CommandsReceived{std::move(commands), wall_now()}, now_, out);
   }
-  for (auto& wanted : std::exchange(voters_wanted_, {})) {
+  for (auto& wanted : std::exchange(admin_.voters_wanted, {})) {
     replica_->step(std::move(wanted), now_, out);
   }
 }
@@ -88,7 +88,7 @@ void Node::begin_client_reads() {
 }
 
 void Node::serve(net::ConnectionId connection, const wire::AdminRequest& request) {
-  if (admin_bytes_ >= kAdminBytesPerPoll) {
+  if (admin_.reply_bytes >= kAdminBytesPerPoll) {
     service_->refuse(connection, request.id,
                      Error{ErrorCode::overloaded, "too many admin requests at once"});
     return;
@@ -127,19 +127,19 @@ void Node::change_voters(net::ConnectionId connection, const wire::AdminRequest&
   auto voters = parse_voters(request.argument);
   if (!voters.ok()) return service_->refuse(connection, request.id, voters.error());
   if (const auto request_id = service_->add_pending({connection, request.id, true})) {
-    voters_wanted_.push_back({*request_id, voters->first, std::move(voters->second),
-                              deadline_of(request.budget_ms, now_)});
+    admin_.voters_wanted.push_back({*request_id, voters->first, std::move(voters->second),
+                                    deadline_of(request.budget_ms, now_)});
   }
 }
 
 void Node::start_verify(net::ConnectionId connection, const wire::AdminRequest& request) {
-  if (verifications_under_way_ >= kVerificationsMax) {
+  if (admin_.verifications >= kVerificationsMax) {
     service_->refuse(connection, request.id,
                      Error{ErrorCode::overloaded, "too many verifications are waiting"});
     return;
   }
   if (const auto request_id = service_->add_pending({connection, request.id, false})) {
-    ++verifications_under_way_;
+    ++admin_.verifications;
     storage_->upkeep().verify(*request_id, replica_->status(now_).repairing);
   }
 }
@@ -180,7 +180,7 @@ void Node::set_fault(net::ConnectionId connection, const wire::AdminRequest& req
 }
 
 void Node::answer_json(net::ConnectionId connection, std::uint64_t id, std::string json) {
-  admin_bytes_ += json.size();
+  admin_.reply_bytes += json.size();
   clients_->reply(
       connection,
       wire::ValueReply{.id = id, .height = height(), .value = SharedBytes(std::move(json))});

@@ -127,7 +127,7 @@ void Node::admit_connections() {
         const bool is_known =
             configuration_.find_key(key) != nullptr ||
             (domain == net::kClientDomain && find_user(key, configuration_, state, cluster_time()));
-        if (const auto held_back = is_known ? std::nullopt : refused_keys_.allow(now_)) {
+        if (const auto held_back = is_known ? std::nullopt : pacers_.refused_keys.allow(now_)) {
           logging::warn(
               "refused {} at the port for {}: its key {} is not known here ({} more since the last "
               "line)",
@@ -139,15 +139,16 @@ void Node::admit_connections() {
 
 void Node::update_nodes() {
   if (!configuration_.has_keys()) return;
-  if (!address_keeper_) address_keeper_ = std::make_unique<AddressKeeper>(configuration_, self_);
+  if (!node_list_.keeper)
+    node_list_.keeper = std::make_unique<AddressKeeper>(configuration_, self_);
   const auto entry = replica_->applied().store().find(kv::kNodesKey);
-  if (!entry || entry->revision == nodes_revision_) return;
-  nodes_revision_ = entry->revision;
+  if (!entry || entry->revision == node_list_.revision) return;
+  node_list_.revision = entry->revision;
   auto newest = config::parse_configuration(entry->value, configuration_.nodes_file());
   if (!newest) return logging::error("ignored the new nodes: {}", newest.error().message);
   if (newest->nodes_version == configuration_.nodes_version &&
       note_edited_list(configuration_, newest->nodes)) {
-    address_keeper_->publish(configuration_);
+    node_list_.keeper->publish(configuration_);
   }
   // A node that fetches the history finds older ones first.
   if (newest->nodes_version <= configuration_.nodes_version) return;
@@ -161,9 +162,9 @@ void Node::update_nodes() {
   if (auto connected = peers_->set_peers(peers_of(configuration_, self_)); !connected) {
     logging::error("{}", connected.error().message);
   }
-  nodes_changed_ = true;
+  node_list_.has_changed = true;
   newest->data_dir = configuration_.data_dir;
-  address_keeper_->store(std::move(*newest));
+  node_list_.keeper->store(std::move(*newest));
   const config::NodeEntry own = configuration_.listening(self_);
   if (own.peer != listened.peer || own.client != listened.client || own.http != listened.http) {
     logging::warn("this node was moved to {}; restart it, so that it listens there",

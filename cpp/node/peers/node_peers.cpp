@@ -15,7 +15,7 @@ void Node::tend_connections(engine::Output& out) {
       replica_->step(engine::ConnectionClosed{peer}, now_, out);
     }
     if (event.kind != Kind::unresolved && event.kind != Kind::local_failure) continue;
-    if (dial_errors_.allow(now_)) {
+    if (pacers_.dial_errors.allow(now_)) {
       logging::warn("cannot connect to node {}: {}", peer.value(), event.detail);
     }
   }
@@ -34,7 +34,7 @@ void Node::drain_peers(engine::Output& out) {
     if (peers_->traffic().bytes_received >= bytes_end) return;
     auto packet = peers_->receive(monotonic_now());
     if (!packet.ok()) {
-      if (const auto held_back = peer_errors_.allow(now_)) {
+      if (const auto held_back = pacers_.peer_errors.allow(now_)) {
         logging::warn("{} ({} more since the last line)", packet.error().message, *held_back);
       }
       continue;

@@ -24,7 +24,7 @@ constexpr std::string_view kDeletedAdvice =
 void Node::notice_deletion() {
   if (is_deleted_ || !disk_.is_deleted()) return;
   is_deleted_ = true;
-  upkeep_link_.next_tick = now_;
+  upkeep_link_.ticks.set_next_tick(now_);
   logging::critical("{}: {}", configuration_.node_directory(self_).string(), kDeletedAdvice);
 }
 
@@ -44,8 +44,8 @@ bool Node::failure_is_deletion() {
 
 // Otherwise the peers would count this node as a copy of the history.
 void Node::announce_no_holdings() {
-  if (now_ < upkeep_link_.next_tick) return;
-  upkeep_link_.next_tick = now_ + upkeep::Options().tick;
+  if (now_ < upkeep_link_.ticks.next_tick()) return;
+  upkeep_link_.ticks.set_next_tick(now_ + upkeep::Options().tick);
   const SharedBytes nothing =
       upkeep::encode_message(upkeep::Holdings{.first_block = storage::kHeightMax,
                                               .first_indexed = storage::kHeightMax,

@@ -17,9 +17,6 @@ namespace {
 
 using std::chrono::seconds;
 
-// A repair that follows another within this time was not enough.
-constexpr Duration kRepairsInARow = seconds(60);
-
 // Whether a majority of the voters has another history that is shorter than this node's. The node
 // would wait for blocks that do not exist, and its log would offer the lost writes to the next
 // leader. As a new incarnation it has neither, and that majority can make it a voter again.
@@ -33,18 +30,6 @@ bool is_ahead_of_majority(const engine::Status& status) {
 }
 
 }  // namespace
-
-Height Node::repair_from(Height at) {
-  // The height at which the chains diverge is unknown. Start with the block that is known to
-  // differ; each further attempt goes back sixteen times as far.
-  if (!last_repair_ || now_ - *last_repair_ > kRepairsInARow) repairs_in_a_row_ = 0;
-  const std::uint64_t back = repairs_in_a_row_ == 0 ? 0
-                                                    : std::uint64_t{1} << std::min<std::uint64_t>(
-                                                          4 * repairs_in_a_row_, 62);
-  ++repairs_in_a_row_;
-  const std::uint64_t newest = std::min(at, height()).value();
-  return Height(newest > back ? std::max<std::uint64_t>(newest - back, 1) : 1);
-}
 
 void Node::repair(RepairRequest request) {
   if (disk_.is_deleted()) {
@@ -60,16 +45,16 @@ void Node::repair(RepairRequest request) {
     return logging::error("cannot repair without peers: {}", request.reason);
   } else {
     logging::error("repairing history from peers: {}", request.reason);
-    last_repair_ = now_;
+    repairs_.divergence.note_repair(now_);
     if (request.first) {
-      lost_writes_.through = std::max(lost_writes_.through, height());
-      lost_writes_.is_copying = true;
+      repairs_.lost_writes.through = std::max(repairs_.lost_writes.through, height());
+      repairs_.lost_writes.is_copying = true;
       request.starts_over = is_ahead_of_majority(replica_->status(now_));
     }
   }
   upkeep_counters_ = storage_->upkeep().status().counters;
   block_reads_ = BlockReads();
-  verifications_under_way_ = 0;
+  admin_.verifications = 0;
   service_->fail_all(ErrorCode::timeout, ErrorCode::repairing, "the node is repairing its history");
   flush_replies();
 
@@ -139,27 +124,27 @@ void Node::finish_reopening() {
 }
 
 void Node::dismiss_lost_writes(net::ConnectionId connection, const wire::AdminRequest& request) {
-  if (lost_writes_.is_dismissing) {
+  if (repairs_.lost_writes.is_dismissing) {
     return service_->refuse(connection, request.id,
                             {ErrorCode::overloaded, "a dismissal is under way"});
   }
   if (const auto key = service_->add_pending({connection, request.id, true})) {
-    lost_writes_.is_dismissing = true;
+    repairs_.lost_writes.is_dismissing = true;
     storage_->dismiss_lost(*key);
   }
 }
 
 void Node::take(LostWritesChanged& event) {
-  const Height before = std::exchange(lost_writes_.through, event.through);
+  const Height before = std::exchange(repairs_.lost_writes.through, event.through);
   if (!event.dismissal) {
-    if (!std::exchange(lost_writes_.is_copying, false) && event.through == before) return;
+    if (!std::exchange(repairs_.lost_writes.is_copying, false) && event.through == before) return;
     return logging::error(
         "writes may have been lost: this node had blocks up to height {} that the majority lacks. "
         "Either other nodes were put back to an older state, or the blocks of this node were "
         "forged. `paxledger lost show` lists them",
         event.through.value());
   }
-  lost_writes_.is_dismissing = false;
+  repairs_.lost_writes.is_dismissing = false;
   const bool had_any = before > Height(0);
   if (event.dismissed && had_any) logging::warn("dismissed the blocks that the majority lacks");
   const auto request = service_->take_pending(*event.dismissal);

@@ -22,10 +22,10 @@ void Node::carry_out_snapshots(engine::Output& out) {
     upkeep.offer_state(replica_->applied().store());
   tick_upkeep();
   if (out.wrong_state_at) {
-    repair_wanted_ = {.first = out.wrong_state_at,
-                      .reason = "its state differs from the majority's at height " +
-                                std::to_string(out.wrong_state_at->value()),
-                      .kind = RepairRequest::Kind::state};
+    repairs_.wanted = {.first = out.wrong_state_at,
+                       .reason = "its state differs from the majority's at height " +
+                                 std::to_string(out.wrong_state_at->value()),
+                       .kind = RepairRequest::Kind::state};
   }
 }
 
@@ -40,7 +40,7 @@ bool Node::may_install(NodeId from, const paxos::SnapshotPiece& piece) {
   const auto peers = replica_->status(now_).peers;
   const bool had_time = now_ - started_ > 10 * configuration_.timing.election_timeout;
   if (had_time && std::none_of(peers.begin(), peers.end(), is_other)) return true;
-  if (peer_errors_.allow(now_)) {
+  if (pacers_.peer_errors.allow(now_)) {
     logging::error(
         "refused the snapshot of node {}: no other node signed it with a known key. If the keys "
         "were changed and the cluster serves without this node, stop it, move its data directory "
@@ -74,7 +74,7 @@ void Node::take(SnapshotReceived& event, engine::Output& out) {
     return replica_->step(engine::SnapshotStored{event.height, event.state->next}, now_, out);
   }
   ++counters_.snapshots_received;
-  repair_wanted_ = {
+  repairs_.wanted = {
       .reason = "received the snapshot of height " + std::to_string(event.height.value()),
       .kind = RepairRequest::Kind::install};
 }

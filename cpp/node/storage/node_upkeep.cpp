@@ -9,26 +9,16 @@
 
 namespace paxledger::node {
 
-// Ticks once a second. A change of the peers or of the node's own role is passed on sooner, so that
-// `status` follows it closely.
 void Node::tick_upkeep() {
   if (is_deleted_) return announce_no_holdings();
-  constexpr Duration kLookInterval = std::chrono::milliseconds(100);
-  if (now_ < std::min(upkeep_link_.next_tick, upkeep_link_.next_look)) return;
-  upkeep_link_.next_look = now_ + kLookInterval;
+  if (!upkeep_link_.ticks.is_look_due(now_)) return;
 
   auto situation = upkeep::Situation::of(*replica_, now_, wall_now());
-  const upkeep::Situation& last = upkeep_link_.last;
-  if (now_ < upkeep_link_.next_tick && situation.peers == last.peers &&
-      situation.is_catching_up == last.is_catching_up) {
-    return;
-  }
-  if (!disk_state_.full) urgent_first_ = Height(0);
-  situation.urgent_first = urgent_first_;
+  if (!upkeep_link_.ticks.take_tick(situation, now_)) return;
+  if (!room_.reported.full) room_.urgent_first = Height(0);
+  situation.urgent_first = room_.urgent_first;
   // During a restore, its user would wait for that work.
   if (configuration_.is_incomplete()) situation.may_compress = false;
-  upkeep_link_.next_tick = now_ + upkeep::Options().tick;
-  upkeep_link_.last = situation;
   follow_growth(situation.mark);
   storage_->upkeep().tick(std::move(situation));
 }
@@ -37,12 +27,13 @@ void Node::follow_growth(const kv::PruneMark& mark) {
   constexpr std::uint64_t kUsualLagMax = 64;
   const upkeep::Status status = storage_->upkeep().status();
   // Neither a pruning nor a copy of old blocks says anything about the future.
-  if (mark.asked_at > status.pruned || status.copied_percent) growth_.restart();
+  if (mark.asked_at > status.pruned || status.copied_percent) room_.growth.restart();
   const auto is_ahead = [this](const engine::PeerStatus& peer) {
     return peer.head.height > height().plus(kUsualLagMax);
   };
-  growth_.add(now_, {status.plain_bytes, status.block_bytes, status.index_bytes, status.free_bytes},
-              std::ranges::any_of(replica_->status(now_).peers, is_ahead));
+  room_.growth.add(now_,
+                   {status.plain_bytes, status.block_bytes, status.index_bytes, status.free_bytes},
+                   std::ranges::any_of(replica_->status(now_).peers, is_ahead));
 }
 
 // Only on a full disk, so that the ledger has every other pruning before it happens.
@@ -60,12 +51,12 @@ void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest
         connection, request.id,
         {ErrorCode::bad_request, "pruning by a command needs cluster version 3"});
   }
-  if (!disk_state_.full) {
+  if (!room_.reported.full) {
     return service_->refuse(
         connection, request.id,
         {ErrorCode::compare_failed, "the disk has room: log the command prune"});
   }
-  if (std::exchange(urgent_first_, Height(first)) != Height(first)) {
+  if (std::exchange(room_.urgent_first, Height(first)) != Height(first)) {
     logging::warn("was told to free its full disk by pruning the blocks below {}", first);
   }
   answer_json(connection, request.id, "{}");
@@ -92,7 +83,8 @@ void Node::take(UpkeepSends& event, engine::Output& out) {
 }
 
 void Node::take(UpkeepTells& event, engine::Output& out) {
-  if (std::holds_alternative<engine::SnapshotsChanged>(event.input)) upkeep_link_.next_tick = now_;
+  if (std::holds_alternative<engine::SnapshotsChanged>(event.input))
+    upkeep_link_.ticks.set_next_tick(now_);
   replica_->step(std::move(event.input), now_, out);
 }
 
@@ -101,8 +93,8 @@ void Node::take(StateWanted& /*event*/, engine::Output& /*out*/) {
 }
 
 void Node::take(MemoryCorrupt& /*event*/, engine::Output& /*out*/) {
-  repair_wanted_ = {.reason = "its memory is corrupt: the state no longer matches its hashes",
-                    .kind = RepairRequest::Kind::state};
+  repairs_.wanted = {.reason = "its memory is corrupt: the state no longer matches its hashes",
+                     .kind = RepairRequest::Kind::state};
 }
 
 }  // namespace paxledger::node
