@@ -1,4 +1,4 @@
-// The kinds of options that commands declare.
+// Adds commands, and the options that several commands share.
 #include <fmt/format.h>
 #include <unistd.h>
 

@@ -27,8 +27,8 @@ struct CommandLine {
   // Adds a command such as "put". For "lease grant", `program` must have "lease" already.
   Command& add(std::string_view path, std::string_view summary, Action action);
 
-  // The same for `run(options, *values...)`, with the values that its options fill in. If its
-  // second parameter is a Connection, it gets one to the cluster.
+  // Adds a command that calls `run(options, *values...)`, with the values that its options fill in.
+  // If the second parameter of `run` is a Connection, it gets one to the cluster.
   template <class... Parameters, class... Values>
   Command& add(std::string_view path, std::string_view summary,
                Result<ExitCode> (*run)(const CommonOptions&, Parameters...),

@@ -24,7 +24,7 @@
 namespace paxledger::cli {
 namespace {
 
-// Keys do not grow with the cluster, but the signatures of its checkpoints do.
+// A client's trusted keys do not follow new voters. More signatures than keys reveal that.
 void warn_of_more_signers(std::string_view note, const ledger::ClusterKeys& keys) {
   const std::size_t signers = ledger::count_node_signatures(note);
   if (signers <= keys.keys.size()) return;

@@ -28,18 +28,18 @@ struct Connection {
   Duration status_timeout{0};      // for questions to every node
   std::filesystem::path data_dir;  // if the configuration has nodes of this machine
 
-  // "node 3", or the address where no configuration names the node.
+  // Returns "node 3", or the address if no configuration names the node.
   [[nodiscard]] std::string name(std::size_t endpoint) const;
-  // {"endpoint": …, "node": …}; without a configuration, the endpoint alone.
+  // Returns {"endpoint": …, "node": …}. Without a configuration, the node is left out.
   [[nodiscard]] Json identity(std::size_t endpoint) const;
 
   // The endpoint of one node, or all endpoints. Errors: configuration (unknown node), io (no
   // endpoint answers as this node).
   [[nodiscard]] Result<std::vector<std::size_t>> select(const std::optional<std::uint32_t>& node);
-  // Options for a call to this node, or to any.
+  // Returns the options for a call to this node, or to any.
   [[nodiscard]] Result<client::CallOptions> call_to(const std::optional<std::uint32_t>& node);
 
-  // Where verifier() remembers. Errors: configuration.
+  // Returns the file in which verifier() remembers keys and a checkpoint. Errors: configuration.
   [[nodiscard]] Result<std::filesystem::path> trust_file() const;
   // Remembers keys and checkpoint between runs. `keys_file` is a cluster.pub, or empty for the
   // remembered keys. Errors: configuration, io.
@@ -52,7 +52,7 @@ struct Connection {
                                                  std::optional<Duration> timeout = std::nullopt);
 };
 
-// Errors: configuration, io.
+// Connects to the cluster that -f or --endpoint names. Errors: configuration, io.
 [[nodiscard]] Result<Connection> connect(const CommonOptions& options);
 
 // Parses an answer to `status`. A failed request gives the defaults.

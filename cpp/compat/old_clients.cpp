@@ -40,7 +40,7 @@ std::optional<SharedBytes> OldClients::import_packet(const SharedBytes& packet) 
   auto imported = import_old_packet(packet);
   if (imported && !std::exchange(has_logged_use_, true)) {
     logging::warn("a client uses protocol 1, which is {}; upgrade it to protocol {}",
-                  settings_.has_keys ? "refused in a cluster with keys" : "deprecated",
+                  settings_.has_keys ? "refused in a secured cluster" : "deprecated",
                   wire::kClientProtocolVersion);
   }
   return imported;
@@ -109,7 +109,7 @@ std::uint64_t OldClients::bindings() const {
 OldClients::Answer OldClients::begin(Call& call, wire::ClientRequest request) {
   if (settings_.has_keys) {
     return failed({ErrorCode::unauthorized,
-                   "a cluster with keys does not serve protocol 1; upgrade the client"});
+                   "a secured cluster does not serve protocol 1; upgrade the client"});
   }
   if (const auto* const admin = std::get_if<wire::AdminRequest>(&request)) {
     const Step step = admin->action == "status" ? Step::status : Step::relay;

@@ -23,7 +23,7 @@ struct NodeEntry {
   Address peer;     // for other nodes
   Address client;   // for clients
   Address http;     // for /metrics and the like
-  std::string key;  // public; empty in a cluster without keys
+  std::string key;  // public; empty in an unsecured cluster
 
   bool operator==(const NodeEntry&) const = default;
 

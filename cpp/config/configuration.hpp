@@ -45,7 +45,7 @@ struct Configuration {
   ClusterId cluster_id;            // of that name
   std::filesystem::path data_dir;  // absolute; a relative one counts from the file's folder
   std::vector<NodeEntry> nodes;
-  // Rises with each command that changes the nodes of a cluster with keys. They are replicated
+  // Rises with each command that changes the nodes of a secured cluster. They are replicated
   // then, and each node keeps the newest in nodes_file(); that of the highest version counts.
   std::uint64_t nodes_version = 0;
   // Those of the file itself; `nodes` may be newer, or have moved.

@@ -313,7 +313,7 @@ void read_listen(YamlDocument& document, const YamlSection& top, Configuration& 
     return;
   }
   document.fail(top.mark_of("listen"),
-                host ? "found listen, expected it only for nodes with keys"
+                host ? "found listen, expected it only in a secured cluster"
                      : "found \"" + printable(text) + "\" for listen (" + host.error().message +
                            "), expected a host without a port, such as 0.0.0.0");
 }

@@ -87,7 +87,7 @@ void settle_etcd_credentials(YamlDocument& document, const YamlSection& top,
   std::filesystem::path& credentials = target.etcd.credentials;
   if (!target.has_keys() && !credentials.empty()) {
     document.fail(top.mark_of("etcd"),
-                  "found etcd.credentials, expected them only for nodes with keys");
+                  "found etcd.credentials, expected them only in a secured cluster");
   }
   // Never the key of a node, which would make every client of the front an administrator.
   if (target.has_keys() && credentials.empty()) credentials = target.data_dir / "etcd.credentials";

@@ -1,4 +1,4 @@
-// The replicated list of the nodes of a cluster with keys, as a client changes it.
+// The replicated list of the nodes of a secured cluster, as a client changes it.
 #pragma once
 
 #include <functional>

@@ -7,13 +7,13 @@
 
 namespace paxledger::node {
 
-// Monotonic time since the machine started; never falls within a process.
+// Returns the time since the machine started. It never falls within a process.
 [[nodiscard]] Instant monotonic_now();
 
-// Wall time, for the timestamps of blocks. May jump.
+// Returns the wall time, for the timestamps of blocks. It may jump.
 [[nodiscard]] Timestamp wall_now();
 
-// Different in every process.
+// Draws from the system's source of randomness, so the result differs in every process.
 [[nodiscard]] std::uint64_t random_number();
 
 }  // namespace paxledger::node

@@ -10,14 +10,14 @@
 
 namespace paxledger::node {
 
-// Change the text of a page. Called by the thread of the HTTP server.
+// These change the text of a page. The thread of the HTTP server calls them.
 struct PageFilters {
   std::function<std::string(std::string)> status;
   std::function<std::string(std::string)> metrics;
 };
 
 struct Extensions {
-  // Gives the state that the node has applied. Only for the event loop, while it runs.
+  // Gives the state that the node has applied. Only the running event loop may call it.
   using AppliedTree = std::function<const kv::Tree&()>;
   std::function<std::unique_ptr<net::Translator>(AppliedTree)> make_translator;
   PageFilters pages;

@@ -76,15 +76,15 @@ void declare(usage::Command& command, Options& options) {
       "available, 74 disk failed, 78 configuration wrong.";
 }
 
-// One line per event on standard error: time, level, node.
+// Starts the log, which has one line per event on standard error, with time, level and node.
 void open_log(const Options& options) {
   const std::string pattern =
       "%Y-%m-%dT%H:%M:%S.%e %^%-7l%$ node " + std::to_string(options.node) + ": %v";
   logging::start("paxledgerd", pattern, options.log_level);
 }
 
-// SIGTERM and SIGINT as a descriptor that the event loop polls. Before any thread is started, so
-// that all inherit the mask.
+// Turns SIGTERM and SIGINT into a descriptor that the event loop polls. Call it before any thread
+// is started, so that all inherit the mask.
 int stop_descriptor() {
   sigset_t signals;
   ::sigemptyset(&signals);
@@ -111,10 +111,9 @@ Result<std::vector<node::FaultRequest>> faults_of(const Options& options,
   }
   const std::vector<NodeId> peers = configuration.peers_of(NodeId(options.node));
   for (const std::string& text : options.faults) {
-    auto fault = node::parse_fault_request(text, peers);
-    if (!fault.ok()) return fault.error();
-    if (fault->heal) return Error{ErrorCode::bad_request, "--fault must name a peer"};
-    faults.push_back(*fault);
+    ASSIGN_OR_RETURN(fault, node::parse_fault_request(text, peers));
+    if (fault.heal) return Error{ErrorCode::bad_request, "--fault must name a peer"};
+    faults.push_back(fault);
   }
   return faults;
 }

@@ -20,7 +20,7 @@ using std::chrono::milliseconds;
 constexpr std::size_t kEventsMax = 4096;
 constexpr Duration kReopeningPoll = milliseconds(20);
 constexpr Duration kStopTimeout = milliseconds(500);
-// More than the longest pause of a peer between two attempts to connect (net/sockets/dialer.cpp).
+// This exceeds a peer's longest pause between two attempts to connect (net/sockets/dialer.cpp).
 constexpr Duration kReconnectTime = milliseconds(1000);
 constexpr Duration kSightingsInterval = milliseconds(100);
 static_assert(storage::kDirectoryVersionMax == kv::kVersionMax);
@@ -38,7 +38,7 @@ logging::Level level_of(engine::Notice::Level level) {
   return logging::Level::error;
 }
 
-// Precondition: the process has one thread.
+// Lowers the limits to what the memory of this machine allows. The process must have one thread.
 void fit_into_memory(config::Configuration& configuration) {
   const config::MemoryLimits found = config::read_memory_limits();
   if (found.process) config::save_address_space();
@@ -104,7 +104,7 @@ Node::~Node() {
 }
 
 std::optional<StartFailure> Node::open(storage::OpenMode mode) {
-  // First, because a second process of this node would only report a port in use.
+  // This comes first, because a second process of this node would only report a port in use.
   if (auto refusal = NodeStorage::find_other_process(disk_, configuration_, self_)) return refusal;
   // Create a new directory last, so that a start that fails at a port leaves nothing behind. Read
   // an existing one first: that may take long, and clients should fail over instead of waiting.
@@ -313,7 +313,7 @@ void Node::carry_out(engine::Output& out) {
     storage_->append(std::move(out.new_blocks), std::move(out.records));
     update_nodes();
   }
-  // After the blocks that they must see.
+  // The block thread works in order, so these reads see the blocks that were just appended.
   for (ClientBlockRead& read : service_->take_history_reads()) read_from_disk(std::move(read));
   if (out.hash) sign(std::move(*out.hash));
   signer_->release(std::move(out.released));
@@ -357,7 +357,8 @@ void Node::begin_to_stop(engine::Output& out) {
   replica_->step(engine::HandOver{}, now_, out);
 }
 
-// Whether requests wait for answers, or no other node leads yet: it may need blocks of this one.
+// A stopping node stays while requests wait for answers. A former leader also waits for its
+// successor, which may need its blocks.
 bool Node::has_work() const {
   if (service_->pending().size() > 0 || clients_->has_requests()) return true;
   if (!shutdown_->hands_over || is_reopening()) return false;

@@ -80,8 +80,8 @@ class Node {
   Node(config::Configuration configuration, NodeId self, int stop_descriptor, net::Context context,
        net::Wakeup log_durable_event, std::unique_ptr<EventMailbox> events);
 
-  // Input that one poll takes from peers, and from clients. Small enough that heartbeats leave well
-  // before an election timeout, even on a busy machine.
+  // These limit the input that one poll takes from peers, and from clients. So heartbeats leave
+  // well before an election timeout, even on a busy machine.
   static constexpr std::size_t kPacketsPerPoll = 256;
   static constexpr std::size_t kRequestsPerPoll = 2048;  // of clients
   static constexpr std::size_t kBytesPerPoll = std::size_t{2} << 20;
@@ -138,7 +138,7 @@ class Node {
   };
   [[nodiscard]] Ready wait();
   void warn_if_late(Duration late) const;
-  // An estimate that advances without new blocks, too.
+  // Estimates the cluster time, which thus advances without new blocks, too.
   [[nodiscard]] ClusterTime cluster_time() const;
   void carry_out(engine::Output& out);
   void release_durable(engine::Output& out);
@@ -212,13 +212,14 @@ class Node {
   void take(ReportWanted& event);
   void log_disk_error(std::string_view what, const Error& error);
   [[nodiscard]] Report report() const;
-  // Called by the thread of the HTTP server.
+  // The thread of the HTTP server calls this.
   std::optional<Report> ask_for_report();
 
   // node_clients.cpp: requests of clients
   void drain_clients(engine::Output& out);
   void begin_client_reads();
-  // Precondition: the request is pending. Refuses it if too many wait.
+  // Queues a read for the block thread, or refuses it if too many wait. Its request must be
+  // pending.
   void read_from_disk(ClientBlockRead read);
   void begin_reads(engine::Output& out);
   void serve(net::ConnectionId connection, const wire::ChainRequest& request);

@@ -70,7 +70,11 @@ void Node::log_disk_error(std::string_view what, const Error& error) {
 
 void Node::take(BlocksRead& event, engine::Output& out) {
   const bool for_client = event.to == kNobody;
-  for_client ? block_reads_.end_for_client() : block_reads_.end_for_peer();
+  if (for_client) {
+    block_reads_.end_for_client();
+  } else {
+    block_reads_.end_for_peer();
+  }
   begin_client_reads();
   const auto request = for_client ? service_->take_pending(event.request) : std::nullopt;
   if (!event.blocks.ok()) {
@@ -100,6 +104,7 @@ void Node::take(BlocksRead& event, engine::Output& out) {
   }
 }
 
+// A long read does a bounded step at a time, and queues again so that other reads get their turn.
 void Node::take(HistoryAnswered& event) {
   block_reads_.end_for_client();
   if (event.is_unfinished()) read_from_disk(event.read);

@@ -15,19 +15,20 @@ namespace paxledger::node {
 // No call waits for the thread.
 class Signer {
  public:
-  // The Ed25519 key is derived from the node's secret key. In a cluster without keys it is derived
+  // The Ed25519 key is derived from the node's secret key. In an unsecured cluster it is derived
   // from a file beside the node's directory, which is created if necessary. Errors: configuration.
   static Result<std::unique_ptr<Signer>> start(const config::Configuration& configuration,
                                                NodeId self);
   Signer(NodeId self, const Digest& secret);
 
-  // A line of cluster.pub.
+  // Returns this node's line of cluster.pub.
   [[nodiscard]] const std::string& verifier_key() const { return verifier_key_; }
 
-  // Calls `done` in the thread.
+  // Hashes and signs the copy in the signer's thread, and calls `done` there.
   void sign(engine::StateCopy copy, std::function<void(engine::StateHashed)> done);
-  // At once: the note for a kv::AnswerDigest.
+  // Returns the signed note for a kv::AnswerDigest. It runs in the caller's thread.
   [[nodiscard]] std::string sign_answer(ClusterId cluster, const Digest& digest) const;
+  // Frees the trees in the signer's thread, because a large one would stall the event loop.
   void release(std::vector<kv::Tree> trees);
   [[nodiscard]] bool is_busy() const { return thread_.is_busy(); }
 
@@ -35,9 +36,9 @@ class Signer {
   const NodeId self_;
   const Digest secret_;
   const std::string verifier_key_;
-  std::atomic<int> waiting_ = 0;                // calls of sign(), for which release() hurries
-  std::atomic<std::size_t> unreleased_ = 0;     // trees
-  storage::BackgroundThread thread_{"signer"};  // at normal priority: proofs wait for it
+  std::atomic<int> waiting_ = 0;  // While calls of sign() wait, release() makes no pauses.
+  std::atomic<std::size_t> unreleased_ = 0;     // It counts the trees that wait to be freed.
+  storage::BackgroundThread thread_{"signer"};  // Proofs wait for it, so it has normal priority.
 };
 
 }  // namespace paxledger::node

@@ -43,17 +43,19 @@ struct UpArguments {
 };
 
 Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) {
-  Result<bool> wrote = false;
-  if (arguments.nodes && options.endpoints.empty())
-    wrote = write_local_configuration(options, *arguments.nodes, arguments.is_secure);
-  if (!wrote) return wrote.error();
-  if (*wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
+  bool wrote = false;
+  if (arguments.nodes && options.endpoints.empty()) {
+    ASSIGN_OR_RETURN(is_written,
+                     write_local_configuration(options, *arguments.nodes, arguments.is_secure));
+    wrote = is_written;
+  }
+  if (wrote) say("wrote " + (options.file.empty() ? "cluster.yaml" : options.file));
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const auto& configuration = cluster->configuration();
   for (const auto& warning : configuration.warnings) std::cerr << "warning: " << warning << "\n";
   RETURN_IF_ERROR(upgrade_if_due(configuration));
   // No node can have run with keys that were drawn just now.
-  const bool is_new = arguments.is_new || (*wrote && arguments.is_secure);
+  const bool is_new = arguments.is_new || (wrote && arguments.is_secure);
   RETURN_IF_ERROR(cluster->up(arguments.wait, is_new));
   Json nodes = Json::array();
   std::size_t running = 0;
@@ -76,7 +78,7 @@ Result<ExitCode> up(const CommonOptions& options, const UpArguments& arguments) 
                            escape(configuration.cluster), running, nodes.size(),
                            nodes.size() < configuration.nodes.size() ? " on this machine" : "",
                            escape_message(configuration.data_dir.string()), fronts,
-                           *wrote ? what_to_try(options) : ""));
+                           wrote ? what_to_try(options) : ""));
 }
 
 Result<ExitCode> down(const CommonOptions& options) {

@@ -1,4 +1,4 @@
-// console.
+// console: serves the web console (console/) until Ctrl-C.
 #include <fmt/format.h>
 #include <unistd.h>
 

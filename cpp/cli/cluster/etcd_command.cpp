@@ -10,7 +10,7 @@ namespace paxledger::cli {
 
 void add_etcd_command(CommandLine& line) {
   const auto start = [&line](const CommonOptions& options) {
-    // First the options that stand before the command.
+    // Pass on the options that stand before the command, too.
     std::vector<std::string> arguments;
     if (!options.file.empty()) arguments.push_back("--file=" + options.file);
     for (const std::string& each : options.endpoints) arguments.push_back("--endpoint=" + each);

@@ -21,7 +21,7 @@ using std::chrono::steady_clock;
 
 constexpr auto kPollInterval = std::chrono::milliseconds(50);
 
-// A node by its id, or the one that leads now. Errors: configuration, no_quorum.
+// Finds a node by its id, or the present leader. Errors: configuration, no_quorum.
 Result<NodeId> find_node(const CommonOptions& options, const std::string& name) {
   if (name != "leader") {
     if (const auto id = config::parse_decimal<std::uint32_t>(name)) return NodeId(*id);

@@ -9,7 +9,8 @@
 
 namespace paxledger::cli {
 
-// Only `file`, as -f names it, and `data_dir`. Errors: configuration (-f is a pipe).
+// Returns a configuration with only `file`, as -f names it, and `data_dir`. Errors: configuration
+// (-f is a pipe).
 [[nodiscard]] Result<config::Configuration> new_configuration(const CommonOptions& options);
 
 // Errors: configuration, if the data folder has the data of a node, or with `keys`, its key.

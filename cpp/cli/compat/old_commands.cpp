@@ -28,7 +28,7 @@ struct NodeKeys {
   std::vector<kv::ScanItem> items;
   std::size_t at = 0;
 
-  // Null after the last key. Errors: io.
+  // Returns the next key, or null after the last one. Errors: io.
   Result<const kv::ScanItem*> peek() {
     while (scanned.pages && at == items.size() && !scanned.pages->empty()) {
       ASSIGN_OR_RETURN(page, scanned.pages->pop());
@@ -61,7 +61,7 @@ Result<void> list_node_keys(Json identity, NodeKeys& keys, Listing& listing) {
   return {};
 }
 
-// A row for each key that any node has.
+// Prints a row for each key that any node has.
 Result<void> list_side_by_side(std::vector<NodeKeys>& nodes, bool full, Listing& listing) {
   const auto cell = [full](const SharedBytes& bytes) {
     return full ? escape(bytes.view()) : shorten(bytes.view(), 24);

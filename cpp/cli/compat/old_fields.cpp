@@ -13,7 +13,7 @@
 namespace paxledger::cli {
 namespace {
 
-// Chains of which each is a beginning of the first.
+// A group of chains that agree: each is a beginning of the first one.
 struct OldHistory {
   std::vector<const Json*> chains;
   std::uint64_t parts_at = 0;  // the first block that differs from another history
@@ -48,7 +48,7 @@ void place_in_history(const Json& chain, std::vector<OldHistory>& histories) {
   if (!is_placed) histories.push_back(std::move(own));
 }
 
-// Where a line begins; 0 for what cannot be read again, such as a pipe.
+// Returns the offset of a line, or 0 if the file cannot be read again, as with a pipe.
 std::uint64_t offset_of_line(const std::string& file, std::uint64_t line) {
   std::error_code unknown;
   if (!std::filesystem::is_regular_file(file, unknown)) return 0;

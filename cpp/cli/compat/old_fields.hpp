@@ -8,19 +8,19 @@
 
 namespace paxledger::cli {
 
-// `done` of up, down and fault: the text for people.
+// Adds `done`, the text for people, to the results of up, down and fault.
 void add_old_done(Json& result, const std::string& text);
 
-// Those of each node in `status` (compat/old_names.hpp).
+// Adds the old fields of each node to `status` (compat/old_names.hpp).
 void add_old_status_fields(Json& result, const std::string& text);
 
-// `undecided_histories` of sim. It is 0, because today's check of histories never gives up.
+// Adds `undecided_histories` to `sim`. It is 0, because today's check never gives up.
 void add_old_sim_fields(Json& result, const std::string& text);
 
-// `histories` of `chain verify`, for nodes and data directories.
+// Adds `histories` to `chain verify`, for nodes and data directories.
 void add_old_histories(Json& result, const std::string& text);
 
-// `file`, `line` and `offset` of the problems that `chain verify --history` finds.
+// Adds `file`, `line` and `offset` to the problems that `chain verify --history` finds.
 void add_old_export_fields(Json& result, const std::string& text);
 
 }  // namespace paxledger::cli

@@ -39,7 +39,7 @@ class Words {
     }
   }
 
-  // Word `n` of those that are neither an option nor its value; the command is the first.
+  // Returns word `n` of those that are neither an option nor its value. Word 0 is the command.
   [[nodiscard]] std::string operand(std::size_t n) const {
     return n < operands_.size() ? (*all_)[operands_[n]] : std::string();
   }
@@ -47,7 +47,7 @@ class Words {
   [[nodiscard]] std::vector<std::string>::iterator at_operand(std::size_t n) const {
     return all_->begin() + static_cast<std::ptrdiff_t>(operands_[n]);
   }
-  // `NAME` or `NAME=…`; the end if it is not there.
+  // Finds `NAME` or `NAME=…`, or returns the end.
   [[nodiscard]] std::vector<std::string>::iterator at_option(const std::string& name) const {
     for (const std::size_t i : options_) {
       const auto word = all_->begin() + static_cast<std::ptrdiff_t>(i);
@@ -116,7 +116,7 @@ void rewrite_tampering(std::vector<std::string>& arguments, const Words& words) 
   kinds->replace(begin + at, kOld.size(), "forgery");
 }
 
-// Commands that had --timeout too keep that apart from the deadline.
+// --deadline now means --timeout, except for the commands that had both.
 std::shared_ptr<const Duration> add_old_deadline(CommandLine& line, CommonOptions& common,
                                                  const std::string& command) {
   const auto deadline = std::make_shared<Duration>(0);
@@ -144,7 +144,7 @@ void add_old_rejoin(CommandLine& line) {
       .check(warn_once);
 }
 
-// Sizes such as 1.5KiB.
+// Accepts sizes with a fraction, such as 1.5KiB.
 void add_old_sizes(CommandLine& line) {
   const auto to_bytes = [](std::string& text) {
     const auto bytes = config::parse_size(text);

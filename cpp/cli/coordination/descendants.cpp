@@ -36,14 +36,14 @@ std::optional<Descendant> read_process(const std::filesystem::path& folder) {
 
 }  // namespace
 
-std::vector<Descendant> descendants(const Spared& is_spared) {
+std::vector<Descendant> descendants(const SkipProcess& is_skipped) {
   std::error_code error;
   if (std::filesystem::read_symlink("/proc/self", error) != std::to_string(::getpid())) return {};
   std::multimap<pid_t, Descendant> by_parent;
   for (std::filesystem::directory_iterator each("/proc", error), end; each != end;
        each.increment(error)) {
     const auto process = read_process(each->path());
-    if (process && !(is_spared && is_spared(*process)))
+    if (process && !(is_skipped && is_skipped(*process)))
       by_parent.emplace(process->parent, *process);
   }
   std::vector<Descendant> found;
@@ -54,12 +54,12 @@ std::vector<Descendant> descendants(const Spared& is_spared) {
   return found;
 }
 
-void kill_descendants(const Spared& is_spared) {
+void kill_descendants(const SkipProcess& is_skipped) {
   std::string forbidden;
   for (bool looks_again = true; looks_again;) {
     looks_again = false;
     forbidden.clear();
-    for (const Descendant& process : descendants(is_spared)) {
+    for (const Descendant& process : descendants(is_skipped)) {
       if (process.has_ended) continue;
       if (::kill(process.pid, SIGKILL) != 0 && errno == EPERM) {
         forbidden.append(" ").append(std::to_string(process.pid));

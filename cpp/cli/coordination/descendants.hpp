@@ -16,13 +16,13 @@ struct Descendant {
   bool has_ended = false;  // but is not reaped
 };
 
-// True leaves out a process, and all below it.
-using Spared = std::function<bool(const Descendant&)>;
+// Returns true to leave out a process and all its descendants.
+using SkipProcess = std::function<bool(const Descendant&)>;
 
-// Parents come before their children. Empty without a /proc of this PID namespace.
-[[nodiscard]] std::vector<Descendant> descendants(const Spared& is_spared = {});
+// Lists parents before their children. The list is empty without a /proc of this PID namespace.
+[[nodiscard]] std::vector<Descendant> descendants(const SkipProcess& is_skipped = {});
 
 // Sends SIGKILL until all have ended, and reaps children. Warns of those that it may not signal.
-void kill_descendants(const Spared& is_spared = {});
+void kill_descendants(const SkipProcess& is_skipped = {});
 
 }  // namespace paxledger::cli

@@ -35,7 +35,7 @@ struct JobPipe {
   void close(std::size_t end) {
     if (ends[end] >= 0) ::close(std::exchange(ends[end], -1));
   }
-  // What has arrived.
+  // Returns what has arrived, without waiting.
   std::string read() {
     std::string bytes(std::size_t{64} << 10, '\0');
     const ssize_t size = ::read(ends[0], bytes.data(), bytes.size());
@@ -53,7 +53,7 @@ std::vector<char*> job_pointers(std::vector<std::string>& texts) {
   return pointers;
 }
 
-// Below 0, with errno, if it fails.
+// Starts the command, and returns its process id. After a failure it returns -1 and sets errno.
 pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, int errors,
                 int extensions) {
   std::vector<std::string> settings{fmt::format("PAXLEDGER_MESSAGE={}", claim.message.value()),
@@ -65,13 +65,16 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
   }
   const std::vector<char*> arguments = job_pointers(command);
   const std::vector<char*> environment = job_pointers(settings);
-  // A file, so that a command need not read it.
+  // The message is a file and not a pipe, so nothing blocks if the command does not read it.
   const int input = errors < 0 || extensions < 0 ? -1 : ::memfd_create("message", MFD_CLOEXEC);
   if (input < 0) return -1;
   const pid_t parent = ::getpid();
   const pid_t pid =
       net::write_fully(input, claim.value) && ::lseek(input, 0, SEEK_SET) == 0 ? ::fork() : -1;
-  if (pid != 0) return ::close(input), pid;
+  if (pid != 0) {
+    ::close(input);
+    return pid;
+  }
 
   sigset_t none;
   sigemptyset(&none);
@@ -90,10 +93,9 @@ pid_t start_job(std::vector<std::string>& command, const recipes::Claim& claim, 
 }  // namespace
 
 Result<std::string> find_command(const std::string& name) {
-  const char* const path = std::getenv("PATH");
-  std::istringstream folders(name.find('/') != std::string::npos ? "."
-                             : path == nullptr                   ? "/usr/bin:/bin"
-                                                                 : path);
+  const char* path = std::getenv("PATH");
+  if (path == nullptr) path = "/usr/bin:/bin";
+  std::istringstream folders(name.find('/') != std::string::npos ? "." : path);
   for (std::string folder; std::getline(folders, folder, ':');) {
     const std::filesystem::path file = std::filesystem::path(folder) / name;
     std::error_code ignored;

@@ -12,9 +12,9 @@ namespace paxledger::cli {
 // The file that a shell would run for this name. Errors: configuration.
 [[nodiscard]] Result<std::string> find_command(const std::string& name);
 
-// The command gets the message on its standard input, and a process group of its own. That is
-// killed once the message is no longer held. Returns why it has failed, with the last line of its
-// standard error; or nothing. Any number of threads may call it.
+// The command gets the message on its standard input, and a process group of its own, which is
+// killed once the message is no longer held. Returns nothing after a success, and otherwise the
+// reason, with the last line of the command's standard error. Any number of threads may call it.
 [[nodiscard]] std::optional<std::string> run_job(std::vector<std::string> command,
                                                  client::Message& message);
 

@@ -31,7 +31,11 @@ Result<ExitCode> use_lease(const CommonOptions& options, const LeaseArguments& a
   client::Client& client = *connection.client;
   const LeaseId id(arguments.id);
   const auto outcome = client::await([&](const auto& done) {
-    revokes ? client.execute(kv::RevokeLease(id), {}, done) : client.renew(id, {}, done);
+    if (revokes) {
+      client.execute(kv::RevokeLease(id), {}, done);
+    } else {
+      client.renew(id, {}, done);
+    }
   });
   if (!outcome.ok()) return report(options, outcome.error(), outcome.outcome_unknown);
   Json json{{"lease", arguments.id}};

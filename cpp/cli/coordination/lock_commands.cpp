@@ -1,4 +1,7 @@
 // lock, elect and leader.
+//
+// `lock` and `elect` acquire a client::Hold, which renews its lease in the background. A command
+// runs under a Supervisor, and this process keeps telling it how long the lock is certain.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -79,10 +82,10 @@ Result<ExitCode> take_lock(const CommonOptions& options, const LockArguments& ar
   }
   ASSIGN_OR_RETURN(connection, connect(options));
   const auto hold = std::make_shared<client::Hold>(*connection.client);
-  const auto patience =
+  const auto max_wait =
       arguments.wait == Duration::max() ? std::nullopt : std::optional(arguments.wait);
   const client::Outcome outcome = await_hold(*hold, signals, [&](const auto& done) {
-    client::acquire(*hold, arguments.name, arguments.value, arguments.ttl_ms, patience, done);
+    client::acquire(*hold, arguments.name, arguments.value, arguments.ttl_ms, max_wait, done);
   });
   if (const int signal = signals.arrived()) {
     if (outcome.ok()) release_hold(*hold);

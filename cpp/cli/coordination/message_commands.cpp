@@ -22,7 +22,7 @@ struct MessageArguments : TopicArguments {
   std::optional<std::size_t> limit;
 };
 
-// Publishes what has arrived before it reads on, so that it can follow a pipe.
+// Publishes what has arrived before it reads more, so that it can follow a pipe.
 client::Outcome publish_lines(client::Client& client, kv::Publication message,
                               std::uint64_t& count) {
   TextDecoder decoder;
@@ -98,15 +98,16 @@ Result<void> read_in_group(const CommonOptions& options, std::size_t count, clie
     const auto fetch = std::make_shared<client::Fetch>(client::Fetch{1});
     auto fetched = client::as_future<client::Outcome>(
         [&](const auto& done) { member.fetch(fetch, {}, done); });
-    if (!await_unless_signalled(fetched, signals))
-      return member.cancel(fetch, [](const auto&) {}), Result<void>();
+    if (!await_unless_signalled(fetched, signals)) {
+      member.cancel(fetch, [](const auto&) {});
+      return {};
+    }
     if (const client::Outcome outcome = fetched.get(); !outcome.ok()) return outcome.error();
     client::Message& message = *fetch->messages.front();
     const recipes::Claim claim = message.claim();
-    auto written = flush_output();
-    if (written) print_message(options, claim.message, claim.value, claim.attempt);
-    if (written) written = flush_output();
-    if (!written) return written;
+    RETURN_IF_ERROR(flush_output());
+    print_message(options, claim.message, claim.value, claim.attempt);
+    RETURN_IF_ERROR(flush_output());
     const auto acked = client::await([&](const auto& done) { message.settle({}, done); });
     if (!acked.ok()) release_hold(message);  // the message comes again
   }

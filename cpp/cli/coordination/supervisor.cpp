@@ -22,11 +22,11 @@
 namespace paxledger::cli {
 namespace {
 
-// One message of the socket.
+// The process with the lock sends this to the supervisor: a signal to pass on, or a new end.
 struct Order {
   int signal = 0;  // to pass on
   bool job_has_it = false;
-  // Without a signal:
+  // These three count only if `signal` is 0.
   Duration end{};
   std::uint64_t token = 0;
   std::array<char, kv::kKeyBytesMax + 1> key{};
@@ -58,9 +58,9 @@ bool is_readable(int socket, Duration timeout) {
 }
 
 // Signals each process once. Precondition: `child` is not reaped, so that its id is not reused.
-void signal_command(pid_t child, int signal, const Spared& is_spared = {}) {
+void signal_command(pid_t child, int signal, const SkipProcess& is_skipped = {}) {
   const bool leads_group = ::getpgid(child) == child;
-  const auto found = descendants(is_spared);  // first, to leave out what a handler starts
+  const auto found = descendants(is_skipped);  // first, to leave out what a handler starts
   ::kill(leads_group ? -child : child, signal);
   for (const Descendant& process : found) {
     if ((leads_group ? process.group : process.pid) != child) ::kill(process.pid, signal);
@@ -81,7 +81,8 @@ std::optional<Supervisor::End> end_of_command(pid_t child, bool is_stopping) {
   }
 }
 
-// Until the command has ended. `job` is the process group of the process with the lock.
+// Waits for the end of the command, and stops it when its time is up. `job` is the process group
+// of the process with the lock.
 Supervisor::End watch_over(pid_t child, pid_t job, int socket, Duration end, Duration grace) {
   constexpr auto kLookInterval = std::chrono::milliseconds(5);
   bool is_stopping = false;

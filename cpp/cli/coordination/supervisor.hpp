@@ -34,9 +34,9 @@ class Supervisor {
   // The time since boot. It includes the time for which the machine was suspended.
   [[nodiscard]] static Duration now();
   // The first call starts the command, with PAXLEDGER_LOCK and PAXLEDGER_LOCK_TOKEN in its
-  // environment. `end`: until when the lock is certain.
+  // environment. The lock is certain until `end`.
   void extend(Duration end, const std::string& key, std::uint64_t token) const;
-  // Signals the command's process group. `job_has_it`: it was sent to all of this process's group.
+  // Signals the command's process group. `job_has_it` says that our whole group got the signal.
   void pass_on(int signal, bool job_has_it) const;
 
   struct End {
@@ -44,7 +44,7 @@ class Supervisor {
     bool was_stopped = false;  // because the time was up
     int signal = 0;            // that it died of
   };
-  // Nothing if it still runs after that time.
+  // Waits for the end of the command. Returns nothing if it still runs after `timeout`.
   [[nodiscard]] std::optional<End> wait(Duration timeout) const;
 
  private:
@@ -53,7 +53,8 @@ class Supervisor {
 
   pid_t pid_;
   int socket_;
-  std::vector<Descendant> inherited_;  // from before exec; they are not the command's
+  // This process had these children before exec, so they do not belong to the command.
+  std::vector<Descendant> inherited_;
 };
 
 }  // namespace paxledger::cli

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/text.hpp"
+#include "base/try.hpp"
 #include "cli/commands.hpp"
 #include "client/coordination/member.hpp"
 
@@ -13,12 +14,12 @@ struct TopicArguments {
   client::MemberSettings member;
 };
 
-// Checks the names first.
+// Checks the names of the topic and the group, and then connects.
 [[nodiscard]] inline Result<Connection> connect_to_topic(const CommonOptions& options,
                                                          const TopicArguments& arguments) {
-  auto checked = recipes::check_name("topic", arguments.name);
-  if (checked && arguments.group) checked = recipes::check_name("group", *arguments.group);
-  return checked ? connect(options) : checked.error();
+  RETURN_IF_ERROR(recipes::check_name("topic", arguments.name));
+  if (arguments.group) RETURN_IF_ERROR(recipes::check_name("group", *arguments.group));
+  return connect(options);
 }
 
 // Adds --group, which it returns, --new and --ttl.

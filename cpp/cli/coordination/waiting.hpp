@@ -1,4 +1,4 @@
-// Waits of commands that Ctrl-C must end in good order.
+// Ways to wait that notice Ctrl-C, so that a command can clean up before it ends.
 #pragma once
 
 #include <future>
@@ -20,24 +20,24 @@ bool await_unless_signalled(const std::future<Value>& future, EndSignals& signal
   return false;
 }
 
-// As a shell reports a command that this signal has ended.
+// Returns the code with which a shell reports a command that this signal has ended.
 [[nodiscard]] inline ExitCode exit_code_for_signal(int signal) {
   return static_cast<ExitCode>(128 + signal);  // NOLINT: no name of the enumeration
 }
 
-// For a command whose regular end is SIGINT or SIGTERM.
+// Returns the exit code of a command for which SIGINT or SIGTERM is the regular end.
 [[nodiscard]] inline ExitCode exit_code_after(EndSignals& signals) {
   const int signal = signals.arrived();
   return signal == 0 || signal == SIGINT || signal == SIGTERM ? ExitCode::ok
                                                               : exit_code_for_signal(signal);
 }
 
-// Waits for what `start` gets into the hold. After a signal it leaves nothing behind, and the code
-// is shutting_down.
+// Calls `start`, which acquires the hold, and waits for it. After a signal it releases the hold,
+// and the code is shutting_down.
 [[nodiscard]] client::Outcome await_hold(
     client::Hold& hold, EndSignals& signals,
     const std::function<void(client::Client::Callback)>& start);
-// Waits for at most a second.
+// Releases the hold, and waits at most a second for that.
 void release_hold(client::Hold& hold);
 
 // Prints changes until `limit` of them, or a signal. Errors: those of the watch; io, if nobody
@@ -51,7 +51,7 @@ struct Following {
 };
 [[nodiscard]] Result<ExitCode> follow_watch(client::Client& client, const Following& following,
                                             EndSignals& signals);
-// Errors: io.
+// Flushes standard output. Errors: io, also if its reader has gone.
 [[nodiscard]] Result<void> flush_output();
 
 }  // namespace paxledger::cli

@@ -1,4 +1,4 @@
-// watch.
+// watch: prints each change of some keys as it happens.
 #include <fmt/format.h>
 
 #include <iostream>
@@ -44,7 +44,8 @@ std::string watched_text(const kv::WatchedChange& change, bool full) {
   const auto show = [full](std::string_view bytes) {
     return full ? escape(bytes) : shorten(bytes);
   };
-  const char* const what = change.expired ? "expire" : change.deleted ? "delete" : "put";
+  const char* what = change.deleted ? "delete" : "put";
+  if (change.expired) what = "expire";
   std::string text =
       fmt::format("{} {} {}", change.entry.revision.value(), what, show(change.entry.key));
   if (!change.deleted) text += " \"" + show(change.entry.value) + "\"";

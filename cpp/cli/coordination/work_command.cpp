@@ -16,7 +16,7 @@ struct WorkArguments : TopicArguments {
 };
 
 Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments& arguments) {
-  // Else a typing error would set every message aside.
+  // Check the command first, or a typing error would make every message a dead letter.
   RETURN_IF_ERROR(find_command(arguments.command.front()));
   std::ignore = std::signal(SIGCHLD, SIG_DFL);  // if it is ignored, exit codes are lost
   EndSignals signals{SIGINT, SIGTERM, SIGHUP};
@@ -27,10 +27,11 @@ Result<ExitCode> work_on_topic(const CommonOptions& options, const WorkArguments
       client::Member::open(*connection.client, arguments.name, *arguments.group, settings);
   client::Work work{settings.concurrency};
   work.handle = [&](const std::shared_ptr<client::Message>& message) {
-    ASSIGN_OR_RETURN(error, run_job(arguments.command, *message));
+    auto error = run_job(arguments.command, *message);
+    if (!error) return error;
     const recipes::Claim claim = message->claim();
     const std::string line = fmt::format("paxledger: message {} failed in attempt {}: {}\n",
-                                         claim.message.value(), claim.attempt, escape(error));
+                                         claim.message.value(), claim.attempt, escape(*error));
     std::ignore = net::write_fully(STDERR_FILENO, line);
     return error;
   };

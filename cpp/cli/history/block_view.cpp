@@ -49,12 +49,12 @@ Json outcome_json(const kv::Outcome& outcome, bool is_transaction) {
   return json;
 }
 
-// decode_block() has checked them.
+// This cannot fail, because decode_block() has checked the commands.
 std::vector<std::string_view> commands_of(const ledger::Block& block) {
   return *ledger::split_ops(block.ops.view(), block.header.op_count);
 }
 
-// A row for each operation; the first one has the block too.
+// Returns a row for each operation. The first row also describes the block.
 Rows block_rows(const ledger::Block& block, const client::Outcomes& outcomes,
                 const BlockLister& lister) {
   const bool full = lister.full;

@@ -13,10 +13,10 @@
 
 namespace paxledger::cli {
 
-// E.g. `put alice "555-0100"`. Long keys and values are cut unless `full`.
+// Returns a text such as `put alice "555-0100"`. Long keys and values are cut unless `full`.
 [[nodiscard]] std::string operation_text(std::string_view command, bool full);
 
-// Whether no client asked to read or write keys with it.
+// Tells whether it is the cluster's own work, and not a client's request to read or write keys.
 [[nodiscard]] bool is_housekeeping(std::string_view command);
 [[nodiscard]] bool is_housekeeping(const ledger::Block& block);
 

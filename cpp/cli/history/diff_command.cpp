@@ -50,15 +50,13 @@ Result<ExitCode> show_backup_diff(const CommonOptions& options, const DiffArgume
 
 Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& arguments) {
   RETURN_IF_ERROR(arguments.verification.check());
-  const auto question = question_of(arguments);
-  if (question && !arguments.verification.backup.empty()) {
-    return show_backup_diff(options, arguments, *question);
-  }
-  ASSIGN_OR_RETURN(connection, question ? connect(options) : question.error());
+  ASSIGN_OR_RETURN(question, question_of(arguments));
+  if (!arguments.verification.backup.empty()) return show_backup_diff(options, arguments, question);
+  ASSIGN_OR_RETURN(connection, connect(options));
   ASSIGN_OR_RETURN(call, connection.call_to(arguments.node));
 
   Json members = Json::object();
-  const auto diff = std::make_shared<client::Diff>(*question);
+  const auto diff = std::make_shared<client::Diff>(question);
   const auto next_page = [&]() -> Result<client::Diff::Page> {
     if (!arguments.verification.verify) {
       auto page = client::await<Result<client::Diff::Page>>(
@@ -67,7 +65,7 @@ Result<ExitCode> show_diff(const CommonOptions& options, const DiffArguments& ar
       return page;
     }
     ASSIGN_OR_RETURN(answer,
-                     ask_verified(options, connection, arguments.verification, *question, members));
+                     ask_verified(options, connection, arguments.verification, question, members));
     members.update({{"since", answer.since.value()}, {"until", answer.until.value()}});
     return std::move(answer.rows);
   };

@@ -22,7 +22,7 @@ struct ValueChange {
 // no value can pass for a heading.
 [[nodiscard]] std::string diff_text(const ValueChange& change, const readable::Options& options);
 
-// The same lines as {"diff": […]}, with "previous_pruned": true where that applies.
+// Returns the same lines as {"diff": […]}, with "previous_pruned": true where that applies.
 [[nodiscard]] Json diff_json(const ValueChange& change, const readable::Options& options);
 
 }  // namespace paxledger::cli

@@ -19,6 +19,17 @@ void set_side(Json& json, const std::string& name, std::string_view key,
   }
 }
 
+struct ChangeLabel {
+  const char* word;
+  char mark;
+};
+
+ChangeLabel label_of(const ValueChange& values, bool is_new) {
+  if (!values.after) return {"deleted", '-'};
+  if (is_new) return {"created", '+'};
+  return {"changed", '~'};
+}
+
 }  // namespace
 
 void add_style_options(Command& command, DifferenceStyle& style) {
@@ -45,7 +56,7 @@ std::string DifferenceList::cell(std::string_view key, std::string_view value) c
   const bool is_whole = style_.full && !readable::hides_secrets(key, value, style_.readable);
   std::string text =
       is_whole ? escape(value) : readable::summary_of(key, value, kColumns, style_.readable);
-  // A value must not pass for two.
+  // Escape the arrow, or one value could look like an old and a new one.
   for (std::size_t at = 0; (at = text.find("→", at)) != std::string::npos;)
     text.replace(at, std::string_view("→").size(), "\\u{2192}");
   return text;
@@ -58,8 +69,9 @@ Result<void> DifferenceList::add(const kv::Difference& difference) const {
   if (last.value) values.after = last.value->view();
   if (style_.is_backwards) std::swap(values.before, values.after);
   const bool is_new = style_.is_history ? last.version == 1 : !values.before;
+  const ChangeLabel label = label_of(values, is_new);
   if (options_.json()) {
-    Json json{{"change", !values.after ? "deleted" : is_new ? "created" : "changed"}};
+    Json json{{"change", label.word}};
     set_bytes(json, "key", values.key);
     set_side(json, "before", values.key, values.before, style_.readable);
     set_side(json, "after", values.key, values.after, style_.readable);
@@ -70,12 +82,8 @@ Result<void> DifferenceList::add(const kv::Difference& difference) const {
     listing_.add_item(json);
     return listing_.flush_if_large();
   }
-  // The whole key: an undo must show which one it writes.
-  const std::string name = fmt::format("{} {}",
-                                       !values.after ? '-'
-                                       : is_new      ? '+'
-                                                     : '~',
-                                       escape(values.key));
+  // The key is never cut, because an undo must show which one it writes.
+  const std::string name = fmt::format("{} {}", label.mark, escape(values.key));
   const std::string revision = std::to_string(last.revision.value());
   const std::string user = last.user.empty() ? "-" : escape(last.user);
   const std::string time =

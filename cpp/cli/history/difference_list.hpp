@@ -16,10 +16,10 @@ struct DifferenceStyle {
   bool is_backwards = false;  // shows what an undo does
   bool is_history = false;    // the values before are unknown
 };
-// --full, --diff and --show-secrets.
+// Adds --full, --diff and --show-secrets.
 void add_style_options(Command& command, DifferenceStyle& style);
 
-// "14:07:11Z", with the date unless it is today.
+// Returns a time such as "14:07:11Z", with the date unless it is today.
 [[nodiscard]] std::string short_time(Timestamp time);
 
 class DifferenceList {

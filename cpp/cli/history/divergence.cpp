@@ -41,7 +41,7 @@ Result<std::vector<std::optional<Divergence>>> find_divergences(
   }
   std::vector<std::optional<Divergence>> found(count);
   for (std::size_t a = 0; a < count; ++a) {
-    // Those that agree with this chain conflict with exactly the same chains.
+    // Two chains agree if they conflict with exactly the same other chains.
     std::size_t votes = 0;
     for (std::size_t b = 0; b < count; ++b) {
       const bool agrees =

@@ -27,9 +27,9 @@ struct Divergence {
   std::string other_hash;
 };
 
-// For each chain its divergence, if it has one. Of conflicting chains, those with which a majority
-// of `nodes` agrees are right, and have none. A chain that ends before two others part agrees with
-// neither. Errors: those of hash_at.
+// Returns for each chain its divergence, if it has one. A chain with which a majority of `nodes`
+// agrees is right, and has none. A chain that ends before two others part agrees with neither.
+// Errors: those of hash_at.
 [[nodiscard]] Result<std::vector<std::optional<Divergence>>> find_divergences(
     const std::vector<ComparedChain>& chains, std::size_t nodes);
 

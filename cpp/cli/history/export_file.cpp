@@ -19,7 +19,7 @@ namespace {
 
 constexpr int kFormatVersion = 2;
 
-// Skips blank lines, and counts all.
+// Reads the next line that is not blank. `number` counts the blank ones too.
 bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
   do {
     ++number;
@@ -28,7 +28,7 @@ bool next_line(std::istream& in, std::string& line, std::uint64_t& number) {
   return true;
 }
 
-// Removes them from a line, and returns how many it had.
+// Removes the outcomes from a line, and returns how many it had.
 std::size_t take_outcomes(Json& line) {
   std::size_t count = 0;
   if (!line.contains("operations") || !line["operations"].is_array()) return count;
@@ -37,8 +37,8 @@ std::size_t take_outcomes(Json& line) {
   return count;
 }
 
-// The size of the block in a line, once it is appended to the chain. `check` is null if the
-// outcomes cannot be derived.
+// Checks the block in a line, appends it to the chain, and returns its size. `check` is null if
+// the outcomes cannot be derived.
 Result<std::uint64_t> append_line(ledger::Chain& chain, OutcomeCheck* check, ExportSummary& summary,
                                   const std::string& line) {
   Json json = parse(line);

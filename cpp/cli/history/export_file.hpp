@@ -4,9 +4,9 @@
 //   header := {"paxledger_chain": 2, "cluster": name, "last_block": n [, "first_block": n]}
 //   block  := {as `paxledger log -o json`, "bytes": hex}
 //
-// Only `bytes` (ledger/block.hpp) is verified; all else follows from it, and the outcomes from all
-// blocks since the first. Version 1 is the same if
-// its header has `last_block`, and otherwise that of compat/old_export.hpp.
+// Only `bytes` (ledger/block.hpp) is hashed. All other fields must follow from it, and the outcomes
+// from all blocks since the first. A file of version 1 has the same form if its header has
+// `last_block`, and otherwise that of compat/old_export.hpp.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,7 @@ struct ExportSummary {
   std::uint64_t outcomes_unchecked = 0;
   std::string problem;  // "line 4: …" if not the whole file is intact
 };
-// Checks every block its link to the previous one, and its outcomes. Errors: io, configuration
+// Checks every block, its link to the previous one, and its outcomes. Errors: io, configuration
 // (newer version).
 [[nodiscard]] Result<ExportSummary> verify_export(std::istream& in);
 

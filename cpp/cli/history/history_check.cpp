@@ -1,3 +1,9 @@
+// The index of the history is derived from the blocks, but no hash of the chain covers it. So each
+// node computes a digest of its index (history/audit.hpp), and this file compares the digests.
+//
+// Nodes have pruned different amounts, so the heights are split into stretches that the same nodes
+// have. If their digests differ, or only one node has a stretch, the blocks are applied here to get
+// the true digest. If no node has all blocks, the majority decides.
 #include "cli/history/history_check.hpp"
 
 #include <fmt/format.h>
@@ -51,7 +57,8 @@ class HistoryCheck {
     return first == UINT64_MAX || (firsts_.contains(node) && firsts_.at(node) <= first);
   }
 
-  // The answers without problems, of the nodes that have the block `first`.
+  // Asks the nodes that have the block `first`. Notes their problems, and returns the other
+  // answers.
   std::map<std::size_t, Json> ask_all(std::uint64_t first, const std::string& argument) {
     std::map<std::size_t, std::future<client::Outcome>> asked;
     for (std::size_t node = 0; node < endpoints_.size(); ++node) {
@@ -99,8 +106,10 @@ class HistoryCheck {
         fmt::format("waiting while the nodes check the history of blocks {} to {}", first, last));
     Digests digests;
     std::set<std::string> distinct;
-    for (const auto& [node, json] : ask_all(first, dump({{"first", first}, {"last", last}})))
-      distinct.insert(digests[node] = get_or(json, "digest", std::string()));
+    for (const auto& [node, json] : ask_all(first, dump({{"first", first}, {"last", last}}))) {
+      digests[node] = get_or(json, "digest", std::string());
+      distinct.insert(digests[node]);
+    }
     if (digests.empty() || (digests.size() > 1 && distinct.size() == 1 && !always_derives)) return;
     const std::string what = fmt::format("its history of the blocks {} to {}", first, last);
     const auto derived = derive(Height(first), Height(last));
@@ -128,7 +137,7 @@ class HistoryCheck {
     }
   }
 
-  // The values that were replaced since come from the base.
+  // Compares the state at `since`, which checks the base: it has the values replaced since then.
   void compare_bases(std::uint64_t first, Revision since, Revision until) {
     const auto has_it = [first](const auto& each) { return each.second <= first; };
     if (std::ranges::count_if(firsts_, has_it) < 2) return;
@@ -140,7 +149,7 @@ class HistoryCheck {
     compare(digests, fmt::format("its state at revision {}", since.value()));
   }
 
-  // Takes as much memory as the keys and values took.
+  // Computes the true digest by applying all blocks. That needs memory for all keys and values.
   Result<Digest> derive(Height first, Height last) {
     const auto whole = std::ranges::find(firsts_, 1U, &decltype(firsts_)::value_type::second);
     if (whole == firsts_.end()) return Error{ErrorCode::pruned, "the first blocks are pruned"};

@@ -22,8 +22,8 @@ struct HistoryFindings {
   std::optional<Error> failure;    // why a check that is possible was not completed
 };
 
-// One for each endpoint; their chains must be intact and equal. Where the nodes disagree, or only
-// one has a part, or `always_derives` is set, it applies the blocks here if a node has all.
+// Returns the findings for each endpoint. Their chains must be intact and equal. With
+// `always_derives`, it applies the blocks here even where the nodes agree.
 [[nodiscard]] std::vector<HistoryFindings> check_histories(
     Connection& connection, const std::vector<std::size_t>& endpoints, bool always_derives,
     Duration timeout);

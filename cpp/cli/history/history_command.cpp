@@ -93,6 +93,12 @@ Result<void> read_before(client::Client& client, const client::CallOptions& call
   return is_known || listed.is_before_pruned ? Result<void>() : before.error();
 }
 
+const char* verb_of(const ListedChange& listed) {
+  if (listed.change.expired) return "expired";
+  if (!listed.change.value) return "deleted";
+  return listed.change.version == 1 && !listed.before ? "created" : "changed";
+}
+
 void add_history_diff(Listing& listing, const CommonOptions& options,
                       const HistoryArguments& arguments, const ListedChange& listed) {
   const kv::PastChange& change = listed.change;
@@ -107,17 +113,14 @@ void add_history_diff(Listing& listing, const CommonOptions& options,
     return listing.add_item(json);
   }
   const std::vector<std::string> row = change_row(change, arguments);
-  const char* verb = change.expired                          ? "expired"
-                     : !change.value                         ? "deleted"
-                     : change.version == 1 && !values.before ? "created"
-                                                             : "changed";
+  const char* const verb = verb_of(listed);
   listing.add_text(fmt::format("revision {}  {}  {}{} {}\n{}", row[0], row[1],
                                change.user.empty() ? "" : row[2] + "  ", verb, escape(values.key),
                                diff_text(values, arguments.readable)));
 }
 
-// One page; with --verify, all changes. The nodes then sign the question with its times, so that no
-// single node decides which revisions they mean.
+// Reads one page, or with --verify all changes. The nodes then sign the question with its times, so
+// that no single node decides which revisions they mean.
 Result<client::History::Page> next_changes(const CommonOptions& options,
                                            const HistoryArguments& arguments,
                                            const Connection& connection,
@@ -150,13 +153,16 @@ class HistoryList {
       std::vector<std::string> titles{"REVISION", "TIME", "USER", "KEY", "VALUE"};
       if (!arguments_.prefix) std::erase(titles, "KEY");
       if (count_++ == 0) listing_.add_row(titles);
-      options_.json() ? listing_.add_item(change_json(listed.change))
-                      : listing_.add_row(change_row(listed.change, arguments_));
+      if (options_.json()) {
+        listing_.add_item(change_json(listed.change));
+      } else {
+        listing_.add_row(change_row(listed.change, arguments_));
+      }
     }
     return listing_.flush_if_large();
   }
 
-  // After the changes so far.
+  // Prints the changes so far, and then the error.
   Result<ExitCode> end_with(const Error& error) {
     return count_ == 0 ? listing_.fail(error) : listing_.end_with(error);
   }

@@ -1,4 +1,4 @@
-// log and export.
+// log and export: both read the blocks of one node, to show them or to write them to a file.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -40,7 +40,7 @@ struct LogArguments {
   [[nodiscard]] std::uint64_t count() const { return last.value_or(since ? UINT64_MAX : 10); }
 };
 
-// From the files of this machine, which are read twice: first to check them, and for the height.
+// Reads the files of this machine twice: the first pass checks them, and finds the height.
 Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& arguments) {
   ASSIGN_OR_RETURN(cluster, local_cluster(options));
   const std::string data_dir = cluster->configuration().data_dir;
@@ -64,7 +64,7 @@ Result<ExitCode> show_old_log(const CommonOptions& options, const LogArguments& 
   return listing.finish();
 }
 
-// A node that has all acknowledged writes; else any, with a warning.
+// Chooses a node that has all acknowledged writes, or else any node, with a warning.
 client::CallOptions fresh_source(client::Client& client, const client::CallOptions& call) {
   const client::ChainSource source = client::find_chain_source(client, call);
   const ErrorCode code = source.is_fresh ? ErrorCode::ok : source.is_fresh.error().code;
@@ -74,7 +74,8 @@ client::CallOptions fresh_source(client::Client& client, const client::CallOptio
   return source.call;
 }
 
-// The height from which on `count` blocks up to `last` are not housekeeping; at least `lowest`.
+// Searches backwards from `last` until it has seen `count` blocks that are not housekeeping.
+// Returns the height of the earliest, or `lowest` if there are fewer.
 Result<std::uint64_t> find_first_shown(client::Client& client, const client::CallOptions& call,
                                        std::uint64_t lowest, std::uint64_t last,
                                        std::uint64_t count) {
@@ -133,12 +134,11 @@ Result<ShownBlocks> choose_blocks(client::Client& client, const client::CallOpti
 Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& arguments) {
   if (arguments.before_upgrade) return show_old_log(options, arguments);
   ASSIGN_OR_RETURN(connection, connect(options));
-  auto call = connection.call_to(arguments.node);
-  if (!call) return call.error();
+  ASSIGN_OR_RETURN(wanted, connection.call_to(arguments.node));
   client::Client& client = *connection.client;
-  call = fresh_source(client, *call);
-  ASSIGN_OR_RETURN(head, read_height(client, *call));
-  ASSIGN_OR_RETURN(shown, choose_blocks(client, *call, arguments, head));
+  const client::CallOptions call = fresh_source(client, wanted);
+  ASSIGN_OR_RETURN(head, read_height(client, call));
+  ASSIGN_OR_RETURN(shown, choose_blocks(client, call, arguments, head));
   Listing listing(options, Listing::Lines::allowed);
   listing.open({{"head", head.value()}}, "blocks");
   BlockLister lister{&listing,
@@ -147,7 +147,7 @@ Result<ExitCode> show_log(const CommonOptions& options, const LogArguments& argu
                      true,
                      arguments.hides_housekeeping,
                      connection.configuration ? &*connection.configuration : nullptr};
-  const auto read = read_blocks(client, *call, shown.first, shown.last, std::ref(lister));
+  const auto read = read_blocks(client, call, shown.first, shown.last, std::ref(lister));
   if (!read) return listing.fail(read.error());
   listing.close();
   if (lister.blocks == 0) {

@@ -11,7 +11,7 @@ struct LongestChain {
   Height last;  // it has every write that was acknowledged before
 };
 
-// Among the nodes that are ready. Errors: those of a linearizable read.
+// Only nodes that are ready count. Errors: those of a linearizable read.
 [[nodiscard]] Result<LongestChain> find_longest_chain(Connection& connection);
 
 // Returns where the blocks of a node begin, also if the first one is in a hole.

@@ -19,7 +19,7 @@
 namespace paxledger::cli {
 namespace {
 
-// Adds the hashes that the cluster has at the heights of a file. False if it does not tell all.
+// Adds the hashes that the leader has at the heights of a file. Returns false if some are unknown.
 bool add_agreed_hashes(Connection& connection, const std::vector<NodeReport>& nodes,
                        const storage::LostFile& file, std::set<Digest>& hashes) {
   const auto leader = std::ranges::find_if(nodes, &NodeReport::is_ready_leader);
@@ -36,7 +36,7 @@ bool add_agreed_hashes(Connection& connection, const std::vector<NodeReport>& no
   return read.ok() && oldest <= file.first;
 }
 
-// Lists {"node": …, "files": […], "blocks": […]}, or a table. False if the node keeps no blocks.
+// Lists {"node": …, "files": […], "blocks": […]}, or a table. Returns false if there are no blocks.
 Result<bool> list_lost_of(const CommonOptions& options, Connection& connection,
                           const std::vector<NodeReport>& nodes, NodeId node, Listing& listing) {
   storage::PosixDisk disk;

@@ -8,17 +8,16 @@
 
 namespace paxledger::cli {
 
-// Takes as much memory as the keys and values took.
+// It needs as much memory as the cluster's keys and values.
 class OutcomeCheck {
  public:
   explicit OutcomeCheck(ClusterId cluster) : state_(cluster) { state_.keep_recent_changes(0); }
 
-  // Those of the next block, from block 1 on. Errors: damaged (it does not link).
+  // Returns the outcomes of the next block; begin with block 1. Errors: damaged (it does not link).
   Result<client::Outcomes> derive(const ledger::Block& block) {
-    const auto applied = state_.apply_block(block);
+    ASSIGN_OR_RETURN(applied, state_.apply_block(block));
     state_.drop_trees_below(Height(UINT64_MAX));
-    ASSIGN_OR_RETURN(outcomes,
-                     applied ? kv::decode_outcomes(applied->record.outcomes) : applied.error());
+    ASSIGN_OR_RETURN(outcomes, kv::decode_outcomes(applied.record.outcomes));
     return client::Outcomes(std::move(outcomes));
   }
 

@@ -22,7 +22,7 @@ std::string add_signers(Json& json, const std::vector<NodeId>& signers) {
   return text;
 }
 
-// E.g. "the history of config/a above revision 0, up to 17".
+// Returns a text such as "the history of config/a after revision 0, up to revision 17".
 std::string question_text(const client::SignedAnswer& answer) {
   const kv::DiffQuery& question = answer.question;
   const auto& [from, to] = question.range;

@@ -9,7 +9,7 @@
 
 namespace paxledger::cli {
 
-// The value of an option; without one, the present. Errors: configuration.
+// Parses the value of an option. Without one, the moment is the present. Errors: configuration.
 [[nodiscard]] Result<kv::Moment> moment_of(const char* option,
                                            const std::optional<std::string>& text);
 
@@ -28,7 +28,7 @@ struct VerifyAnswerArguments {
 
   [[nodiscard]] Result<void> check() const;
 };
-// --verify, --keys, --save and --backup. Precondition: `command` has --node.
+// Adds --verify, --keys, --save and --backup. Precondition: `command` has --node.
 void add_verify_options(Command& command, VerifyAnswerArguments& arguments);
 
 // Gets the signed answer and saves it. Says who signed, and who disagrees; also in `json`.
@@ -37,7 +37,7 @@ void add_verify_options(Command& command, VerifyAnswerArguments& arguments);
                                                         const VerifyAnswerArguments& arguments,
                                                         const kv::DiffQuery& question, Json& json);
 
-// `verify FILE` for a file of --save.
+// Runs `verify FILE` for a file of --save.
 [[nodiscard]] Result<ExitCode> verify_answer_file(const CommonOptions& options,
                                                   net::InputFile& file,
                                                   const std::string& keys_file);

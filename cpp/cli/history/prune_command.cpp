@@ -1,4 +1,9 @@
 // prune: has every node give up the history before a moment, and waits for that.
+//
+//  1. find_horizon() turns the moment into the first block to keep.
+//  2. await_whole_node() waits until one node can save the old values that stay readable.
+//  3. log_prune() logs the command. Nodes with full disks are told directly, to make room for it.
+//  4. Each node prunes by itself. await_nodes() follows them, and the report names the stragglers.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -48,7 +53,7 @@ Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
 }
 
 struct Horizon {
-  Height first;  // to keep
+  Height first;  // This is the first block to keep, or 0 if nothing is old enough.
   bool is_now = false;
 };
 
@@ -230,8 +235,11 @@ ExitCode report_pruning(const CommonOptions& options, const Connection& connecti
   std::string text = fmt::format("block {} prunes the blocks below {}\n", mark.asked_at.value(),
                                  mark.first.value());
   for (const auto& [name, state] : states) {
-    state.empty() ? json["pruned"].push_back(name)
-                  : json["not_pruned"].push_back({{"name", name}, {"reason", state}});
+    if (state.empty()) {
+      json["pruned"].push_back(name);
+    } else {
+      json["not_pruned"].push_back({{"name", name}, {"reason", state}});
+    }
     text += fmt::format("{}: {}\n", escape(name), state.empty() ? "pruned" : state);
   }
   json["ok"] = json["not_pruned"].empty();
@@ -248,7 +256,7 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
   if (options.json() && !arguments.yes && !arguments.dry_run) {
     return Error{ErrorCode::configuration, "with JSON output, add --yes or --dry-run"};
   }
-  // Not the time of this machine, whose clock may be behind.
+  // `now` means the newest block, and not the time of this machine, whose clock may be behind.
   ASSIGN_OR_RETURN(
       moment, arguments.before == "now" ? kv::Moment() : moment_of("--before", arguments.before));
   ASSIGN_OR_RETURN(connection, connect(options));
@@ -264,7 +272,7 @@ Result<ExitCode> prune(const CommonOptions& options, const PruneArguments& argum
   if (arguments.dry_run) {
     return print(options, {{"ok", true}, {"first_block", horizon.first.value()}}, summary);
   }
-  RETURN_IF_ERROR(arguments.yes ? Result<void>() : confirm(summary));
+  if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
 
   const auto until =
       Clock::now() + (options.timeout == Duration::zero() ? kWaitMax : options.timeout);

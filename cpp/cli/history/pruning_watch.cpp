@@ -7,9 +7,9 @@
 namespace paxledger::cli {
 namespace {
 
-constexpr auto kPruningPatience = std::chrono::seconds(5);
+constexpr auto kWaitAfterTrouble = std::chrono::seconds(5);
 // Removing or archiving the files, and the next snapshots, take their time.
-constexpr auto kPatienceAfterProgress = std::chrono::seconds(30);
+constexpr auto kWaitAfterProgress = std::chrono::seconds(30);
 
 std::string pruning_trouble(const NodeReport& node) {
   const std::string& pruning = node.pruning_error;
@@ -32,11 +32,11 @@ std::string PruningWatch::obstacle(std::size_t endpoint, const NodeReport& node)
   const auto now = std::chrono::steady_clock::now();
   const std::uint64_t first_block = node.first_block.value_or(0);
   Progress& progress =
-      nodes_.try_emplace(endpoint, Progress{first_block, now + kPruningPatience}).first->second;
-  if (first_block > progress.first_block) progress = {first_block, now + kPatienceAfterProgress};
+      nodes_.try_emplace(endpoint, Progress{first_block, now + kWaitAfterTrouble}).first->second;
+  if (first_block > progress.first_block) progress = {first_block, now + kWaitAfterProgress};
   std::string trouble = pruning_trouble(node);
   if (trouble.empty())
-    progress.waits_until = std::max(progress.waits_until, now + kPruningPatience);
+    progress.waits_until = std::max(progress.waits_until, now + kWaitAfterTrouble);
   if (now < progress.waits_until) return {};
   return trouble;
 }

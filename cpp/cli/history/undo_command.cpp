@@ -89,10 +89,13 @@ Result<ExitCode> undo(const CommonOptions& options, const UndoArguments& argumen
       plan.changes.empty() ? "nothing to undo" : summary_of(query, *planned);
   const bool writes = !plan.changes.empty() && !arguments.dry_run;
   if (!writes || arguments.yes) listing.add_text(summary + "\n");
-  if (!writes) return listing.close(members), listing.finish();
+  if (!writes) {
+    listing.close(members);
+    return listing.finish();
+  }
   if (!options.json()) {
     if (const ExitCode code = listing.finish(); code != ExitCode::ok) return code;
-    RETURN_IF_ERROR(arguments.yes ? Result<void>() : confirm(summary));
+    if (!arguments.yes) RETURN_IF_ERROR(confirm(summary));
   }
 
   const auto outcome =

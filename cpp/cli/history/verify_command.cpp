@@ -1,4 +1,9 @@
 // verify: checks every chain, and compares them with each other; or checks a receipt or a backup.
+//
+// For a running cluster there are three steps. Each node checks its own files. Then the intact
+// chains are compared by their hashes (divergence.hpp). Last come the files that are derived from
+// the blocks (history_check.hpp). Data directories get the first two steps, in this process. A
+// single file is recognized by its first bytes, in verify_file().
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -164,6 +169,17 @@ std::string text_of(const std::vector<VerifiedChain>& chains) {
   return format_table(rows) + escape_message(details);
 }
 
+// The worst verdict decides.
+ExitCode exit_code_for_chains(const std::vector<VerifiedChain>& chains) {
+  const auto any = [&](std::string_view verdict) {
+    return std::ranges::count(chains, verdict, &VerifiedChain::verdict) > 0;
+  };
+  if (any("damaged") || any("diverged")) return ExitCode::corrupt;
+  if (any("not read")) return ExitCode::other;
+  if (any("repairing")) return ExitCode::no_quorum;
+  return ExitCode::ok;
+}
+
 ExitCode print_chains(const CommonOptions& options, const std::vector<VerifiedChain>& chains) {
   Json list = Json::array();
   for (const VerifiedChain& chain : chains) {
@@ -180,19 +196,12 @@ ExitCode print_chains(const CommonOptions& options, const std::vector<VerifiedCh
     if (!chain.notes.empty()) json["notes"] = chain.notes;
     if (!chain.repair.is_null()) json["repair"] = chain.repair;
   }
-  const auto any = [&](std::string_view verdict) {
-    return std::any_of(chains.begin(), chains.end(),
-                       [verdict](const VerifiedChain& chain) { return chain.verdict == verdict; });
-  };
-  const ExitCode code = any("damaged") || any("diverged") ? ExitCode::corrupt
-                        : any("not read")                 ? ExitCode::other
-                        : any("repairing")                ? ExitCode::no_quorum
-                                                          : ExitCode::ok;
+  const ExitCode code = exit_code_for_chains(chains);
   print(options, {{"ok", code == ExitCode::ok}, {"chains", std::move(list)}}, text_of(chains));
   return code;
 }
 
-// `root` itself, or the directories of nodes in it.
+// Returns the directories of nodes in `root`, or else `root` itself.
 std::vector<std::string> data_directories(const std::string& root) {
   std::vector<std::string> found;
   std::error_code error;
@@ -216,7 +225,8 @@ Result<storage::ChainHead> decode_snapshot(storage::SnapshotReader& reader) {
     }
     return decoder->add(piece.view());
   }));
-  ASSIGN_OR_RETURN(state, decoder ? decoder->finish() : Error{ErrorCode::damaged, "it is empty"});
+  if (!decoder) return Error{ErrorCode::damaged, "it is empty"};
+  ASSIGN_OR_RETURN(state, decoder->finish());
   return storage::ChainHead{state.height(), state.head().hash};
 }
 
@@ -265,7 +275,7 @@ Result<ExitCode> verify_history(const CommonOptions& options, net::InputFile& fi
   TextBuffer text(file);
   std::istream in(&text);
   const auto summary = verify_export(in);
-  if (!text.status()) return text.status().error();
+  RETURN_IF_ERROR(text.status());
   if (!summary) return Error{summary.error().code, file.name() + ": " + summary.error().message};
   VerifiedChain chain{.name = file.name()};
   chain.first = summary->first.value();
@@ -323,7 +333,7 @@ Result<ExitCode> verify_receipt_file(const CommonOptions& options, net::InputFil
                            write.revision.value(), write.height.value(), time));
 }
 
-// Verifies a file as what it is.
+// Finds the kind of a file from its first bytes, and verifies it.
 Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments& arguments) {
   const bool is_history = !arguments.history.empty();
   std::error_code missing;
@@ -364,8 +374,15 @@ Result<ExitCode> verify_file(const CommonOptions& options, const VerifyArguments
 // Compares the outcomes that a node tells with those that follow from its blocks.
 void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain& chain) {
   if (chain.verdict != "intact") return;
-  if (chain.first > 1) return (void)chain.notes.emplace_back(kOutcomesUnchecked);
+  if (chain.first > 1) {
+    chain.notes.emplace_back(kOutcomesUnchecked);
+    return;
+  }
   const auto status = connection.ask("status", {endpoint}).front();
+  if (!status.ok()) {
+    chain = not_read(chain.name, status.error());
+    return;
+  }
   OutcomeCheck check(ledger::cluster_id(status_in(status).cluster));
   std::uint64_t missing = 0;
   const auto compare_block = [&](const ledger::Block& block,
@@ -382,9 +399,8 @@ void check_outcomes(Connection& connection, std::size_t endpoint, VerifiedChain&
     }
     return {};
   };
-  const auto read = status.ok() ? read_blocks(*connection.client, {.endpoint = endpoint}, Height(1),
-                                              Height(chain.height), compare_block)
-                                : status.error();
+  const auto read = read_blocks(*connection.client, {.endpoint = endpoint}, Height(1),
+                                Height(chain.height), compare_block);
   if (!read) chain = not_read(chain.name, read.error());
   if (missing > 0) chain.notes.push_back(fmt::format("{} operations have no outcome", missing));
 }
@@ -435,16 +451,17 @@ Result<ExitCode> verify(const CommonOptions& options, const VerifyArguments& arg
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     chains.push_back(chain_of(connection.name(endpoints[i]), answers[i]));
   }
-  RETURN_IF_ERROR(compare(chains, [&](std::size_t i, std::uint64_t height) {
+  const auto hash_at = [&](std::size_t i, std::uint64_t height) -> Result<std::string> {
     std::string hash;
-    const auto read =
-        read_blocks(*connection.client, {.endpoint = endpoints[i]}, Height(height), Height(height),
-                    [&](const ledger::Block& block, const auto& /*outcomes*/) -> Result<void> {
-                      hash = block.hash.hex();
-                      return {};
-                    });
-    return read ? Result<std::string>(hash) : Result<std::string>(read.error());
-  }));
+    const auto keep_hash = [&](const ledger::Block& block, const auto& /*outcomes*/) {
+      hash = block.hash.hex();
+      return Result<void>();
+    };
+    RETURN_IF_ERROR(read_blocks(*connection.client, {.endpoint = endpoints[i]}, Height(height),
+                                Height(height), keep_hash));
+    return hash;
+  };
+  RETURN_IF_ERROR(compare(chains, hash_at));
   for (std::size_t i = 0; arguments.outcomes && i < chains.size(); ++i)
     check_outcomes(connection, endpoints[i], chains[i]);
   check_derived_files(connection, endpoints, arguments.outcomes, chains);

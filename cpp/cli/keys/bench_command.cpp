@@ -18,7 +18,7 @@
 namespace paxledger::cli {
 namespace {
 
-// In the order of Workload.
+// The names are in the order of the enumeration Workload.
 constexpr std::array<std::string_view, 6> kWorkloads = {"put", "get",   "mixed",
                                                         "txn", "range", "batch"};
 
@@ -102,7 +102,7 @@ Json result_json(const BenchArguments& arguments, const LoadResult& result) {
   return json;
 }
 
-// What became of the requests, e.g. "begun 9 = completed 7 + failed 1 + unfinished 1".
+// Returns a text such as "begun 9 = completed 7 + failed 1 + unfinished 1".
 std::string sum_text(const LoadCounts& counts) {
   std::string text =
       fmt::format("begun {} = completed {} + failed {} + unfinished {}", counts.begun,
@@ -145,7 +145,7 @@ Result<ExitCode> bench(const CommonOptions& options, Connection& connection,
   LoadPlan plan = arguments.plan;
   plan.workload =
       static_cast<Workload>(std::ranges::find(kWorkloads, arguments.workload) - kWorkloads.begin());
-  // So that a request is never refused at once, and a batch is one transaction.
+  // Within these limits, no request is refused at once, and a batch fits into one transaction.
   constexpr std::size_t kManyValueBytesMax = 256;
   if (plan.workload > Workload::mixed &&
       (plan.keys < kBatchKeys || plan.value_bytes > kManyValueBytesMax)) {

@@ -121,8 +121,7 @@ Result<client::Outcome> read_key(const CommonOptions& options, const KeyArgument
 
 Result<ExitCode> get(const CommonOptions& options, const KeyArguments& arguments) {
   Json json;
-  ASSIGN_OR_RETURN(read, read_key(options, arguments, json));
-  const client::Outcome& outcome = read;
+  ASSIGN_OR_RETURN(outcome, read_key(options, arguments, json));
   if (!outcome.ok()) return error_of(arguments, outcome);
   const std::string_view value = outcome.value.view();
   if (arguments.raw && !options.json()) {

@@ -24,6 +24,11 @@ ExitCode report_no_receipt(const CommonOptions& options, Json put, Error error) 
   return exit_code_of(error.code);
 }
 
+Result<std::string> read_standard_input(std::size_t bytes_max) {
+  ASSIGN_OR_RETURN(input, net::InputFile::open(kStandardInput));
+  return input.read(bytes_max);
+}
+
 }  // namespace
 
 kv::Consistency ReadArguments::mode() const {
@@ -66,8 +71,7 @@ void add_revisions(Json& json, Revision revision, Revision created, std::uint64_
 // Reads no more of an endless input than is needed to refuse it.
 Result<std::string> value_or_input(const std::string& argument) {
   if (argument != "-") return argument;
-  auto input = net::InputFile::open(kStandardInput);
-  auto value = input ? input->read(kv::kValueBytesMax + 1) : input.error();
+  auto value = read_standard_input(kv::kValueBytesMax + 1);
   if (!value) return Error{ErrorCode::io, value.error().message + "; nothing was written"};
   if (value->size() <= kv::kValueBytesMax) return value;
   return Error{ErrorCode::too_large, "the value on standard input is too large: the limit is " +

@@ -24,7 +24,7 @@ struct ReadArguments {
   // Errors: configuration.
   [[nodiscard]] Result<kv::Moment> moment() const;
 };
-// --node, --revision, --at, --verify and --keys. Precondition: `command` has --consistency.
+// Adds --node, --revision, --at, --verify and --keys. Precondition: `command` has --consistency.
 void add_read_options(Command& command, ReadArguments& arguments, const char* revision_help);
 void say_verified(const CommonOptions& options, Json& json, Height height, const std::string& note);
 
@@ -32,10 +32,10 @@ void say_verified(const CommonOptions& options, Json& json, Height height, const
 void add_revisions(Json& json, Revision revision, Revision created, std::uint64_t version,
                    LeaseId lease);
 
-// The argument, or for - standard input. Errors: io, too_large.
+// Returns the argument, or standard input if the argument is "-". Errors: io, too_large.
 [[nodiscard]] Result<std::string> value_or_input(const std::string& argument);
 
-// --guard: the key of a lock, as `paxledger lock` gives it.
+// Adds --guard, which takes the key of a lock as `paxledger lock` gives it.
 void add_guard_option(Command& command, std::string& key);
 
 struct ReceiptArguments {

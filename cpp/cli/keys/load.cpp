@@ -50,7 +50,7 @@ class Run : public std::enable_shared_from_this<Run> {
         begin_(now_instant()),
         measured_from_(begin_ + plan.warm_up),
         end_(measured_from_ + plan.duration),
-        // Just before whole seconds, so that the last report of a warm-up is still about it.
+        // Report just before whole seconds, so that the warm-up's last report falls into it.
         next_report_(begin_ + milliseconds(990)),
         prng_(plan.seed),
         value_(random_value(prng_, plan.value_bytes)),
@@ -117,7 +117,7 @@ class Run : public std::enable_shared_from_this<Run> {
     }
   }
 
-  // The keys follow that with this number.
+  // Starts a request for several keys, of which `number` is the first.
   void begin_many(client::Client& db, std::uint64_t number, client::Client::Callback done) const {
     const auto key = [&](std::uint64_t step) { return key_of((number + step) % plan_.keys); };
     kv::TransactionWriter writer;

@@ -94,10 +94,22 @@ void LoadTally::end(RequestIndex index, Instant now, ErrorCode code) {
     ++warm_up_.begun;
   }
   LoadCounts& counts = measured ? measured_ : warm_up_;
-  completed ? ++counts.completed : ++counts.errors[code];
+  if (completed) {
+    ++counts.completed;
+  } else {
+    ++counts.errors[code];
+  }
   if (!measured) return;
   if (completed && now >= end_) ++completed_late_;
   latency_.add(latency);
+}
+
+void LoadTally::check_invariants() const {
+  invariant(warm_up_.begun == warm_up_.completed + warm_up_.failed(),
+            "the warm-up counts only requests that ended in it");
+  invariant(measured_.begun == measured_.completed + measured_.failed() + under_way(),
+            "each request has completed, has failed or is under way");
+  invariant(latency_.count() == measured_.begun - under_way(), "each measured end has a latency");
 }
 
 LoadCounts LoadTally::counts_at(Instant now, const LoadCounts& ended) const {
@@ -111,6 +123,7 @@ LoadCounts LoadTally::counts_at(Instant now, const LoadCounts& ended) const {
 }
 
 LoadProgress LoadTally::progress(Instant now) {
+  check_invariants();
   LoadProgress progress;
   progress.warm_up = now < measured_from_;
   progress.elapsed = now - begin_;
@@ -123,6 +136,7 @@ LoadProgress LoadTally::progress(Instant now) {
 }
 
 LoadResult LoadTally::result(Instant now) const {
+  check_invariants();
   LoadResult result;
   result.measured = end_ - measured_from_;
   result.counts = counts_at(now, measured_);

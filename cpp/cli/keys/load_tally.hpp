@@ -37,7 +37,7 @@ struct LoadCounts {
   std::uint64_t completed = 0;                // `not found` is an answer, too
   std::map<ErrorCode, std::uint64_t> errors;  // of those that failed
   std::uint64_t unfinished = 0;               // still under way
-  Duration oldest{0};                         // of those: for how long the oldest one has waited
+  Duration oldest{0};                         // how long the oldest unfinished one has waited
   [[nodiscard]] std::uint64_t failed() const;
 };
 
@@ -46,7 +46,7 @@ struct LoadProgress {
   bool warm_up = false;  // the counts are those of the warm-up; they start again after it
   Duration elapsed{0};   // since the beginning of the warm-up
   std::uint64_t completed_since = 0;  // since the last report
-  Duration slowest_since{0};          // of those
+  Duration slowest_since{0};          // the highest latency since the last report
   LoadCounts counts;                  // so far
 };
 
@@ -55,28 +55,28 @@ struct LoadResult {
   LoadCounts counts;
   std::uint64_t completed_late = 0;  // of counts.completed: after the measured time
   LoadCounts warm_up;                // what ended in the warm-up; nothing of it is measured
-  // Of every request, also failed ones; of unfinished ones the time that they have waited.
+  // It covers failed requests too. An unfinished one counts with the time that it has waited.
   Latencies latency;
 
-  // What completed within the measured time, for each second of it.
+  // Returns the rate of the requests that completed within the measured time.
   [[nodiscard]] double per_second() const;
-  // Nothing failed or remained unfinished, in the warm-up neither.
+  // Tells whether no request failed or remained unfinished, including the warm-up.
   [[nodiscard]] bool all_completed() const;
-  // `ok` only if every request completed: `timeout` if one timed out or did not finish, else the
-  // code of the most frequent error.
+  // Returns `ok` only if every request completed, `timeout` if one timed out or did not finish, and
+  // otherwise the code of the most frequent error.
   [[nodiscard]] ExitCode exit_code() const;
 };
 
 // Not thread-safe.
 class LoadTally {
  public:
-  // Names a request under way. Used again after its end.
+  // An index names a request that is under way. It is used again after that request's end.
   using RequestIndex = std::size_t;
 
   // The warm-up lasts from `begin` to `measured_from`, the measured time from there to `end`.
   LoadTally(Instant begin, Instant measured_from, Instant end);
 
-  // A request that was due at `due`, from where its latency counts.
+  // Counts a new request. Its latency counts from `due`.
   [[nodiscard]] RequestIndex begin(Instant due);
   void end(RequestIndex index, Instant now, ErrorCode code);
 
@@ -84,7 +84,7 @@ class LoadTally {
 
   // `now` never falls from call to call, here and above.
   [[nodiscard]] LoadProgress progress(Instant now);
-  // What there is to say at `now`; what is under way then stays unfinished.
+  // Returns the final counts. Requests that are under way at `now` count as unfinished.
   [[nodiscard]] LoadResult result(Instant now) const;
 
  private:
@@ -92,6 +92,7 @@ class LoadTally {
     bool under_way = false;
     Instant due;
   };
+  void check_invariants() const;
   [[nodiscard]] LoadCounts counts_at(Instant now, const LoadCounts& ended) const;
 
   const Instant begin_;
@@ -99,7 +100,7 @@ class LoadTally {
   const Instant end_;
   std::vector<Request> requests_;
   std::vector<RequestIndex> free_;
-  // Of these, `unfinished` and `oldest` are not kept up to date; counts_at() knows them.
+  // `unfinished` and `oldest` stay 0 in these two; counts_at() computes them.
   LoadCounts warm_up_;
   LoadCounts measured_;
   std::uint64_t completed_late_ = 0;

@@ -1,4 +1,4 @@
-// scan.
+// scan: lists or counts the keys of a range, now or at an earlier moment.
 #include <memory>
 #include <utility>
 

@@ -1,4 +1,4 @@
-// txn.
+// txn: reads a transaction as JSON, runs it, and prints its results.
 #include <fmt/format.h>
 
 #include <memory>
@@ -20,7 +20,7 @@ struct TransactionArguments {
   std::string guard;
 };
 
-// One line for each step, and for each entry.
+// Adds one line for each step, and one for each entry.
 void add_result_lines(const kv::StepResult& transaction, const std::string& indent,
                       std::string& text) {
   using Kind = kv::Step::Kind;
@@ -36,11 +36,10 @@ void add_result_lines(const kv::StepResult& transaction, const std::string& inde
       text += "put " + key + (step.numbered ? "<revision>" : "");
     } else if (step.keys.to) {
       text += (step.kind == Kind::remove ? "deleted " : "found ") + keys;
+    } else if (result.count == 0) {
+      text += "not found: " + key;
     } else {
-      text += (result.count == 0           ? "not found: "
-               : step.kind == Kind::remove ? "deleted "
-                                           : "found ") +
-              key;
+      text += (step.kind == Kind::remove ? "deleted " : "found ") + key;
     }
     for (const kv::Entry& entry : result.decode_entries()) {
       text += fmt::format("\n{}  {}{}, revision {}", indent, shorten(entry.key),

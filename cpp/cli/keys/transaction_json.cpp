@@ -57,7 +57,8 @@ class Members {
                                      std::uint64_t most = UINT64_MAX) const {
     const Json& number = json_.at(name);
     if (number.is_number_unsigned() && number.get<std::uint64_t>() <= most) return number;
-    return fail(fmt::format("\"{}\" must be a whole number from 0 to {}", name, most)), 0;
+    fail(fmt::format("\"{}\" must be a whole number from 0 to {}", name, most));
+    return 0;
   }
   [[nodiscard]] bool flag(const std::string& name) const {
     if (has(name) && !json_.at(name).is_boolean()) fail("\"" + name + "\" must be true or false");
@@ -84,7 +85,10 @@ class Members {
   kv::Keys keys() {
     const bool is_range = has("prefix") || has("start") || has("stop");
     if (has("key") == is_range) fail(R"(expected either "key", or "prefix", "start" or "stop")");
-    if (!is_range) return {range_.from = bytes("key"), {}};
+    if (!is_range) {
+      range_.from = bytes("key");
+      return {range_.from, {}};
+    }
     const auto optional = [this](const char* name) { return has(name) ? bytes(name) : ""; };
     range_ = kv::KeyRange::of_prefix(optional("prefix"))
                  .intersection({optional("start"), optional("stop")});
@@ -113,16 +117,22 @@ void add_condition(Members& json, kv::TransactionWriter& writer) {
     if (!json.has(name)) continue;
     ++targets;
     condition.target = target;
-    target == Target::value ? void(value = json.bytes(name))
-                            : void(condition.number = json.number(name));
+    if (target == Target::value) {
+      value = json.bytes(name);
+    } else {
+      condition.number = json.number(name);
+    }
   }
   const std::initializer_list<Relation> relations = {Relation::equal,   Relation::unequal,
                                                      Relation::less,    Relation::at_most,
                                                      Relation::greater, Relation::at_least};
   const auto* const relation = std::ranges::find(relations, json.word("is", "=="),
                                                  [](Relation each) { return to_string(each); });
-  relation == relations.end() ? json.fail("\"is\" must be ==, !=, <, <=, > or >=")
-                              : void(condition.relation = *relation);
+  if (relation == relations.end()) {
+    json.fail("\"is\" must be ==, !=, <, <=, > or >=");
+  } else {
+    condition.relation = *relation;
+  }
   if (json.has("exists")) {
     ++targets;
     if (json.has("is")) json.fail(R"("exists" takes no "is")");
@@ -163,11 +173,14 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
   const std::string op = json.word("op", "");
   if (op == "transaction") {
     json.allow({"op", "when", "then", "otherwise"});
-    return {Kind::transaction, {}, value = encode_branches(json, depth + 1)};
+    value = encode_branches(json, depth + 1);
+    return {Kind::transaction, {}, value};
   }
   if (op == "put") {
     json.allow({"op", "key", "value", "previous", "lease", "ttl_ms", "numbered"});
-    kv::Step put{Kind::put, json.keys(), value = json.bytes("value"), json.flag("previous")};
+    const kv::Keys keys = json.keys();
+    value = json.bytes("value");
+    kv::Step put{Kind::put, keys, value, json.flag("previous")};
     if (json.has("lease")) put.lease = LeaseId(json.number("lease"));
     if (json.has("ttl_ms")) put.ttl_ms = json.number("ttl_ms");
     if (json.has("ttl_ms") && !kv::check_ttl(put.ttl_ms))
@@ -192,10 +205,9 @@ kv::Step step_from(Members& json, std::size_t depth, std::string& value) {
 
 std::string encode_branches(const Members& json, std::size_t depth) {
   if (depth > kv::kTransactionDepthMax) {
-    return json.fail(
-               fmt::format("the transaction has more than {} levels", kv::kTransactionDepthMax),
-               ErrorCode::too_large),
-           "";
+    json.fail(fmt::format("the transaction has more than {} levels", kv::kTransactionDepthMax),
+              ErrorCode::too_large);
+    return {};
   }
   kv::TransactionWriter writer;
   std::string value;

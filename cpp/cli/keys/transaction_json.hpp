@@ -10,10 +10,11 @@
 
 namespace paxledger::cli {
 
-// Prints warnings. Errors: bad_request, which names the place; too_large.
+// Encodes a transaction, and prints warnings. Errors: bad_request, which names the place;
+// too_large.
 [[nodiscard]] Result<std::string> transaction_from_json(const Json& json);
 
-// {"succeeded": …, "results": […]}
+// Returns {"succeeded": …, "results": […]}.
 [[nodiscard]] Json results_json(const kv::StepResult& transaction);
 
 }  // namespace paxledger::cli

@@ -114,8 +114,8 @@ Result<void> forget_owner(client::Client& client, const Owner& removed) {
   return run_command(client, kv::ConfigureFronts{removed.key, etcd::Settings().encode()});
 }
 
-// Returns whether `heir` may write all keys that `old` could. Of an owner without a record, the
-// administrator's choice is all that is known.
+// Tells whether `heir` may write all keys that `old` could. If `old` has no record, its keys are
+// unknown, and the administrator's choice counts.
 bool can_replace(const Owner& heir, const Owner& old) {
   const bool writes = heir.user && heir.user->role != kv::Role::read;
   return writes && (!old.user || old.prefix().starts_with(heir.prefix()));

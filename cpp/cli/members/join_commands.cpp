@@ -1,4 +1,9 @@
-// init and join.
+// init and join: they create a secured cluster of one node, and add machines to it.
+//
+// A token (nodes.hpp) holds the key of a temporary administrator. With it, `join` adds this machine
+// to the replicated list of nodes, waits until the cluster reaches its port, withdraws the token,
+// and writes cluster.yaml. Then it starts the node, and lets it vote. Every step can be repeated,
+// so the same command continues an interrupted join.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -70,7 +75,7 @@ Result<void> write_configuration(const config::Configuration& configuration,
       "data/nodes.yaml.\n" +
       (note.empty() ? "" : note + "\n") + configuration.nodes_text();
   if (!configuration.listen.empty()) text += "listen: \"" + configuration.listen + "\"\n";
-  // The name may be invalid.
+  // Parse the text before writing it, because the name of the cluster may be invalid.
   ASSIGN_OR_RETURN(valid, config::parse_configuration(text, configuration.file));
   const config::AddressBook book{.seen = valid.nodes, .seen_version = valid.nodes_version};
   RETURN_IF_ERROR(book.write(configuration.book_file()));
@@ -94,8 +99,7 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
         fmt::format("--name: found '{}', expected 1 to 55 letters, digits, '-', '_' and '.'",
                     name)};
   }
-  ASSIGN_OR_RETURN(made, new_configuration(options));
-  config::Configuration& configuration = made;
+  ASSIGN_OR_RETURN(configuration, new_configuration(options));
   if (std::filesystem::exists(configuration.file)) return exists_already(configuration);
   RETURN_IF_ERROR(check_no_node(configuration, false));
   ASSIGN_OR_RETURN(address, own_address(machine.listen, machine.advertise, {}));
@@ -124,7 +128,7 @@ Result<ExitCode> init(const CommonOptions& options, const Machine& machine,
   return print(options, {{"cluster", configuration.cluster}, {"commands", commands}}, text);
 }
 
-// The key of a machine whose join has not ended. With it, the next try finds the entry of the last.
+// This file has the key during a join. By that key, a repeated join finds its earlier entry.
 std::filesystem::path joining_key_file(const config::Configuration& configuration) {
   return configuration.data_dir / "joining.key";
 }
@@ -210,8 +214,9 @@ std::string note_of(const net::KeyPair& token) {
 
 // Writes this machine into the list of nodes, and once the cluster reaches it, the list into its
 // cluster.yaml.
-Result<void> enter(config::Configuration configuration, const Machine& machine,
-                   const net::Address& server, const Token& token, const net::KeyPair& token_keys) {
+Result<void> register_machine(config::Configuration configuration, const Machine& machine,
+                              const net::Address& server, const Token& token,
+                              const net::KeyPair& token_keys) {
   RETURN_IF_ERROR(check_no_node(configuration, true));
   ASSIGN_OR_RETURN(address, own_address(machine.listen, machine.advertise, server));
   configuration.cluster = token.cluster;
@@ -239,7 +244,7 @@ Result<void> enter(config::Configuration configuration, const Machine& machine,
   return write_configuration(joined, note_of(token_keys));
 }
 
-// Gives the key its lasting name, and says of which node it is.
+// Renames joining.key to the key file of its node, and returns that node.
 Result<NodeId> keep_key(const config::Configuration& joined) {
   if (const auto joining = joining_key_file(joined); std::filesystem::exists(joining)) {
     ASSIGN_OR_RETURN(keys, net::read_or_make_key(joining));
@@ -277,9 +282,9 @@ Result<void> wait_for_contact(Connection& connection, std::uint32_t id, Duration
 
 // Lets this node and all others vote, if their number is odd: a fourth voter would not help to
 // survive more failures. Waits a while for those that are not heard, which may be starting.
-Result<Voters> let_vote(client::Client& client, std::uint32_t own, Duration patience) {
+Result<Voters> let_vote(client::Client& client, std::uint32_t own, Duration max_wait) {
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(15);
-  return control::change_voters(client, patience, [&](Voters& voters, const auto& leader) {
+  return control::change_voters(client, max_wait, [&](Voters& voters, const auto& leader) {
     Voters all = voters;
     all.insert(own);
     for (const auto& node : leader.nodes) {
@@ -326,10 +331,9 @@ Result<ExitCode> join(const CommonOptions& options, const Machine& machine,
     return Error{ErrorCode::configuration,
                  fmt::format("invalid address '{}': {}", server_text, server.error().message)};
   }
-  ASSIGN_OR_RETURN(made, new_configuration(options));
-  const config::Configuration& configuration = made;
+  ASSIGN_OR_RETURN(configuration, new_configuration(options));
   if (!std::filesystem::exists(configuration.file)) {
-    RETURN_IF_ERROR(enter(configuration, machine, *server, *token, token_keys));
+    RETURN_IF_ERROR(register_machine(configuration, machine, *server, *token, token_keys));
   }
   // After an earlier try with this token, only the rest is left to do.
   ASSIGN_OR_RETURN(written, net::read_whole_file(configuration.file));

@@ -1,4 +1,8 @@
-// member list, keys, add, replace and remove.
+// member list, keys, trust, add, replace, remove and renew-key.
+//
+// A cluster has two lists. The voters are changed through the leader (control/voters.hpp). A
+// secured cluster also replicates the addresses and keys of its nodes (members/node_list.hpp), and
+// refuses a node that is missing there.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
@@ -29,7 +33,7 @@ namespace {
 
 using control::Voters;
 
-Duration patience_of(const CommonOptions& options) {
+Duration max_wait_of(const CommonOptions& options) {
   return options.timeout > Duration::zero() ? options.timeout : std::chrono::seconds(5);
 }
 
@@ -42,9 +46,8 @@ Result<ExitCode> list(const CommonOptions& options, Connection& connection) {
   for (const auto& node : leader.nodes) {
     const bool votes = leader.voters.contains(node.id);
     const std::uint64_t behind = height - std::min(height, node.height);
-    const std::string state = node.id == leads ? "leads"
-                              : node.heard     ? "follows"
-                                               : "cannot be reached";
+    std::string state = node.heard ? "follows" : "cannot be reached";
+    if (node.id == leads) state = "leads";
     members.push_back({{"node", node.id}, {"votes", votes}, {"behind", behind}, {"state", state}});
     rows.push_back(
         {fmt::format("node {}", node.id), votes ? "yes" : "no", std::to_string(behind), state});
@@ -91,18 +94,16 @@ Result<ExitCode> trust_keys(const CommonOptions& options, TrustArguments argumen
 
 Result<ExitCode> change(const CommonOptions& options, const control::EditVoters& edit) {
   ASSIGN_OR_RETURN(connection, connect(options));
-  ASSIGN_OR_RETURN(voters, control::change_voters(*connection.client, patience_of(options), edit));
+  ASSIGN_OR_RETURN(voters, control::change_voters(*connection.client, max_wait_of(options), edit));
   return print(options, {{"voters", voters}},
                fmt::format("the voters are now {}", fmt::join(voters, ", ")));
 }
 
-Result<Connection> connect_with_keys(const CommonOptions& options) {
-  auto connection = connect(options);
-  if (!connection || (connection->configuration && connection->configuration->has_keys())) {
-    return connection;
-  }
+Result<Connection> connect_to_secured(const CommonOptions& options) {
+  ASSIGN_OR_RETURN(connection, connect(options));
+  if (connection.configuration && connection.configuration->has_keys()) return connection;
   return Error{ErrorCode::configuration,
-               "machines can join a cluster with keys only; docs/guide/machines.md says how"};
+               "machines can join only a secured cluster; docs/guide/machines.md says how"};
 }
 
 Result<ExitCode> print_invitation(const CommonOptions& options, const Connection& connection,
@@ -117,7 +118,7 @@ Result<ExitCode> add(const CommonOptions& options, const Voters& nodes) {
     return change(options,
                   [&](Voters& voters, const auto&) { voters.insert(nodes.begin(), nodes.end()); });
   }
-  ASSIGN_OR_RETURN(connection, connect_with_keys(options));
+  ASSIGN_OR_RETURN(connection, connect_to_secured(options));
   return print_invitation(options, connection, 0);
 }
 
@@ -139,21 +140,20 @@ Result<void> check_dispensable(const control::Leader& leader, std::uint32_t node
                            node, others, voters.size())};
 }
 
-Result<void> forget(Connection& connection, std::uint32_t node) {
+Result<void> remove_from_list(Connection& connection, std::uint32_t node) {
+  const auto erase_node = [node](config::Configuration& configuration) -> Result<void> {
+    std::erase_if(configuration.nodes,
+                  [node](const auto& each) { return each.id == NodeId(node); });
+    return {};
+  };
   ASSIGN_OR_RETURN(
-      changed, members::change_nodes(*connection.client, *connection.configuration,
-                                     [&](config::Configuration& configuration) -> Result<void> {
-                                       std::erase_if(configuration.nodes, [&](const auto& each) {
-                                         return each.id == NodeId(node);
-                                       });
-                                       return {};
-                                     }));
-  // For the next command. The node of this machine stores it too, a moment later.
+      changed, members::change_nodes(*connection.client, *connection.configuration, erase_node));
+  // The next command needs the new list. This machine's node would store it only a moment later.
   if (changed.secret_key.empty()) (void)members::store_nodes(changed);
   return {};
 }
 
-// The cluster refuses a removed node at once, so that one could not hear how its request ended.
+// The cluster refuses a removed node's key at once, so a command with that key would get no answer.
 Result<void> check_elsewhere(const Connection& connection, std::uint32_t node) {
   if (!connection.configuration || !connection.configuration->has_keys() ||
       connection.configuration->nodes_here() != std::vector{NodeId(node)}) {
@@ -187,12 +187,12 @@ Result<void> check_last_copy(Connection& connection, const LeavingNode& leaving)
 
 Result<ExitCode> replace(const CommonOptions& options, const LeavingNode& leaving) {
   const std::uint32_t node = leaving.id;
-  ASSIGN_OR_RETURN(connection, connect_with_keys(options));
+  ASSIGN_OR_RETURN(connection, connect_to_secured(options));
   RETURN_IF_ERROR(check_elsewhere(connection, node));
   ASSIGN_OR_RETURN(leader, control::find_leader(*connection.client));
   RETURN_IF_ERROR(check_dispensable(leader, node));
   RETURN_IF_ERROR(check_last_copy(connection, leaving));
-  RETURN_IF_ERROR(forget(connection, node));
+  RETURN_IF_ERROR(remove_from_list(connection, node));
   return print_invitation(options, connection, node);
 }
 
@@ -204,7 +204,7 @@ Result<ExitCode> remove(const CommonOptions& options, Connection& connection,
   ASSIGN_OR_RETURN(removed,
                    change(options, [=](Voters& voters, const auto&) { voters.erase(node); }));
   if (!connection.configuration || !connection.configuration->has_keys()) return removed;
-  RETURN_IF_ERROR(forget(connection, node));
+  RETURN_IF_ERROR(remove_from_list(connection, node));
   return removed;
 }
 
@@ -212,7 +212,7 @@ Result<ExitCode> remove(const CommonOptions& options, Connection& connection,
 // was interrupted in between, they accept only the new key.
 Result<ExitCode> renew_key(const CommonOptions& options) {
   RETURN_IF_ERROR(check_is_file(options));
-  ASSIGN_OR_RETURN(connection, connect_with_keys(options));
+  ASSIGN_OR_RETURN(connection, connect_to_secured(options));
   const config::Configuration& configuration = *connection.configuration;
   const auto here = configuration.nodes_here();
   if (here.size() != 1) {
@@ -241,10 +241,9 @@ Result<ExitCode> renew_key(const CommonOptions& options) {
   std::filesystem::rename(next, file, error);
   if (error) return Error{ErrorCode::io, "cannot write " + file.string() + ": " + error.message()};
   RETURN_IF_ERROR(net::sync_folder_of(file));
-  auto cluster = local_cluster(options);  // with the new key
-  if (!cluster) return cluster.error();
-  const bool is_service = (*cluster)->process(node).pid == 0;
-  if (!is_service) RETURN_IF_ERROR((*cluster)->restart(node));
+  ASSIGN_OR_RETURN(cluster, local_cluster(options));  // This reads the new key.
+  const bool is_service = cluster->process(node).pid == 0;
+  if (!is_service) RETURN_IF_ERROR(cluster->restart(node));
   return print(options, {{"node", node.value()}, {"key", keys.public_key}},
                fmt::format("node {} has a new key{}", node.value(),
                            is_service ? "; restart its service now" : ""));

@@ -61,7 +61,7 @@ void set_addresses(config::Configuration& list, const std::vector<config::NodeEn
   }
 }
 
-// Who answers at the addresses of a connection.
+// Finds out which nodes answer at the addresses of a connection.
 struct Census {
   control::Voters answering;
   // Both are empty unless the cluster serves.
@@ -83,8 +83,8 @@ struct Census {
   }
 };
 
-// At the new addresses and at the old ones. A cluster that elects a leader is not down, so this
-// waits while a majority answers and none serves.
+// Returns the census at the new addresses, and the one at which the cluster serves, if any. A
+// cluster that elects a leader is not down, so this waits while a majority answers and none serves.
 std::pair<Census, Census> take_census(Connection& before, Connection& after) {
   const Duration elections =
       std::clamp<Duration>(10 * before.configuration->timing.election_timeout,
@@ -102,8 +102,8 @@ std::pair<Census, Census> take_census(Connection& before, Connection& after) {
   }
 }
 
-// Changes the replicated list. Nothing if the cluster does not serve. Errors: no_quorum, if it
-// would stop serving.
+// Changes the replicated list and returns it, or nothing if the cluster does not serve. Errors:
+// no_quorum, if it would stop serving.
 Result<std::optional<config::Configuration>> move_in_list(
     Connection& before, Connection& after, const std::vector<config::NodeEntry>& moved) {
   const auto both = take_census(before, after);
@@ -134,7 +134,7 @@ Result<std::optional<config::Configuration>> move_in_list(
   return std::optional(std::move(list));
 }
 
-// Makes the move last on this machine: as the new list, or else as a note for its node.
+// Stores the move on this machine: as the new list, or else as a note for its node.
 Result<void> note_move(const config::Configuration& known,
                        const std::optional<config::Configuration>& list,
                        const std::vector<config::NodeEntry>& moved) {
@@ -172,8 +172,8 @@ Result<std::string> restart_moved(const CommonOptions& options, const config::Co
     } else if (cluster->process(id).pid == 0) {
       advice +=
           fmt::format("\nnow start node {}: `paxledger up`, or restart its service", id.value());
-    } else if (auto restarted = cluster->restart(id); !restarted) {
-      return restarted.error();
+    } else {
+      RETURN_IF_ERROR(cluster->restart(id));
     }
   }
   return advice;
@@ -184,7 +184,7 @@ Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& a
   if (!before.data_dir.empty()) RETURN_IF_ERROR(check_is_file(options));
   if (!before.configuration || !before.configuration->has_keys()) {
     return Error{ErrorCode::configuration,
-                 "this command needs the cluster.yaml of a cluster with keys. Without keys, that "
+                 "this command needs the cluster.yaml of a secured cluster. Otherwise that "
                  "file alone has the addresses: run `paxledger down`, edit it, and `paxledger up`"};
   }
   const config::Configuration& known = *before.configuration;
@@ -214,14 +214,14 @@ Result<ExitCode> move_nodes(const CommonOptions& options, const MoveArguments& a
                             "that has moved or is down, unless it has run there"
                           : "the cluster does not serve, so only this machine has the change. Run "
                             "the same command on each other machine");
-  Result<std::string> advice = std::string();
+  std::string advice;
   if (is_on_machine) {
     RETURN_IF_ERROR(note_move(known, list, moved));
-    advice = restart_moved(options, known, list.has_value());
-    if (!advice) return advice.error();
+    ASSIGN_OR_RETURN(left_to_do, restart_moved(options, known, list.has_value()));
+    advice = std::move(left_to_do);
   }
   return print(options, {{"nodes", nodes}, {"replicated", list.has_value()}},
-               fmt::format("{}{}", fmt::join(lines, "\n"), *advice));
+               fmt::format("{}{}", fmt::join(lines, "\n"), advice));
 }
 
 }  // namespace

@@ -1,4 +1,8 @@
-// member move.
+// member move: gives nodes new addresses.
+//
+// If the cluster serves, at its old addresses or its new ones, the command changes the replicated
+// list. Otherwise it notes the move on this machine, and the node publishes it once a majority is
+// back (node/peers/address_keeper.hpp).
 #pragma once
 
 #include "cli/commands.hpp"

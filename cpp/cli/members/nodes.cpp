@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t kKeyCharacters = 40;
 constexpr std::uint64_t kTokenMicroseconds = 3'600'000'000;
-// Of the users that are tokens, so that `user remove` withdraws them.
+// Each token is a user of this name, so `user remove` withdraws all tokens.
 constexpr const char* kTokenUser = "new-node";
 constexpr std::string_view kTokenStart = "pax.";  // a cluster's name may begin with a dash
 
@@ -36,7 +36,7 @@ std::optional<Token> parse_token(std::string_view text) {
                net::key_text(keys->substr(net::kKeyBytes))};
 }
 
-// CLUSTER/NODE/KEYS, as earlier releases print it.
+// Parses CLUSTER/NODE/KEYS, as earlier releases print it.
 std::optional<Token> parse_z85_token(std::string_view text) {
   const std::size_t slash = text.find('/');
   const std::size_t keys = text.find('/', slash + 1) + 1;
@@ -69,7 +69,7 @@ Result<Token> Token::parse(std::string_view text) {
 
 Result<std::string> invite(client::Client& client, const config::Configuration& known,
                            std::uint32_t node) {
-  // The new machine reads them.
+  // The new machine reads the replicated list, which must therefore have the newest addresses.
   ASSIGN_OR_RETURN(nodes, members::publish_moves(client, known, kNobody));
   const auto status = client.admin("status").get();
   if (!status.ok()) return status.error();

@@ -1,4 +1,4 @@
-// Tokens with which new nodes join a cluster with keys.
+// Tokens with which new nodes join a secured cluster.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ struct Token {
   std::string server_key;  // of the node that it asks
   std::string secret_key;  // of an administrator who expires
 
-  // pax.NODE.CLUSTER.KEYS, with both keys in hexadecimal: only letters, digits, '-', '_' and '.'.
+  // Returns pax.NODE.CLUSTER.KEYS. Both keys are hexadecimal, so a shell needs no quotes for it.
   [[nodiscard]] std::string text() const;
   [[nodiscard]] static Result<Token> parse(std::string_view text);
 };

@@ -30,7 +30,7 @@ Result<std::string> local_host(const std::string& text) {
 Result<std::string> host_towards(const net::Address& other) {
   auto addresses = net::resolve(other);
   if (!addresses) return Error{ErrorCode::configuration, addresses.error().message};
-  // IPv4 first: for IPv6, the system may choose a temporary address.
+  // Try IPv4 first. For IPv6, the system may choose a temporary address.
   std::stable_partition(addresses->begin(), addresses->end(),
                         [](const net::Address& each) { return !each.is_ipv6(); });
   for (const net::Address& each : *addresses) {
@@ -63,11 +63,13 @@ Result<OwnAddress> own_address(const std::string& listen, const std::string& adv
     return Error{ErrorCode::configuration,
                  "--listen is required: the address or the name of this machine; or --advertise"};
   }
-  const auto local = listen.empty() ? std::string() : local_host(listen);
-  if (!local) return local.error();
-  ASSIGN_OR_RETURN(host, !advertise.empty() ? typed_host(advertise)
-                         : !listen.empty()  ? local
-                                            : host_towards(*other));
+  ASSIGN_OR_RETURN(local, listen.empty() ? std::string() : local_host(listen));
+  const auto choose_host = [&]() -> Result<std::string> {
+    if (!advertise.empty()) return typed_host(advertise);
+    if (!listen.empty()) return local;
+    return host_towards(*other);
+  };
+  ASSIGN_OR_RETURN(host, choose_host());
   const net::Address announced{host, 0};
   if (announced.is_loopback() || announced.is_wildcard()) {
     return Error{ErrorCode::configuration,
@@ -75,8 +77,8 @@ Result<OwnAddress> own_address(const std::string& listen, const std::string& adv
                              "with --listen or --advertise",
                              host)};
   }
-  if (advertise.empty() || *local == host) return OwnAddress{host, {}};
-  if (!listen.empty()) return OwnAddress{host, *local};
+  if (advertise.empty() || local == host) return OwnAddress{host, {}};
+  if (!listen.empty()) return OwnAddress{host, local};
   return OwnAddress{host, announced.is_ipv6() || announced.is_name() ? "::" : "0.0.0.0"};
 }
 

@@ -12,18 +12,18 @@
 namespace paxledger::cli {
 
 struct OwnAddress {
-  std::string host;    // that the others use
-  std::string listen;  // for the key of that name in cluster.yaml; empty: none is needed
+  std::string host;    // The other machines use this one.
+  std::string listen;  // This becomes `listen` in cluster.yaml, unless it is empty.
 };
 
-// Of the options --listen and --advertise, which may be empty. Without both, it is the address from
-// which this machine reaches `other`. Errors: configuration (no address of this machine, or one
-// that others cannot reach).
+// Finds the address from the options --listen and --advertise. If both are empty, it is the address
+// from which this machine reaches `other`. Errors: configuration (no address of this machine, or
+// one that others cannot reach).
 [[nodiscard]] Result<OwnAddress> own_address(const std::string& listen,
                                              const std::string& advertise,
                                              const std::optional<net::Address>& other);
 
-// A host as somebody typed it. Errors: configuration.
+// Parses a host as somebody typed it. Errors: configuration.
 [[nodiscard]] Result<std::string> typed_host(const std::string& text);
 
 // Listens at the port for peers before the node does, to learn whether the other nodes get there.

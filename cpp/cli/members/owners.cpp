@@ -33,6 +33,11 @@ std::string etcd_users_text(const etcd::Settings& settings) {
   return named == 0 ? "nobody" : text;
 }
 
+Result<Owners> connect_and_read_owners(const config::Configuration& configuration) {
+  ASSIGN_OR_RETURN(connection, connect({.file = configuration.file}));
+  return Owners::read(connection);
+}
+
 }  // namespace
 
 std::string_view word_for(Authentication authentication) {
@@ -168,8 +173,7 @@ Result<std::uint64_t> move_leases(client::Client& client, std::string_view owner
 }
 
 void mention_accounts(const config::Configuration& configuration, Json& json, std::string& text) {
-  const auto connection = connect({.file = configuration.file});
-  const auto owners = connection ? Owners::read(*connection) : connection.error();
+  const auto owners = connect_and_read_owners(configuration);
   if (!owners) {
     say(fmt::format(
         "warning: cannot tell whom etcd fronts let in: {}; run `paxledger user accounts`",
@@ -190,9 +194,9 @@ void mention_accounts(const config::Configuration& configuration, Json& json, st
     text += "\n" + owner.text();
   }
   if (has_users && !configuration.has_keys()) {
-    say("warning: the backup has users, but this cluster has no keys. EVERY program of this "
-        "machine "
-        "may read and write its data; docs/guide/machines.md says how to make a cluster with keys");
+    say("warning: the backup has users, but this cluster is not secured. EVERY program of this "
+        "machine may read and write its data; docs/guide/machines.md says how to make a secured "
+        "cluster");
   }
 }
 

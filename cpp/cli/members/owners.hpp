@@ -19,7 +19,7 @@ namespace paxledger::cli {
 enum class Authentication : std::uint8_t { off, on, locked };
 
 struct Owner {
-  std::string key;               // the public key; empty in a cluster without keys
+  std::string key;               // the public key; empty in an unsecured cluster
   std::optional<kv::User> user;  // nothing if it was removed without a record
   bool is_removed = false;
   bool has_own_settings = false;  // or else it uses those of all users without a prefix
@@ -51,7 +51,7 @@ class Owners {
   [[nodiscard]] Owner find(const std::string& key) const;
   // Returns the owner of the connection's credentials.
   [[nodiscard]] Owner caller() const { return find(caller_); }
-  // Returns that one, all users, and all removed ones that have left something, by their names.
+  // Returns the caller, all users, and the removed ones that have left something, sorted by name.
   [[nodiscard]] std::vector<Owner> all() const;
 
  private:

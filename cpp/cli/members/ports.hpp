@@ -8,7 +8,7 @@
 
 namespace paxledger::cli {
 
-// 0: the port stays.
+// A port of 0 leaves the node's port as it is.
 struct Ports {
   std::uint16_t client = 0;
   std::uint16_t peer = 0;

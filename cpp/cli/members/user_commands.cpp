@@ -26,7 +26,7 @@
 namespace paxledger::cli {
 namespace {
 
-// For a secret. False unless standard output is a file.
+// If standard output is a file, lets only its owner read it, and returns true.
 bool make_output_private() {
   struct stat output {};
   const bool is_file = ::fstat(STDOUT_FILENO, &output) == 0 && S_ISREG(output.st_mode);
@@ -46,7 +46,7 @@ Result<ExitCode> keygen(const CommonOptions& options, const std::string& file) {
   return print(options, {{"file", file}, {"key", keys.public_key}}, keys.public_key + "\n");
 }
 
-// What the user may do, e.g. `read all keys`.
+// Says what the user may do, such as `read all keys`.
 std::string rights_text(const kv::User& user) {
   if (user.role == kv::Role::admin) {
     return std::string("read and write all keys, and administer the cluster") +
@@ -88,7 +88,7 @@ Result<ExitCode> list_users(const CommonOptions& options, Connection& connection
   return print(options, {{"users", json}}, format_table(rows));
 }
 
-// A configuration with the secret key of a user. Each command takes it with -f.
+// Returns a configuration with the secret key of a user. Each command takes it with -f.
 std::string credentials(const config::Configuration& configuration, const kv::User& user,
                         const std::string& secret_key) {
   return fmt::format(
@@ -128,14 +128,15 @@ Result<ExitCode> add_user(const CommonOptions& options, const kv::User& user) {
   ASSIGN_OR_RETURN(connection, connect(options));
   if (!connection.configuration || !connection.configuration->has_keys()) {
     return Error{ErrorCode::configuration,
-                 "users need a cluster whose nodes have keys; docs/guide/machines.md says how"};
+                 "users need a secured cluster; docs/guide/machines.md says how"};
   }
   ASSIGN_OR_RETURN(users, read_users(*connection.client));
   const bool is_taken = std::any_of(users.begin(), users.end(), [&](const KnownUser& each) {
     return each.user.name == user.name;
   });
   if (is_taken) {
-    return Error{ErrorCode::bad_request, fmt::format("there is a user {} already", user.name)};
+    return Error{ErrorCode::bad_request,
+                 fmt::format("there is a user {} already; choose another name", user.name)};
   }
   const net::KeyPair keys = net::draw_key_pair();
   const std::string key = std::string(kv::kUserPrefix) + keys.public_key;
@@ -207,7 +208,9 @@ Result<ExitCode> remove_user(const CommonOptions& options, const std::string& na
       text += "\n" + left->text() + ". They stay; see `paxledger user accounts`";
     }
   }
-  if (!removed) return Error{ErrorCode::bad_request, fmt::format("there is no user {}", name)};
+  if (!removed)
+    return Error{ErrorCode::bad_request,
+                 fmt::format("there is no user {}; `paxledger user list` shows the users", name)};
   return print(options, json, text);
 }
 

@@ -41,7 +41,8 @@ struct Survivor {
   NodeId node;
   bool is_here = false;
   bool runs = false;
-  bool votes = false;  // or may soon; if it does not run: as its blocks say
+  // It votes, or may soon. For a node that does not run, its blocks decide this.
+  bool votes = false;
   bool repairs = false;
   bool disk_full = false;
   std::uint64_t height = 0;

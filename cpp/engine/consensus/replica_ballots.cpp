@@ -121,7 +121,8 @@ void Replica::Impl::step_down(const std::string& reason) {
 void Replica::Impl::end_leadership() {
   leader_.reset();
   if (change_.next() && change_.next()->epoch() > membership().epoch()) {
-    change_.end(ErrorCode::timeout, "the leader changed; look again at the members", this_step());
+    change_.end(ErrorCode::timeout, "the leader changed; `paxledger member list` shows who votes",
+                this_step());
   }
   election_.on_leader_gone(now_);
   requests_.on_leadership_lost();

@@ -46,8 +46,8 @@ Result<paxos::Member> next_voter(NodeId node, const Step& step) {
 void PlannedChange::plan(const VotersWanted& input, const Step& step) {
   request_ = input.request;
   if (input.epoch != step.membership.epoch()) {
-    return end(ErrorCode::compare_failed, "the voters were changed meanwhile; look again at them",
-               step);
+    return end(ErrorCode::compare_failed,
+               "the voters changed; run `paxledger member list`, and try again", step);
   }
   const std::set<NodeId> wanted(input.nodes.begin(), input.nodes.end());
   if (wanted.empty()) return end(ErrorCode::bad_request, "a cluster needs a voter", step);

@@ -232,7 +232,8 @@ void Replica::Impl::expire() {
                          this_step());
   if (change_.expires() <= now_) {
     change_.answer(ErrorCode::timeout,
-                   "the new voters have no leader yet; look again at the members", this_step());
+                   "the new voters have no leader yet; `paxledger member list` shows who votes",
+                   this_step());
   }
 }
 

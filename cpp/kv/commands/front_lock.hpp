@@ -25,7 +25,7 @@ namespace paxledger::kv {
 // malformed.
 [[nodiscard]] bool are_protected(std::string_view settings);
 
-// Returns the user with this key. A node, or a client of a cluster without keys, is an
+// Returns the user with this key. A node, or a client of an unsecured cluster, is an
 // administrator without a name.
 [[nodiscard]] User user_of_front(const Tree& tree, std::string_view key);
 
@@ -35,7 +35,7 @@ namespace paxledger::kv {
 // Returns whether some key is open to both users.
 [[nodiscard]] bool share_keys(const User& one, const User& other);
 
-// `key` is the public key of the front's user, or empty in a cluster without keys.
+// `key` is the public key of the front's user, or empty in an unsecured cluster.
 [[nodiscard]] bool is_front_locked(const Tree& tree, std::string_view key);
 
 }  // namespace paxledger::kv

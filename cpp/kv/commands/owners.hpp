@@ -15,7 +15,7 @@ namespace paxledger::kv {
 
 inline constexpr std::string_view kOwnerPrefix = "\xffpaxledger/state/owner/";
 
-// `owner` is a public key, or empty in a cluster without keys.
+// `owner` is a public key, or empty in an unsecured cluster.
 [[nodiscard]] inline std::string owner_key(std::string_view owner) {
   return std::string(kOwnerPrefix).append(owner);
 }

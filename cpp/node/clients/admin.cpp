@@ -136,7 +136,8 @@ std::string faults_json(const std::map<NodeId, net::LinkFault>& faults) {
 std::string verify_json(const storage::VerifyReport& report, const RepairProgress& repair) {
   Json json;
   json["ok"] = report.intact() && !repair.under_way;
-  json["state"] = !report.intact() ? "damaged" : repair.under_way ? "repairing" : "intact";
+  json["state"] = repair.under_way ? "repairing" : "intact";
+  if (!report.intact()) json["state"] = "damaged";
   json["files"] = report.files;
   json["blocks"] = report.blocks;
   json["bytes"] = report.bytes;

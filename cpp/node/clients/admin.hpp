@@ -28,10 +28,10 @@ struct FaultRequest {
 [[nodiscard]] Result<FaultRequest> parse_fault_request(std::string_view json,
                                                        const std::vector<NodeId>& peers);
 
-// The voters that are wanted instead of those of an epoch. Errors: bad_request.
+// Returns an epoch, and the voters that are to replace its voters. Errors: bad_request.
 [[nodiscard]] Result<std::pair<Epoch, std::vector<NodeId>>> parse_voters(std::string_view json);
 
-// {"faults": [{"peer": N, …}, …]}, each as a request that would set it.
+// Returns {"faults": [{"peer": N, …}, …]}, with each fault as the request that would set it.
 [[nodiscard]] std::string faults_json(const std::map<NodeId, net::LinkFault>& faults);
 
 // The progress of a node that restores lost blocks from its peers.

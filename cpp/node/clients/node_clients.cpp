@@ -77,7 +77,7 @@ void Node::begin_client_reads() {
       storage_->read_for_client(std::move(*read));
       continue;
     }
-    // Else a long queue would keep the disk busy with answers that nobody waits for.
+    // Refuse it, or a long queue would keep the disk busy with answers that nobody waits for.
     block_reads_.end_for_client();
     if (const auto request = service_->take_pending(read->request);
         request && !service_->refuse_unread(request->connection, request->id)) {

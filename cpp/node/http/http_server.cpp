@@ -18,7 +18,7 @@
 namespace paxledger::node {
 namespace {
 
-// Memory of a connection, for the request and the response headers.
+// A connection gets this much memory for the request and the response headers.
 constexpr std::size_t kConnectionBytesMax = 16 << 10;
 
 constexpr const char* kText = "text/plain; charset=utf-8";
@@ -111,7 +111,7 @@ class HttpServer::Impl {
   }
 
  private:
-  // Called after the headers. Answering now refuses a body.
+  // The library calls this after the headers. Answering now refuses a body.
   static MHD_Result on_request(void* self, MHD_Connection* connection, const char* path,
                                const char* method, const char* /*version*/, const char* /*body*/,
                                std::size_t* /*body_size*/, void** /*context*/) noexcept {
@@ -195,13 +195,14 @@ class HttpServer::Impl {
       std::min(kConnectionsMax, static_cast<unsigned>(net::descriptor_limit()) / 8);
   Ask ask_;
   PageFilters filters_;
-  std::string authorization_;  // that /status and /metrics need, if it is not empty
+  // /status and /metrics need this header, unless it is empty.
+  std::string authorization_;
   std::optional<Report> report_;
   Instant report_until_;
   std::vector<int> open_;  // sockets of connections, the oldest first
   std::array<std::atomic<std::uint64_t>, kPages.size()> served_{};
   std::atomic<std::uint64_t> other_ = 0;
-  // Last, so that its thread ends before what it uses.
+  // It is the last member, so that its thread ends before the members that it uses.
   std::unique_ptr<MHD_Daemon, decltype(&MHD_stop_daemon)> daemon_{nullptr, &MHD_stop_daemon};
 };
 

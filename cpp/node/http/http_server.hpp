@@ -26,8 +26,8 @@ class HttpServer {
   static constexpr unsigned kConnectionsMax = 256;
   static constexpr std::chrono::seconds kTimeout{2};
 
-  // Called by the server's thread. Returns nothing if the event loop does not answer, well within
-  // kTimeout.
+  // The server's thread calls this. If the event loop does not answer, it must return nothing, well
+  // within kTimeout.
   using Ask = std::function<std::optional<Report>()>;
 
   explicit HttpServer(Ask ask, PageFilters filters = {});
@@ -41,7 +41,7 @@ class HttpServer {
   // Waits for a running Ask, but not for connections.
   void close();
 
-  // Requests so far, by path. From any thread.
+  // Counts the requests so far, by path. Any thread may call it.
   [[nodiscard]] std::map<std::string, std::uint64_t> requests() const;
 
  private:

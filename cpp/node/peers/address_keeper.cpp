@@ -26,14 +26,14 @@ bool needs_no_list(client::Client& client, const config::Configuration& known) {
 
 Result<void> forget_moves(const config::Configuration& replicated,
                           const std::vector<config::Move>& settled) {
-  // The list first, or a power loss would bring the old addresses back.
+  // Store the list first, or a power loss would bring the old addresses back.
   if (replicated.nodes_version > 0) RETURN_IF_ERROR(members::store_nodes(replicated));
-  auto book = config::AddressBook::read(replicated.book_file());  // a command may have added moves
-  if (!book) return book.error();
-  std::erase_if(book->moves, [&](const config::Move& move) {
+  // Read the book again, because a command may have added moves.
+  ASSIGN_OR_RETURN(book, config::AddressBook::read(replicated.book_file()));
+  std::erase_if(book.moves, [&](const config::Move& move) {
     return std::find(settled.begin(), settled.end(), move) != settled.end();
   });
-  return book->write(replicated.book_file());
+  return book.write(replicated.book_file());
 }
 
 void log_failure(const Result<void>& done) {
@@ -73,7 +73,8 @@ void AddressKeeper::publish(config::Configuration configuration) {
 void AddressKeeper::publish_until_settled(const std::stop_token& stop,
                                           config::Configuration known) {
   const auto secret_key = known.read_secret_key(self_);
-  const auto client = secret_key ? members::connect_with(known, *secret_key) : secret_key.error();
+  if (!secret_key) return log_failure(secret_key.error());
+  const auto client = members::connect_with(known, *secret_key);
   if (!client) return log_failure(client.error());
   const std::stop_callback interrupt(stop, [&] { (*client)->begin_close(true); });
   std::mutex mutex;

@@ -1,4 +1,7 @@
 // Keeps the list of nodes on this machine and the replicated one in step, in the background.
+//
+// A move is a new address of a node that only this machine knows so far. It stays in the address
+// book (config/address_book.hpp) until the replicated list has it or overrides it.
 #pragma once
 
 #include <stop_token>
@@ -10,7 +13,7 @@
 
 namespace paxledger::node {
 
-// For a cluster with keys. No call waits for a disk or for another node.
+// Only a secured cluster has one. No call waits for a disk or for another node.
 class AddressKeeper {
  public:
   // Notes the edits of cluster.yaml on disk, and begins to publish the moves.

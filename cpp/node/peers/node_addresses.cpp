@@ -17,7 +17,7 @@ StartFailure port_failure(const Error& error) {
           error.message};
 }
 
-// The same, with advice if the address is not one of this machine.
+// Adds advice to the failure if the address is not one of this machine.
 StartFailure port_failure(const Error& error, const net::Address& address,
                           const config::Configuration& configuration, NodeId self) {
   StartFailure failure = port_failure(error);
@@ -50,7 +50,7 @@ bool note_edited_list(config::Configuration& configuration,
   return configuration.book.moves.size() > before;
 }
 
-// Nothing in a cluster without keys. Errors: configuration.
+// Returns this node's keys, or nothing unless the cluster is secured. Errors: configuration.
 Result<std::optional<net::KeyPair>> read_keys(const config::Configuration& configuration,
                                               NodeId self) {
   if (!configuration.has_keys()) return std::optional<net::KeyPair>();
@@ -102,7 +102,7 @@ std::optional<StartFailure> Node::open_ports() {
   auto clients = ClientServer::open(context_, configuration_, self_, *keys, counters_);
   if (!clients.ok()) return port_failure(clients.error(), own.client, configuration_, self_);
   clients_.emplace(std::move(*clients));
-  // In the order of wait().
+  // wait() relies on this order.
   poller_.add(peers_->pollable());
   poller_.add(clients_->listener().pollable());
   for (const int descriptor : {log_durable_event_.fd(), events_->fd(), stop_descriptor_}) {

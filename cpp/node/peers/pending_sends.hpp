@@ -21,7 +21,7 @@ class PendingSends {
   void add(Ticket ticket, std::vector<paxos::Envelope> messages);
   [[nodiscard]] std::vector<paxos::Envelope> release(Ticket durable);
 
-  // Log writes that are not durable yet.
+  // Counts the log writes that are not durable yet.
   [[nodiscard]] std::size_t tickets() const { return messages_.size(); }
 
  private:

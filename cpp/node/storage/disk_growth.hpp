@@ -16,8 +16,8 @@ struct DiskUse {
   std::uint64_t free_bytes = 0;   // of the file system
 };
 
-// Follows the plain bytes, which compression does not make jump, and scales them by what a byte has
-// come to take on disk. It has the samples of one day.
+// Estimates the growth from the samples of one day. It follows the size before compression, which
+// does not jump when a file is compressed, and scales it by the present ratio of stored bytes.
 class DiskGrowth {
  public:
   // What a node fetches while it catches up was not written just now.
@@ -33,7 +33,7 @@ class DiskGrowth {
     now_ = now;
     use_ = use;
   }
-  // After a fall that says nothing about the future.
+  // Forgets the samples. Call it after a pruning, which says nothing about future growth.
   void restart() { samples_.clear(); }
 
   // In the first hour it is only what has grown so far: a short burst is no rate.

@@ -21,7 +21,7 @@ namespace paxledger::node {
 class LoggedBlocks {
  public:
   LoggedBlocks() = default;
-  // `head`: of the blocks on disk. `window_slots`: at least that of any leader.
+  // `head` is the last block on disk. No leader may have a window larger than `window_slots`.
   LoggedBlocks(const paxos::Head& head, const paxos::DurableState& log, std::size_t window_slots);
 
   // Compares the next blocks that the node applies. If one replaces a block that is known to be
@@ -31,7 +31,8 @@ class LoggedBlocks {
   [[nodiscard]] std::vector<ledger::Block> take();
 
  private:
-  std::deque<ledger::Block> blocks_;  // continue the applied ones; empty, or the first was chosen
+  // They continue the applied blocks. If there are any, the first is known to be chosen.
+  std::deque<ledger::Block> blocks_;
   Height chosen_through_;
 };
 

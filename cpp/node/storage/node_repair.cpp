@@ -70,7 +70,7 @@ std::variant<NodeStorage::Opened, StartFailure> Node::reopen(std::unique_ptr<Nod
                                                              const RepairRequest& request,
                                                              Height known) {
   const bool of_blocks = request.kind == RepairRequest::Kind::blocks;
-  // First, so that no crash leaves the blocks in the quarantine alone, which has a limit.
+  // Copy them first, so that no crash leaves the blocks only in the quarantine, which has a limit.
   if (of_blocks && request.first) old->keep_as_lost(*request.first);
   if (request.first) old->quarantine_snapshots_from(*request.first);
   if (of_blocks && request.first && *request.first <= known) old->quarantine_from(*request.first);

@@ -1,4 +1,4 @@
-// Snapshots: passes the replica's wishes to the disk, and the results back.
+// Passes the replica's requests about snapshots to the disk, and the results back.
 
 #include <algorithm>
 #include <utility>

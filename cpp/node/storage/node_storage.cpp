@@ -82,7 +82,8 @@ storage::SnapshotConsumer snapshot_consumer(ClusterId cluster, engine::AppliedSt
       return decoder.add(piece.view());
     });
     if (hashing.valid()) hashing.get();
-    ASSIGN_OR_RETURN(loaded, read ? decoder.finish() : read.error());
+    if (!read) return read.error();
+    ASSIGN_OR_RETURN(loaded, decoder.finish());
     state = std::move(loaded);
     logging::info("loaded the snapshot of height {}", state.height().value());
     return storage::ChainHead{state.height(), state.head().hash};
@@ -128,7 +129,7 @@ StartFailure start_failure(const Error& error) {
   return {disk ? kExitDiskFailed : kExitDirectory, error.message};
 }
 
-// As storage::end_the_process, but through the logger, which flushes each line before it returns.
+// Does what storage::end_the_process does, but through the logger, which flushes each line.
 void end_the_node(const Error& error) {
   logging::critical("{}", error.message);
   logging::critical("{}", storage::kDiskFailedAdvice);
@@ -234,12 +235,12 @@ void NodeStorage::submit(Ticket ticket, std::vector<paxos::DurableRecord> record
 }
 
 void NodeStorage::raise_directory(Version version) {
-  blocks_->write([this, version](storage::BlockStore& /*store*/) {
-    auto raised = directory_.raise_version(disk_, version);
-    if (raised && version >= storage::kLogReuseVersion) log_->reuse_files();
-    const bool taken = !raised || events_.push(engine::DirectoryRaised{version});
+  blocks_->write([this, version](storage::BlockStore& /*store*/) -> Result<void> {
+    RETURN_IF_ERROR(directory_.raise_version(disk_, version));
+    if (version >= storage::kLogReuseVersion) log_->reuse_files();
+    const bool taken = events_.push(engine::DirectoryRaised{version});
     invariant(taken, "a replica asks for each version once");
-    return raised;
+    return {};
   });
 }
 
@@ -357,7 +358,7 @@ void NodeStorage::quarantine_snapshots_from(Height first) {
   upkeep_->stop();
   blocks_->call([this, first](storage::BlockStore& /*store*/) -> Result<void> {
     const auto moved = snapshots_->quarantine_from(first);
-    // Fatal also on a full disk: the next start would use the snapshot.
+    // Even a full disk is fatal here, because the next start would use the snapshot.
     return moved ? moved : Error{ErrorCode::io, moved.error().message};
   });
 }
@@ -366,30 +367,32 @@ void NodeStorage::keep_as_lost(Height first) {
   keep_as_lost(logged_.take());
   const auto done = std::make_shared<std::promise<void>>();
   auto finished = done->get_future();
-  blocks_->write([this, first, done](storage::BlockStore& store) {
+  blocks_->write([this, first, done](storage::BlockStore& store) -> Result<void> {
     const auto read = [&](Height height) { return store.read(height, kLostPieceBytes); };
-    auto kept = storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster,
-                                          std::max(first, store.first()), store.height(), read);
-    if (kept) kept = announce_lost();
-    if (kept) done->set_value();
-    return kept;
+    RETURN_IF_ERROR(storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster,
+                                              std::max(first, store.first()), store.height(),
+                                              read));
+    RETURN_IF_ERROR(announce_lost());
+    done->set_value();
+    return {};
   });
   finished.wait();
 }
 
 void NodeStorage::keep_as_lost(std::vector<ledger::Block> blocks) {
   if (blocks.empty()) return;
-  blocks_->write([this, blocks = std::move(blocks)](storage::BlockStore& /*store*/) {
-    const Height first = blocks.front().header.height;
-    const auto read = [&](Height height) -> Result<std::vector<SharedBytes>> {
-      const std::size_t index = height.value() - first.value();
-      if (index >= blocks.size()) return std::vector<SharedBytes>();
-      return std::vector{SharedBytes(ledger::encode_block(blocks[index]))};
-    };
-    RETURN_IF_ERROR(storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster, first,
-                                              blocks.back().header.height, read));
-    return announce_lost();
-  });
+  blocks_->write(
+      [this, blocks = std::move(blocks)](storage::BlockStore& /*store*/) -> Result<void> {
+        const Height first = blocks.front().header.height;
+        const auto read = [&](Height height) -> Result<std::vector<SharedBytes>> {
+          const std::size_t index = height.value() - first.value();
+          if (index >= blocks.size()) return std::vector<SharedBytes>();
+          return std::vector{SharedBytes(ledger::encode_block(blocks[index]))};
+        };
+        RETURN_IF_ERROR(storage::keep_lost_blocks(disk_, directory_.paths(), identity().cluster,
+                                                  first, blocks.back().header.height, read));
+        return announce_lost();
+      });
 }
 
 void NodeStorage::dismiss_lost(RequestKey request) {

@@ -72,13 +72,14 @@ class NodeStorage {
   NodeStorage& operator=(const NodeStorage&) = delete;
 
   void submit(Ticket ticket, std::vector<paxos::DurableRecord> records);
-  // Every ticket up to this one is on disk. 0 before the first.
+  // Every ticket up to this one is on disk. It is 0 before the first write.
   [[nodiscard]] Ticket durable() const { return Ticket(durable_.load()); }
 
-  // That of the log, at least as of durable().
+  // Returns the position of the log, which is at least as new as durable().
   [[nodiscard]] std::uint64_t log_position() const { return log_->position(); }
 
-  // Before blocks that are appended later. Answers by an engine::DirectoryRaised event.
+  // Raises the directory's version before any later block is written. Answers by an
+  // engine::DirectoryRaised event.
   void raise_directory(Version version);
   // A failure is ignored (storage/sightings_file.hpp).
   void store_sightings(std::map<NodeId, paxos::Sighting> sightings);
@@ -90,7 +91,7 @@ class NodeStorage {
 
   // Each answers by a BlocksRead or HistoryAnswered event.
   void read_for_peer(const engine::LoadBlocks& wanted);
-  // From the first block on disk if `first` is 0.
+  // If `read.first` is 0, it begins with the first block on disk.
   void read_for_client(ClientBlockRead read);
 
   // Pieces of a transfer pass through the block thread, so that they do not wait for a snapshot
@@ -139,7 +140,8 @@ class NodeStorage {
   std::size_t bytes_since_failure_ = 0;  // They count as a backlog, since their records pile up.
   std::atomic<std::uint64_t> durable_ = 0;
   std::mutex sightings_mutex_;
-  std::optional<std::map<NodeId, paxos::Sighting>> sightings_;  // that wait for the disk
+  // These wait for the block thread. Newer ones replace them.
+  std::optional<std::map<NodeId, paxos::Sighting>> sightings_;
   LoggedBlocks logged_;
   std::size_t queued_block_bytes_max_ = 0;
   std::atomic<bool> is_receiving_ = false;

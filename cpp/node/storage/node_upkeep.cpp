@@ -36,7 +36,7 @@ void Node::follow_growth(const kv::PruneMark& mark) {
                    std::ranges::any_of(replica_->status(now_).peers, is_ahead));
 }
 
-// Only on a full disk, so that the ledger has every other pruning before it happens.
+// Prunes without a logged command. That is allowed only on a full disk, which cannot log one.
 void Node::prune_urgently(net::ConnectionId connection, const wire::AdminRequest& request) {
   const std::string_view text = request.argument;
   std::uint64_t first = 0;

@@ -236,7 +236,7 @@ def test_a_restore_without_keys_locks_the_front_and_warns(site, make_cluster, ma
     protect(site.add_front("shop"))
     plain = make_cluster(1)
     said = plain.command("restore", back_up(site.cluster))
-    assert "is LOCKED" in said.stdout and "has no keys" in said.stderr
+    assert "is LOCKED" in said.stdout and "is not secured" in said.stderr
     front = listening(make_front(plain, wait=False))
     assert_locked(front)
     plain.json("user", "accounts", "anybody", "--adopt", "shop", "--yes")

@@ -192,7 +192,7 @@ def test_the_command_passes_its_options_on_or_says_how_to_build_the_front(
         ("127.0.0.1", "", "for nodes.etcd"),
         ("127.0.0.1:4", "etcd: {cert_file: a}", "found no key_file"),
         ("127.0.0.1:4", "etcd: {trusted_ca_file: a}", "found no cert_file"),
-        ("127.0.0.1:4", "etcd: {credentials: a}", "only for nodes with keys"),
+        ("127.0.0.1:4", "etcd: {credentials: a}", "only in a secured cluster"),
         ("127.0.0.1:4", "etcd: 127.0.0.1:4", "belongs to a node"),
     ],
 )

@@ -295,7 +295,7 @@ TEST(Configuration, ANodeWithANameListensEverywhereUnlessTheFileSaysWhere) {
   EXPECT_EQ(told->listening(NodeId(1)).http.text(), "[::1]:7301");
   EXPECT_EQ(told->nodes_text(), parsed->nodes_text()) << "it is for this machine alone";
   expect_refusal(text + "listen: 10.0.0.1:7101\n", "4:9", {"without a port"});
-  expect_refusal_of("listen: 0.0.0.0\n", "6:9", {"with keys"});
+  expect_refusal_of("listen: 0.0.0.0\n", "6:9", {"secured cluster"});
 }
 
 TEST(Configuration, RefusesAKeyThatIsNoneAndANodeWithoutOne) {

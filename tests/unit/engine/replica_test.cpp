@@ -241,7 +241,8 @@ TEST_F(LeaderTest, SaysWhyNodesCannotBeTheVoters) {
   EXPECT_EQ(want({}), "a cluster needs a voter");
   EXPECT_EQ(want({1, 2, 9}), "node 9 is not in the configuration of the leader");
   EXPECT_EQ(want({1, 3}), "only 1 of these 2 nodes can be reached: they would have no majority");
-  EXPECT_EQ(want({1, 2}, Epoch(2)), "the voters were changed meanwhile; look again at them");
+  EXPECT_EQ(want({1, 2}, Epoch(2)),
+            "the voters changed; run `paxledger member list`, and try again");
   EXPECT_EQ(want({1, 2}), "");
   EXPECT_EQ(want({1}), "another change of the voters is in progress");
 }
