@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/try.hpp"
 #include "kv/commands/outcome.hpp"
 #include "ledger/sha256.hpp"
 
@@ -43,13 +44,20 @@ Result<bool> SegmentAudit::advance(Reader& reader) {
   }
   std::size_t part = store.part_count() - 1;
   while (store.span(part).first > next_) --part;
-  if (part + 1 == store.part_count()) {
-    return add_to_digest(digest, store.table(), next_, last_), true;
+  if (!store.is_segment(part)) {
+    add_to_digest(digest, store.table(), next_, last_);
+    return true;
   }
-  auto segment = store.segment(part);
-  const auto table = segment ? segment->load_checked() : segment.error();
+  const auto load = [&]() -> Result<Table> {
+    ASSIGN_OR_RETURN(segment, store.segment(part));
+    return segment.load_checked();
+  };
+  const auto table = load();
   if (!table && table.error().code != ErrorCode::damaged) return table.error();
-  if (!table) return problems.push_back(table.error().message), true;
+  if (!table) {
+    problems.push_back(table.error().message);
+    return true;
+  }
   add_to_digest(digest, *table, next_, last_);
   next_ = store.span(part).last.next();
   return next_ > last_;

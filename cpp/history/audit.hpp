@@ -1,5 +1,5 @@
-// Checks the files of the history, and sums them up for a comparison with other nodes, or with
-// what follows from the blocks.
+// Checks the files of the history for `paxledger verify`. No hash of the chain covers them, so it
+// also computes a digest, to compare with other nodes or with what follows from the blocks.
 #pragma once
 
 #include <optional>
@@ -14,10 +14,10 @@ namespace paxledger::history {
 // does not depend on where tables end.
 void add_to_digest(Digest& digest, const Table& table, Height first, Height last);
 
-// Both work for one turn, and return whether they are done. What is wrong with a file is a problem,
-// not an error. Errors: io; pruned.
+// In both audits, advance() works for one turn (reader.hpp), and returns whether the audit is done.
+// A wrong file is listed in `problems`, and is not an error. Errors: io, pruned.
 
-// Each segment must be what would be written for its content.
+// Checks that each segment has exactly the bytes that its content would be written as.
 class SegmentAudit {
  public:
   SegmentAudit(Height first, Height last) : next_(first), last_(last) {}

@@ -91,7 +91,8 @@ Result<void> write_base(storage::Disk& disk, const std::string& directory, Heigh
 Result<Base> Base::open(storage::Disk& disk, const std::string& directory, Height height) {
   const std::string path = base_path(directory, height);
   auto file = storage::open_expected(disk, path);
-  const auto size = file ? (*file)->size() : file.error();
+  if (!file) return as_damage(file.error());
+  const auto size = (*file)->size();
   if (!size) return as_damage(size.error());
   if (*size < kTrailerBytes + 2 * kCrcBytes) return damage_in(path, 0);
   const std::uint64_t listing_end = *size - kTrailerBytes - 2 * kCrcBytes;

@@ -1,4 +1,6 @@
-// The entries that the keys had where the kept blocks begin (docs/reference/history-format.md).
+// The base is a copy of all entries as they were just before the first block that the node keeps
+// (docs/reference/history-format.md). A key may have had its value since a block that is now
+// pruned. Once the key changes, the base is the only place that still has that value.
 //
 //   file      := <dir>/history/<height of the last block before, 20 digits>.base
 //                page* directory trailer                          each followed by its CRC32C
@@ -24,9 +26,9 @@ namespace paxledger::history {
 
 inline constexpr std::string_view kBaseSuffix = ".base";
 
-// Gives the next entries, perhaps none; nothing after the last.
+// Returns the next encoded entries, which may be empty, or nullopt after the last.
 using BaseEntries = std::function<Result<std::optional<std::string>>()>;
-// Atomic and durable. Errors: io, disk_full, those of `next`.
+// Writes the file atomically and durably. Errors: io, disk_full, those of `next`.
 [[nodiscard]] Result<void> write_base(storage::Disk& disk, const std::string& directory,
                                       Height height, const BaseEntries& next);
 
@@ -56,13 +58,14 @@ class BaseWriter {
   std::uint64_t size_ = 0;
 };
 
-// Keeps the first key of each 32 KiB in memory. Errors of all functions: io, damaged.
+// Reads a base. It keeps the first key of each page of 32 KiB in memory. Errors of all functions:
+// io, damaged.
 class Base {
  public:
   static Result<Base> open(storage::Disk& disk, const std::string& directory, Height height);
 
   [[nodiscard]] Height height() const { return height_; }
-  // Whether a read has found damage. Then it should be written again.
+  // Tells whether a read has found damage. Then it should be written again.
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
   [[nodiscard]] std::size_t page_count() const { return pages_.size(); }
   // The results of both are valid until the next call.
@@ -82,7 +85,8 @@ class Base {
   std::string path_;
   Height height_;
   std::vector<Page> pages_;
-  std::optional<std::pair<std::size_t, std::string>> last_read_;  // with its index
+  // This is the page that was read last, with its index.
+  std::optional<std::pair<std::size_t, std::string>> last_read_;
   bool is_damaged_ = false;
 };
 

@@ -29,7 +29,7 @@ struct BaseDoubts {
 
 // A damaged file puts everything in doubt. Errors: io.
 Result<BaseDoubts> read_base_doubts(storage::Disk& disk, const std::string& directory);
-// Atomic and durable. Errors: io, disk_full.
+// Replaces or removes the file, atomically and durably. Errors: io, disk_full.
 Result<void> write_base_doubts(storage::Disk& disk, const std::string& directory,
                                const BaseDoubts& doubts);
 

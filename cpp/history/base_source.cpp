@@ -12,6 +12,18 @@ constexpr std::size_t kBatchesPerState = 16;
 
 }  // namespace
 
+void BaseSource::check_invariants() const {
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < batch_.size(); ++i) {
+    bytes += batch_[i].memory_bytes();
+    invariant(i == 0 || batch_[i - 1].key.first < batch_[i].key.first, "the keys of a batch rise");
+  }
+  invariant(bytes == bytes_, "a batch knows its size");
+  invariant(unread_.empty() || !batch_.empty(), "values are read before the batch is handed out");
+  invariant(batch_.empty() || !rest_ || batch_.back().key.first < rest_->from,
+            "no key is in two batches");
+}
+
 Result<std::optional<std::string>> BaseSource::next(Reader& reader, const State& present) {
   if (is_done()) return std::optional<std::string>();
   ASSIGN_OR_RETURN(items, next_items(reader, present));
@@ -24,8 +36,11 @@ Result<std::vector<BaseSource::Item>> BaseSource::next_items(Reader& reader, con
   if (!wants_keys_ && unread_.empty()) return take_items();
   const std::size_t bytes_max =
       std::max<std::size_t>(batch_bytes_min_, present.tree.memory_bytes() / kBatchesPerState);
-  RETURN_IF_ERROR(wants_keys_ ? find_keys(reader, present, bytes_max)
-                              : read_values(reader, present, bytes_max));
+  if (wants_keys_) {
+    RETURN_IF_ERROR(find_keys(reader, present, bytes_max));
+  } else {
+    RETURN_IF_ERROR(read_values(reader, present, bytes_max));
+  }
   return std::vector<Item>();
 }
 
@@ -37,7 +52,7 @@ Result<void> BaseSource::find_keys(Reader& reader, const State& present, std::si
   }
   ASSIGN_OR_RETURN(is_found, page_->find(reader));
   if (!is_found) return {};
-  // The values up to here are in the base before, which is best read by keys.
+  // Values up to the floor are in the old base. They get one rank, and so are read by rising key.
   ASSIGN_OR_RETURN(floor, reader.find_floor());
   for (const auto& key : page_->found()) {
     unread_.emplace(std::max(key.second.previous, floor), batch_.size());
@@ -53,7 +68,7 @@ Result<void> BaseSource::find_keys(Reader& reader, const State& present, std::si
 Result<void> BaseSource::read_values(Reader& reader, const State& present, std::size_t bytes_max) {
   std::size_t bytes = 0;
   for (std::size_t keys = 0; keys < kKeysPerTurn && !unread_.empty(); ++keys, unread_.pop()) {
-    if (bytes >= Reader::kPageBytesMax || reader.is_full()) break;
+    if (bytes >= Reader::kPageBytesMax || reader.has_read_enough()) break;
     if (unread_.top().second >= batch_.size()) continue;
     Item& item = batch_[unread_.top().second];
     kv::PastChange read;
@@ -65,7 +80,8 @@ Result<void> BaseSource::read_values(Reader& reader, const State& present, std::
     kv::append_entry(item.entry, *entry);
     bytes += item.entry.size();
     // The size of a value is known only now. The keys that do not fit begin the next batch.
-    for (bytes_ += item.entry.size(); bytes_ > bytes_max && batch_.size() > 1; batch_.pop_back()) {
+    bytes_ += item.entry.size();
+    for (; bytes_ > bytes_max && batch_.size() > 1; batch_.pop_back()) {
       bytes_ -= batch_.back().memory_bytes();
       rest_ = {batch_.back().key.first, {}};
     }

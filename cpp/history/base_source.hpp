@@ -1,8 +1,13 @@
-// Finds all entries after a block, for write_base().
+// Produces the content of a new base: all entries as they were after one block.
 //
-// A base is sorted by keys, and the blocks have the values by revisions. Reading them by keys would
-// decompress and open a block for each. So it takes a batch of keys, and reads their values in one
-// pass over the blocks. A batch takes a sixteenth of the state's memory, which bounds the passes.
+// A base is sorted by key, but the blocks have the values in the order of their revisions. Reading
+// them key by key would decompress a block for each. So the work goes in batches of three stages:
+//
+//  1. find_keys() collects the next keys that existed then (past_keys.hpp).
+//  2. read_values() reads their values by rising revision, in one pass over the blocks.
+//  3. take_items() hands them out by rising key.
+//
+// A batch takes a sixteenth of the state's memory, which bounds the number of passes.
 #pragma once
 
 #include <cstddef>
@@ -23,7 +28,8 @@ class BaseSource {
   explicit BaseSource(Height height, std::size_t batch_bytes_min = std::size_t{4} << 20)
       : height_(height), batch_bytes_min_(batch_bytes_min) {}
 
-  using Unread = std::pair<Revision, std::size_t>;  // where its value is; its index in the batch
+  // A value that is still to be read has a revision, and an index in the batch.
+  using Unread = std::pair<Revision, std::size_t>;
   struct Item {
     PastKeys::Found::value_type key;
     std::string entry;        // encoded; empty if this node lacks the value
@@ -38,25 +44,28 @@ class BaseSource {
   // Returns the next items by rising keys, perhaps none. `present` may be a newer state with each
   // call. Precondition: !is_done().
   Result<std::vector<Item>> next_items(Reader& reader, const State& present);
-  // The same as BaseEntries. It leaves out the entries whose values are lacking.
+  // Works as BaseEntries does. It leaves out the entries whose values this node lacks.
   Result<std::optional<std::string>> next(Reader& reader, const State& present);
 
+  // Tests call this after each step. It takes time in proportion to the batch.
+  void check_invariants() const;
+
  private:
-  // The three stages of a batch. Each call does as much as other work can wait for.
+  // Each call of a stage does only as much as other work can wait for.
   Result<void> find_keys(Reader& reader, const State& present, std::size_t bytes_max);
   Result<void> read_values(Reader& reader, const State& present, std::size_t bytes_max);
   std::vector<Item> take_items();
 
   Height height_;
   std::size_t batch_bytes_min_;
-  std::optional<kv::KeyRange> rest_ = kv::KeyRange();  // after the batch
+  std::optional<kv::KeyRange> rest_ = kv::KeyRange();  // These keys come after the batch.
   std::optional<PastKeys> page_;
-  std::size_t page_keys_ = 0;  // that it asks for
+  std::size_t page_keys_ = 0;  // `page_` looks for this many keys.
   bool wants_keys_ = true;
-  std::deque<Item> batch_;  // by keys
+  std::deque<Item> batch_;
   std::priority_queue<Unread, std::vector<Unread>, std::greater<>> unread_;
-  std::size_t bytes_ = 0;              // of the batch
-  std::size_t item_bytes_ = SIZE_MAX;  // on average, in the batch before
+  std::size_t bytes_ = 0;              // The batch takes this much memory.
+  std::size_t item_bytes_ = SIZE_MAX;  // This was the average size of an item of the last batch.
 };
 
 }  // namespace paxledger::history

@@ -30,7 +30,7 @@ inline void append_checked(std::string& file, std::string_view bytes) {
   return error;
 }
 
-// Errors: io, damaged.
+// Reads `size` bytes, and tests the checksum that follows them. Errors: io, damaged.
 [[nodiscard]] inline Result<std::string> read_checked(storage::File& file, const std::string& path,
                                                       std::uint64_t at, std::uint64_t size) {
   std::string bytes(size + kCrcBytes, '\0');

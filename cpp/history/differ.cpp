@@ -30,12 +30,19 @@ Result<void> Differ::begin(Reader& reader) {
   return {};
 }
 
+void Differ::check_invariants() const {
+  invariant(changed_.size() <= kRowsMax, "a search keeps the keys of one page");
+  invariant(window_ || (changed_.empty() && last_noted_ == nullptr),
+            "a page leaves nothing to the next");
+}
+
 Result<std::optional<kv::DiffPage>> Differ::advance(Reader& reader) {
-  RETURN_IF_ERROR(page_ ? Result<void>() : begin(reader));
+  if (!page_) RETURN_IF_ERROR(begin(reader));
   RETURN_IF_ERROR(reader.check_kept(page_->since));
   if (query_.limit > 0) {
     ASSIGN_OR_RETURN(is_page,
                      query_.every_change ? list_changes(reader) : list_differences(reader));
+    check_invariants();
     if (!is_page) return std::optional<kv::DiffPage>();
   }
   if (query_.limit == 0) query_.from.reset();
@@ -51,7 +58,11 @@ void Differ::add(kv::Difference row) {
   if (const auto name = names_.find(std::string(author.user)); name != names_.end()) {
     row.last.user = kv::Author{author.client, name->second}.text();
   }
-  digest_ ? digest_->add(row) : kv::append_row(rows_, row);
+  if (digest_) {
+    digest_->add(row);
+  } else {
+    kv::append_row(rows_, row);
+  }
   --query_.limit;
 }
 
@@ -68,6 +79,7 @@ Result<bool> Differ::list_changes(Reader& reader) {
   return true;
 }
 
+// `is_wanted` is false for a change by another user than the query names.
 void Differ::note(const KeyChange& change, bool is_wanted) {
   // In a segment, the changes of a key follow each other.
   if (last_noted_ == nullptr || last_noted_->first != change.key) {
@@ -83,58 +95,72 @@ void Differ::note(const KeyChange& change, bool is_wanted) {
   changed.last = change;
   changed.is_overtaken = !is_wanted;
   if (changed_.size() <= kRowsMax) return;
+  // The page is full, so give up its highest key, and ignore all keys from there on.
   window_->to = changed_.extract(std::prev(changed_.end())).key();
   last_noted_ = nullptr;
 }
 
 Result<bool> Differ::search(Reader& reader) {
   while (through_ < page_->until) {
-    if (reader.is_spent()) return false;
+    if (reader.has_searched_enough()) return false;
     ASSIGN_OR_RETURN(own, query_.user ? reader.revisions_by(*query_.user, through_.next())
                                       : std::vector<Revision>());
-    ASSIGN_OR_RETURN(
-        swept, reader.sweep(*window_, through_, page_->until, [&](const KeyChange& change) {
-          note(change, !query_.user || std::ranges::binary_search(own, change.revision));
-        }));
-    through_ = swept;
+    const auto note_change = [&](const KeyChange& change) {
+      note(change, !query_.user || std::ranges::binary_search(own, change.revision));
+    };
+    ASSIGN_OR_RETURN(scanned_through,
+                     reader.scan_part(*window_, through_, page_->until, note_change));
+    through_ = scanned_through;
   }
   return true;
 }
 
+Result<void> Differ::add_difference(Reader& reader, const std::string& key, Changed changed) {
+  changed.first.key = changed.last.key = key;  // The bytes that they pointed to are gone.
+  const bool existed = changed.first.previous != Revision(0);
+  if (!existed && changed.last.deleted) return {};
+  ASSIGN_OR_RETURN(last, reader.describe(changed.last));
+  kv::Difference row{{}, std::move(last)};
+  if (existed) {
+    ASSIGN_OR_RETURN(before, reader.describe_previous(changed.first));
+    if (before.value == row.last.value && before.lease == row.last.lease) return {};
+    row.before = {*before.value, before.created, before.revision, before.version, before.lease};
+    bytes_ += row.before->value.size();
+  }
+  bytes_ += key.size() + row.last.value.value_or(SharedBytes()).size() + row.last.user.size();
+  add(std::move(row));
+  return {};
+}
+
 Result<bool> Differ::list_differences(Reader& reader) {
+  // The system keys may split the range in two. A page stays within the first piece that is left.
   std::vector<kv::KeyRange> parts = query_.range.visible_parts();
   for (kv::KeyRange& part : parts) {
     if (query_.from) part.from = std::max(part.from, query_.from->key);
   }
   std::erase_if(parts, [](const kv::KeyRange& part) { return part.is_empty(); });
-  if (parts.empty()) return query_.from.reset(), true;
+  if (parts.empty()) {
+    query_.from.reset();
+    return true;
+  }
   if (!window_) {
     window_ = parts.front();
     through_ = page_->since;
   }
-  if (auto is_done = search(reader); !is_done || !*is_done) return is_done;
+  ASSIGN_OR_RETURN(is_searched, search(reader));
+  if (!is_searched) return false;
 
+  // The next page begins at the earliest of: the next piece, the end of a window that has shrunk,
+  // and the first key that does not fit.
   query_.from.reset();
   if (parts.size() > 1) query_.from = {{}, parts.back().from};
   if (window_->to != parts.front().to) query_.from = {{}, window_->to};
-  for (auto& [key, changed] : changed_) {
-    if (query_.limit == 0 || bytes_ >= Reader::kPageBytesMax || reader.is_full()) {
+  for (const auto& [key, changed] : changed_) {
+    if (query_.limit == 0 || bytes_ >= Reader::kPageBytesMax || reader.has_read_enough()) {
       query_.from = {{}, key};
       break;
     }
-    changed.first.key = changed.last.key = key;
-    const bool existed = changed.first.previous != Revision(0);
-    if (!existed && changed.last.deleted) continue;
-    auto last = reader.describe(changed.last);
-    ASSIGN_OR_RETURN(before, last && existed ? reader.describe_previous(changed.first) : last);
-    if (existed && before.value == last->value && before.lease == last->lease) continue;
-    kv::Difference row{{}, std::move(*last)};
-    if (existed) {
-      row.before = {*before.value, before.created, before.revision, before.version, before.lease};
-      bytes_ += row.before->value.size();
-    }
-    bytes_ += key.size() + row.last.value.value_or(SharedBytes()).size() + row.last.user.size();
-    add(std::move(row));
+    RETURN_IF_ERROR(add_difference(reader, key, changed));
   }
   window_.reset();
   changed_.clear();

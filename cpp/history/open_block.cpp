@@ -42,7 +42,10 @@ bool OpenBlock::read(Command& command) {
   std::uint16_t order = 0;
   kv::for_each_write(parsed->operation, command.outcome, [&](const kv::KeyAccess& write) {
     memory_bytes_ += sizeof(Write) + write.key.size();
-    if (write.to) return void(command.deleted_ranges.emplace_back(write.keys().range(), order++));
+    if (write.to) {
+      command.deleted_ranges.emplace_back(write.keys().range(), order++);
+      return;
+    }
     const bool is_put = write.kind == kv::KeyAccess::Kind::put;
     command.writes.push_back({std::string(write.key),
                               write.is_computed ? std::uint16_t{0} : order++,
@@ -51,7 +54,8 @@ bool OpenBlock::read(Command& command) {
   if (!std::ranges::is_sorted(command.writes, {}, &Write::key)) {
     std::ranges::stable_sort(command.writes, {}, &Write::key);
   }
-  return command.is_read = true;
+  command.is_read = true;
+  return true;
 }
 
 Result<OpenBlock::Described> OpenBlock::describe(const KeyChange& change) {
@@ -73,7 +77,7 @@ Result<OpenBlock::Described> OpenBlock::describe(const KeyChange& change) {
                        .expired = command->expires},
                       is_named ? write->order : std::uint16_t{0}};
   if (change.deleted) {
-    // Of several deletes, the first one found the key.
+    // If several steps delete the key, the first one has removed it, and its order counts.
     for (const auto& [range, order] : command->deleted_ranges) {
       if (is_named && write->order < order) break;
       if (!range.contains(change.key) || kv::is_system_key(change.key)) continue;

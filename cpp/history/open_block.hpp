@@ -1,4 +1,8 @@
-// Finds what the commands of one block wrote.
+// Gets values out of a block, which the index does not repeat.
+//
+// A block has the commands, and the index has the outcome of each: its revision, its user, and the
+// branches that it took. Together they tell what a command wrote, without running it again. A
+// command is parsed only when one of its changes is asked for.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +16,7 @@
 
 namespace paxledger::history {
 
+// Returns the error for an index that contradicts this block.
 [[nodiscard]] Error mismatch(Height height);
 
 // Errors of all functions: damaged, if the history says something else than the block.
@@ -19,15 +24,16 @@ class OpenBlock {
  public:
   static Result<OpenBlock> open(const BlockSummary& summary, SharedBytes bytes);
 
-  // The revision before the block.
+  // Returns the revision before the block.
   [[nodiscard]] Revision before() const { return before_; }
-  // Grows as commands are read.
+  // The size grows as commands are parsed.
   [[nodiscard]] std::size_t memory_bytes() const { return memory_bytes_; }
 
   struct Described {
     kv::PastChange change;
     std::uint16_t order = 0;  // as in kv::WatchedChange
   };
+  // Completes a change of this block with its value, lease, time and user.
   Result<Described> describe(const KeyChange& change);
 
  private:
@@ -42,7 +48,7 @@ class OpenBlock {
   struct Command {
     std::string_view bytes;
     kv::Outcome outcome;
-    // Once it was read.
+    // read() fills in the members below.
     bool is_read = false;
     bool expires = false;
     std::vector<Write> writes;                                           // by keys, then by orders

@@ -8,8 +8,9 @@
 namespace paxledger::history {
 namespace {
 
-constexpr std::size_t kReachMax = 8192;
+constexpr std::size_t kWindowKeysMax = 8192;
 
+// Describes a present entry as the index would if a change replaced it.
 KeyChange as_replaced(const kv::Entry& entry) {
   return {.previous = entry.revision, .created = entry.created, .version = entry.version};
 }
@@ -23,34 +24,46 @@ PastKeys::PastKeys(State present, Revision at, const kv::KeyRange& range, std::s
       wanted_(count),
       reverse_(reverse),
       rest_(range.visible_parts()),
-      reach_(std::min(count, kReachMax)),
+      window_keys_(std::min(count, kWindowKeysMax)),
       parts_(rest_),
       counted_through_(at) {
   if (!reverse) std::ranges::reverse(rest_);
 }
 
 PastKeys::PastKeys(State present, Revision at, const std::vector<std::string_view>& keys)
-    : present_(std::move(present)), at_(at), wanted_(SIZE_MAX), through_(at), reach_(0) {
+    : present_(std::move(present)), at_(at), wanted_(SIZE_MAX), through_(at), window_keys_(0) {
   Found& changed = only_changed_.emplace();
   for (const std::string_view key : keys) {
     const auto entry = present_.tree.find(key);
-    (entry && entry->revision <= at ? found_ : changed)
-        .emplace(key, as_replaced(entry.value_or(kv::Entry())));
+    Found& list = entry && entry->revision <= at ? found_ : changed;
+    list.emplace(key, as_replaced(entry.value_or(kv::Entry())));
   }
   if (!changed.empty()) window_ = {changed.begin()->first, changed.rbegin()->first + '\0'};
 }
 
+// These hold once find() is done.
+void PastKeys::check_invariants() const {
+  invariant(found_.size() <= wanted_, "a search keeps no more keys than are wanted");
+  invariant(rest_.empty() || found_.size() == wanted_,
+            "a search ends only with enough keys, or at the end of the range");
+  for (const auto& [key, change] : found_) {
+    invariant(change.previous <= at_, "an old state has no entry of a later revision");
+  }
+}
+
+// Takes the unchanged ones among the next present keys, and splits `rest_` after the last of them.
+// If the present keys end first, the window is all the rest, which may have had keys earlier.
 void PastKeys::begin_window(Reader& reader) {
   kv::KeyRange& rest = rest_.back();
   window_ = rest;
   through_ = at_;
   auto cursor = present_.tree.walk(rest, reverse_);
   std::optional<kv::Entry> entry;
-  for (std::size_t left = reach_; left > 0 && (entry = cursor.next()); --left) {
+  for (std::size_t left = window_keys_; left > 0 && (entry = cursor.next()); --left) {
     if (entry->revision <= at_) add(entry->key, as_replaced(*entry));
   }
   reader.charge(cursor.steps());
-  reach_ = std::min(2 * reach_, kReachMax);
+  window_keys_ = std::min(2 * window_keys_, kWindowKeysMax);
   if (entry && reverse_) {
     rest.to = entry->key;
     window_->from = std::max(window_->from, rest.to);
@@ -61,32 +74,40 @@ void PastKeys::begin_window(Reader& reader) {
   if (!entry || rest.is_empty()) rest_.pop_back();
 }
 
-// Once there are enough, the window shrinks to the keys that could replace one.
+// Once there are enough keys, the window shrinks, because only an earlier key could displace one.
 void PastKeys::add(std::string_view key, const KeyChange& change) {
   if (only_changed_ && !only_changed_->contains(key)) return;
-  found_.emplace_hint(reverse_ ? found_.begin() : found_.end(), key, change)->second.key = {};
+  const auto added = found_.emplace_hint(reverse_ ? found_.begin() : found_.end(), key, change);
+  added->second.key = {};  // It pointed into a page of the index.
   if (found_.size() < wanted_) return;
   if (found_.size() > wanted_) found_.erase(reverse_ ? found_.begin() : std::prev(found_.end()));
-  (reverse_ ? window_->from : window_->to) = (reverse_ ? *found_.begin() : *found_.rbegin()).first;
+  if (reverse_) {
+    window_->from = found_.begin()->first;
+  } else {
+    window_->to = found_.rbegin()->first;
+  }
 }
 
 Result<bool> PastKeys::find(Reader& reader) {
   RETURN_IF_ERROR(reader.check_kept(at_));
+  // Only a key's first change after `at_` can have replaced a value as old as that.
   const auto take = [this](const KeyChange& change) {
     if (change.previous != Revision(0) && change.previous <= at_) add(change.key, change);
   };
   while (window_ || (!rest_.empty() && found_.size() < wanted_)) {
     if (!window_) begin_window(reader);
     while (through_ < present_.revision) {
-      if (reader.is_spent()) return false;
-      auto swept = reader.pass_unless_replacing(at_, through_);
-      if (swept && *swept < present_.revision)
-        swept = reader.sweep(*window_, *swept, present_.revision, take);
-      if (!swept) return swept.error();
-      through_ = *swept;
+      if (reader.has_searched_enough()) return false;
+      ASSIGN_OR_RETURN(skipped_through, reader.skip_unrelated_segments(at_, through_));
+      through_ = skipped_through;
+      if (through_ >= present_.revision) break;
+      ASSIGN_OR_RETURN(scanned_through,
+                       reader.scan_part(*window_, through_, present_.revision, take));
+      through_ = scanned_through;
     }
     window_.reset();
   }
+  check_invariants();
   return true;
 }
 
@@ -97,10 +118,11 @@ Result<kv::Entry> past_entry(Reader& reader, const State& present,
   KeyChange change = key.second;
   change.key = key.first;
   ASSIGN_OR_RETURN(replaced, reader.describe_previous(change));
-  return entry_of(read = std::move(replaced));
+  read = std::move(replaced);
+  return entry_of(read);
 }
 
-// Each later creation added a key to the present ones, and each delete took one away.
+// Starts from the present number of keys, and takes back each later creation and delete.
 Result<bool> PastKeys::find_count(Reader& reader) {
   if (!count_) {
     count_ = 0;
@@ -110,13 +132,14 @@ Result<bool> PastKeys::find_count(Reader& reader) {
     *count_ = *count_ + (change.previous == Revision(0) ? 0 : 1) - (change.deleted ? 0 : 1);
   };
   while (counted_through_ < present_.revision) {
-    if (reader.is_spent()) return false;
-    Result<Revision> swept = present_.revision;
+    if (reader.has_searched_enough()) return false;
+    Revision reached = present_.revision;
     for (const kv::KeyRange& part : parts_) {
-      if (swept) swept = reader.sweep(part, counted_through_, present_.revision, take_back);
+      ASSIGN_OR_RETURN(scanned_through,
+                       reader.scan_part(part, counted_through_, present_.revision, take_back));
+      reached = scanned_through;
     }
-    if (!swept) return swept.error();
-    counted_through_ = *swept;
+    counted_through_ = reached;
   }
   return true;
 }

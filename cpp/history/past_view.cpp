@@ -33,7 +33,7 @@ std::optional<PastView> PastView::of(SharedBytes transaction, State present, Rev
   const bool is_range = keys.size() != steps.size();
   if (!branches.when.empty() || (is_range && steps.size() > 1)) return std::nullopt;
   const std::size_t most = page_bytes == 0 ? kv::kTransactionWorkMax.keys : kPageKeysMax;
-  // One more tells whether there are more.
+  // Look for one key more than the page takes, which tells whether another page follows.
   PastKeys found = is_range
                        ? PastKeys(std::move(present), at, steps[0].keys.range(),
                                   std::min<std::size_t>(steps[0].limit, most) + 1, steps[0].reverse)
@@ -41,12 +41,13 @@ std::optional<PastView> PastView::of(SharedBytes transaction, State present, Rev
   return PastView(std::move(transaction), std::move(steps), std::move(found), page_bytes);
 }
 
+// A page has at least one entry, so that the client always makes progress.
 bool PastView::is_full(const Reader& reader) const {
-  if (page_bytes_ == 0) return bytes_ > kv::kTransactionWorkMax.bytes || reader.is_full(4);
-  return bytes_ > 0 && (bytes_ >= page_bytes_ || reader.is_full());
+  if (page_bytes_ == 0) return bytes_ > kv::kTransactionWorkMax.bytes || reader.has_read_enough(4);
+  return bytes_ > 0 && (bytes_ >= page_bytes_ || reader.has_read_enough());
 }
 
-Result<void> PastView::get(Reader& reader, const kv::Step& step, Got& got) {
+Result<void> PastView::get(Reader& reader, const kv::Step& step, StepEntries& got) {
   const PastKeys::Found& found = keys_.found();
   auto [first, end] =
       step.keys.to ? std::pair(found.begin(), found.end()) : found.equal_range(step.keys.from);
@@ -55,8 +56,8 @@ Result<void> PastView::get(Reader& reader, const kv::Step& step, Got& got) {
     if (got.count == most && page_bytes_ == 0) return too_much(Reason::too_many_keys_read);
     if (got.count == most || is_full(reader)) break;
     kv::PastChange read;
-    ASSIGN_OR_RETURN(entry,
-                     past_entry(reader, keys_.present(), step.reverse ? *--end : *first++, read));
+    const auto& key = step.reverse ? *--end : *first++;
+    ASSIGN_OR_RETURN(entry, past_entry(reader, keys_.present(), key, read));
     if (step.keys_only) entry.value = {};
     kv::append_entry(got.entries, entry);
     bytes_ += entry.encoded_size();
@@ -68,17 +69,17 @@ Result<void> PastView::get(Reader& reader, const kv::Step& step, Got& got) {
 }
 
 Result<std::optional<std::string>> PastView::advance(Reader& reader) {
-  auto is_ready = keys_.find(reader);
-  if (is_ready && *is_ready && steps_.size() == 1 && steps_[0].keys.to && steps_[0].count) {
-    is_ready = keys_.find_count(reader);
+  ASSIGN_OR_RETURN(has_keys, keys_.find(reader));
+  if (!has_keys) return std::optional<std::string>();
+  if (steps_.size() == 1 && steps_[0].keys.to && steps_[0].count) {
+    ASSIGN_OR_RETURN(has_count, keys_.find_count(reader));
+    if (!has_count) return std::optional<std::string>();
   }
-  if (!is_ready) return is_ready.error();
-  if (!*is_ready) return std::optional<std::string>();
   std::string results;
-  if (!steps_.empty()) append_sized(results, {});
+  if (!steps_.empty()) append_sized(results, {});  // No condition has failed.
   for (const kv::Step& step : steps_) {
     if (is_full(reader)) break;
-    Got got;
+    StepEntries got;
     RETURN_IF_ERROR(get(reader, step, got));
     append_le(results, got.count);
     results += static_cast<char>(got.more);

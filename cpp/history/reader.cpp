@@ -33,7 +33,7 @@ Error Reader::pruned_through(Revision floor) {
 // --- finding blocks and changes -----------------------------------------------------------------
 
 void Reader::note_use(std::size_t part) {
-  if (part + 1 < store_.part_count() && store_.header(part).is_unconfirmed) {
+  if (store_.is_segment(part) && store_.header(part).is_unconfirmed) {
     has_used_unconfirmed_ = true;
   }
 }
@@ -48,7 +48,7 @@ Result<Segment*> Reader::segment(std::size_t part) {
 
 Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
                            const ChangeVisitor& visit, const bool& has_enough) {
-  if (part + 1 < store_.part_count()) {
+  if (store_.is_segment(part)) {
     ASSIGN_OR_RETURN(opened, segment(part));
     const std::size_t before = opened->bytes_read();
     note_use(part);
@@ -56,6 +56,7 @@ Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const St
     searched_bytes_ += opened->bytes_read() - before;
     return visited;
   }
+  // The table is sorted by revision, so the stretch is a run of its changes.
   const Table& table = store_.table();
   const auto place = [&](Revision revision) {
     return table.count_through(stretch.rises ? Revision(revision.value() - 1) : revision);
@@ -71,37 +72,38 @@ Result<void> Reader::visit(std::size_t part, const kv::KeyRange& range, const St
   return {};
 }
 
-Result<Revision> Reader::sweep(const kv::KeyRange& range, Revision after, Revision until,
-                               const ChangeVisitor& visit) {
+Result<Revision> Reader::scan_part(const kv::KeyRange& range, Revision after, Revision until,
+                                   const ChangeVisitor& visit) {
   RETURN_IF_ERROR(check_kept(after));
-  ++sweeps_;
+  ++parts_scanned_;
   const std::size_t part = part_of(after.next());
-  RETURN_IF_ERROR(this->visit(
-      part, range, {{after.next(), {}}, until.next(), true}, [&](const KeyChange& change) {
-        if (change.revision > after && change.revision <= until && range.contains(change.key))
-          visit(change);
-      }));
-  return part + 1 == store_.part_count() ? until : std::min(store_.span(part).revision, until);
+  const auto visit_wanted = [&](const KeyChange& change) {
+    if (change.revision > after && change.revision <= until && range.contains(change.key))
+      visit(change);
+  };
+  const Stretch stretch{.from = {after.next(), {}}, .end = until.next(), .rises = true};
+  RETURN_IF_ERROR(this->visit(part, range, stretch, visit_wanted));
+  return store_.is_segment(part) ? std::min(store_.span(part).revision, until) : until;
 }
 
-Result<Revision> Reader::pass_unless_replacing(Revision at, Revision after) {
-  for (std::size_t part = part_of(after.next()); part + 1 < store_.part_count(); ++part) {
+Result<Revision> Reader::skip_unrelated_segments(Revision at, Revision after) {
+  for (std::size_t part = part_of(after.next()); store_.is_segment(part); ++part) {
     std::optional<Revision>& known = store_.header(part).oldest_replaced;
-    // One for each reader, so that no question pays for all.
+    // After a start, learning this takes a read of the whole segment. A turn pays for only one.
     if (!known && !std::exchange(has_read_whole_segment_, true)) {
       Revision oldest(UINT64_MAX);
       RETURN_IF_ERROR(
           visit(part, {}, {}, [&](const KeyChange& change) { note_replaced(oldest, change); }));
       known = oldest;
     }
-    if (known <= at) break;
+    if (!known || *known <= at) break;
     after = store_.span(part).revision;
   }
   return after;
 }
 
 Result<std::vector<Span>> Reader::spans(std::size_t part) {
-  if (part + 1 < store_.part_count()) {
+  if (store_.is_segment(part)) {
     ASSIGN_OR_RETURN(opened, segment(part));
     return from_part(part, opened->spans());
   }
@@ -112,7 +114,7 @@ Result<std::vector<Span>> Reader::spans(std::size_t part) {
 
 // Precondition: spans() was just called for this part.
 Result<void> Reader::load_page(std::size_t part, std::size_t index) {
-  ASSIGN_OR_RETURN(page, part + 1 == store_.part_count()
+  ASSIGN_OR_RETURN(page, !store_.is_segment(part)
                              ? store_.table().pages()[index]
                              : from_part(part, segments_.at(part).block_page(index)));
   page_ = std::move(page);
@@ -201,7 +203,8 @@ Result<Revision> Reader::find_floor() {
 
 Result<void> Reader::check_kept(Revision revision) {
   ASSIGN_OR_RETURN(floor, find_floor());
-  return revision < floor ? pruned_through(floor) : Result<void>();
+  if (revision < floor) return pruned_through(floor);
+  return {};
 }
 
 Result<Revision> Reader::revision_of(const kv::Moment& moment, Revision newest) {
@@ -225,6 +228,8 @@ Result<Revision> Reader::revision_at(Timestamp time, Revision floor) {
   return pruned_through(floor);
 }
 
+// A segment gives its changes by key, but the answer needs them by revision. So this collects
+// candidates, and now and then sorts them and keeps the first `count`, which bounds its memory.
 Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::KeyRange& range,
                                                   const Stretch& stretch, std::size_t count) {
   const auto comes_before = [&stretch](Revision revision, std::string_view key, Revision other,
@@ -236,13 +241,13 @@ Result<std::vector<Reader::Found>> Reader::search(std::size_t part, const kv::Ke
     return comes_before(a.change.revision, a.key, b.change.revision, b.key);
   };
   std::vector<Found> found;
-  bool is_cut = false;  // to `count`: nothing after the last of those is wanted
+  bool is_cut = false;  // If set, nothing that comes after found[count - 1] is wanted.
   const auto cut = [&] {
     std::ranges::sort(found, order);
     is_cut = found.size() >= count;
     if (is_cut) found.resize(count);
   };
-  std::size_t taken = 0;  // of one visible part
+  std::size_t taken = 0;  // It counts anew for each piece of the range.
   bool has_enough = false;
   const auto take = [&](const KeyChange& change) {
     if (!comes_before(change.revision, {}, stretch.end, {}) ||
@@ -301,6 +306,7 @@ Result<kv::PastChange> Reader::describe(const KeyChange& change) {
 Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
   constexpr std::size_t kBytesPerBaseRead = 1024;
   ASSIGN_OR_RETURN(floor, find_floor());
+  // Try the block that wrote the value, and then the base.
   std::optional<Error> hole;
   if (change.previous > floor) {
     auto described = describe({.key = change.key,
@@ -308,7 +314,7 @@ Result<kv::PastChange> Reader::describe_previous(const KeyChange& change) {
                                .created = change.created,
                                .version = change.version - 1});
     if (described || described.error().code != ErrorCode::damaged) return described;
-    // The base may be above a gap that is due for pruning, and so is never filled.
+    // The base may have it. A hole below the base is due for pruning, and so is never filled.
     hole = described.error();
   }
   block_bytes_ += kBytesPerBaseRead;
@@ -349,7 +355,7 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
   kv::PastPage page;
   std::size_t bytes = 0;
   const auto is_full = [&] {
-    return page.changes.size() >= query.count_max || bytes >= kPageBytesMax || this->is_full();
+    return page.changes.size() >= query.count_max || bytes >= kPageBytesMax || has_read_enough();
   };
   std::size_t parts = 0;
   for (; from.revision > after && may_search_after(parts) && !is_full(); ++parts) {
@@ -360,49 +366,53 @@ Result<kv::PastPage> Reader::list(const kv::PastQuery& query, kv::PastPlace from
       ASSIGN_OR_RETURN(change, describe(each.whole()));
       bytes += each.key.size() + change.value.value_or(SharedBytes()).size() + change.user.size();
       page.changes.push_back(std::move(change));
-      from = {each.change.revision, each.key + '\0'};
+      from = {each.change.revision, each.key + '\0'};  // This is the place just after it.
       if (is_full()) break;
     }
+    // If the page has room, this part had no more, so continue with the next older one.
     if (!is_full()) from = {std::max(store_.span(part).before, after), {}};
-    // The change of a key names the one before, unless that was a delete.
+    // A change names the put that it replaced. For one key, jump there over all parts between.
     if (!is_full() && query.range.is_one_key() && !found.empty() &&
         found.back().change.previous != Revision(0)) {
       from = {found.back().change.previous, {}};
     }
   }
+  // The listing is complete once it has reached `query.after`. If the floor stopped it earlier,
+  // this page ends there, and the next one, which can search no part, reports the pruning.
   if (from.revision <= query.after) return page;
   if (parts == 0) return pruned_through(floor);
   page.next = std::move(from);
   return page;
 }
 
+// Tries the cheapest source first: the present entry, the key's last change up to `at`, and the
+// value that its first later change replaced.
 Result<kv::PastPage> Reader::look_up(const kv::KeyRange& key, Revision at, Revision floor,
                                      const Present& present) {
   if (const auto& entry = present.entry; entry && entry->revision <= at) {
-    return kv::PastPage{{{SharedBytes::copy_of(entry->key),
-                          SharedBytes::copy_of(entry->value),
-                          entry->revision,
-                          entry->created,
-                          entry->version,
-                          {},
-                          {},
-                          {},
-                          entry->lease}}};
+    return kv::PastPage{{{.key = SharedBytes::copy_of(entry->key),
+                          .value = SharedBytes::copy_of(entry->value),
+                          .revision = entry->revision,
+                          .created = entry->created,
+                          .version = entry->version,
+                          .lease = entry->lease}}};
   }
   if (at < floor) return pruned_through(floor);
   if (at > floor) {
-    auto page = list({.range = key, .after = floor, .count_max = 1}, {at, {}}, floor);
-    if (page && !page->changes.empty()) page->next.reset();
-    if (!page || !page->changes.empty() || page->next) return page;
+    ASSIGN_OR_RETURN(page, list({.range = key, .after = floor, .count_max = 1}, {at, {}}, floor));
+    if (!page.changes.empty()) page.next.reset();
+    // With `next`, the budget has ended first, and the client continues the lookup from there.
+    if (!page.changes.empty() || page.next) return page;
   }
   if (floor == Revision(0)) return kv::PastPage();
   // The key has not changed between the floor and `at`. Its next change tells whether it existed.
   std::optional<KeyChange> next;
   for (Revision through = at; !next && through < present.revision;) {
-    ASSIGN_OR_RETURN(swept, sweep(key, through, present.revision, [&next](const KeyChange& change) {
-                       if (!next) next = change;
-                     }));
-    through = swept;
+    const auto keep_first = [&next](const KeyChange& change) {
+      if (!next) next = change;
+    };
+    ASSIGN_OR_RETURN(scanned_through, scan_part(key, through, present.revision, keep_first));
+    through = scanned_through;
   }
   if (next && next->previous != Revision(0)) {
     next->key = key.from;

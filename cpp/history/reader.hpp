@@ -1,4 +1,29 @@
-// Answers questions about the past, from the history and the blocks.
+// Answers questions about the past. Start here to understand this module.
+//
+// A node keeps no old states on disk. It puts each answer together from three sources:
+//  - The *index* (store.hpp) says which key changed at which revision, and which revision that
+//    change replaced. It has no values. It is divided by height into *parts*: the older ones are
+//    files, the *segments*, and the newest is the *table* in memory.
+//  - The *blocks* have the commands, and thus the values (open_block.hpp).
+//  - The *base* (base.hpp) has the values that were current where the pruned blocks end.
+//
+// The *floor* is the revision before the first block that the node keeps. The state at the floor
+// and all later changes can be read. A question about anything earlier gets the error `pruned`.
+//
+// A page of `history` is read by answer() and list():
+//  1. Begin at the place that the client names, or at the newest revision.
+//  2. Search the part with that revision for changes of the wanted keys, the newest first.
+//  3. For each change, open its block, and add the value, the time and the user.
+//  4. Continue with the next older part, until the page is full or the search has cost enough.
+//  5. Return the place at which the next page begins. It is a revision and a key, so the node
+//     keeps no cursor, and any node can continue.
+//
+// look_up() finds one key's value at a moment, and follow() lists changes forwards, for a watch.
+// A page of an old state is read by past_view.hpp, and a diff by differ.hpp.
+//
+// All this runs in the thread that also writes the blocks, so no question may take long. A Reader
+// has the budget for one *turn*. When that is used up, a listing ends its page early. A view or a
+// diff keeps its progress, and gets a new Reader after other work has had its turn.
 #pragma once
 
 #include <algorithm>
@@ -20,16 +45,16 @@
 
 namespace paxledger::history {
 
-// Blocks that were read. The pages of one listing often need the same ones.
+// A cache of opened blocks that outlasts a Reader, because the next page often needs the same ones.
 struct OpenBlocks {
   std::map<Revision, OpenBlock> blocks;  // by the revision after each
   std::size_t memory_bytes = 0;
 };
 
-// The blocks of the node.
+// Gives a Reader access to the blocks of the node.
 struct Blocks {
-  Height first;  // that is not pruned
-  // One encoded block. Precondition: the node has it.
+  Height first;  // The blocks below this one are pruned.
+                 // Returns one encoded block. Precondition: the node has it.
   std::function<Result<SharedBytes>(Height)> read;
   std::shared_ptr<OpenBlocks> open = std::make_shared<OpenBlocks>();  // readers only add to them
 };
@@ -37,80 +62,86 @@ struct Blocks {
 // The state for which a question is asked. The store has all its blocks.
 struct Present {
   Revision revision;
-  std::optional<kv::Entry> entry;  // for a lookup: of its key
+  std::optional<kv::Entry> entry;  // A lookup needs the present entry of its key.
 };
 
-// It refers to the bytes of the change.
+// Returns the entry that a change wrote. It points into the bytes of the change.
 [[nodiscard]] kv::Entry entry_of(const kv::PastChange& change);
 
-// For one question, or one turn of a long one: it keeps what it has read, and the store must not
-// change meanwhile.
+// A Reader lives for one turn. It caches what it has read, so the store must not change meanwhile.
 //
 // Errors of all functions: io; damaged, of the history or of a block.
 class Reader {
  public:
-  // What one page may cost.
-  static constexpr std::size_t kPageBytesMax = std::size_t{1} << 20;
-  static constexpr std::size_t kBlockBytesMax = std::size_t{16} << 20;
-  static constexpr std::size_t kPartsMax = 512;
-  static constexpr std::size_t kSearchedBytesMax = std::size_t{2} << 20;  // and one more segment
+  // These limit one turn. Each is tested between steps, so the last step may exceed it.
+  static constexpr std::size_t kPageBytesMax = std::size_t{1} << 20;      // the size of the answer
+  static constexpr std::size_t kBlockBytesMax = std::size_t{16} << 20;    // the blocks opened
+  static constexpr std::size_t kPartsMax = 512;                           // the parts searched
+  static constexpr std::size_t kSearchedBytesMax = std::size_t{2} << 20;  // the index read
 
   Reader(const Store& store, Blocks blocks) : store_(store), blocks_(std::move(blocks)) {}
 
-  // As kv/commands/outcome.hpp encodes them; empty if the store lacks the block.
+  // Returns a block's encoded outcomes (kv/commands/outcome.hpp), or "" if the store lacks the
+  // block.
   Result<std::string> outcomes(Height height);
 
-  // Nothing if the store lacks the block. The outcomes are valid until the next call.
+  // Returns nothing if the store lacks the block. The outcomes are valid until the next call.
   Result<std::optional<BlockSummary>> summary(Height height);
-  // A page may be empty although it has `next`. Errors: bad_request (a future revision); pruned,
-  // once all changes that this node has are given and older ones could be missing.
+  // Returns a page of changes, or the result of a lookup. A page may be empty and still have
+  // `next`, if the budget ended before anything was found. Errors: bad_request (a future revision);
+  // pruned, for the page after the oldest change that this node has, if older ones could be
+  // missing.
   Result<kv::PastPage> answer(const kv::PastQuery& query, const Present& present);
 
-  // The next changes up to `newest` for a watch; perhaps none, if many segments come first.
+  // Returns the next changes up to `newest` for a watch. This page may be empty, too.
   // Precondition: the query has a place, at most at `newest`. Errors: pruned.
   Result<kv::ChangePage> follow(const kv::ChangeQuery& query, Revision newest,
                                 std::size_t bytes_goal = kv::ChangePageWriter::kBytesGoal);
 
   // --- the steps of longer questions ---
 
-  // Errors: bad_request (a future revision), pruned.
+  // Turns a moment into a revision. Errors: bad_request (a future revision), pruned.
   Result<Revision> revision_of(const kv::Moment& moment, Revision newest);
-  // Precondition: the store has this block, or begins with the next.
+  // Returns the revision after a block. Precondition: the store has it, or begins with the next.
   Result<Revision> revision_after(Height height);
-  // The changes up to this revision are missing.
+  // Returns the floor. The changes up to that revision are pruned.
   Result<Revision> find_floor();
   // Errors: pruned, unless the node has all changes above this revision.
   Result<void> check_kept(Revision revision);
-  // Visits the changes above `after` that one segment has, but none above `until`; those of a key
-  // in their order. Returns the revision that it has reached. `visit` may make the range smaller.
-  Result<Revision> sweep(const kv::KeyRange& range, Revision after, Revision until,
-                         const ChangeVisitor& visit);
-  // Passes the segments from `after` on that replace no value of `at` or before, and returns the
-  // revision that it has reached.
-  Result<Revision> pass_unless_replacing(Revision at, Revision after);
-  // Those that the user took in the segment of this revision, rising.
+  // Visits the changes of the range above `after` and up to `until`, but only within one part. The
+  // changes of each key come oldest first. Returns the revision to pass as `after` for the next
+  // part. `visit` may shrink `range` while this runs.
+  Result<Revision> scan_part(const kv::KeyRange& range, Revision after, Revision until,
+                             const ChangeVisitor& visit);
+  // Skips the segments above `after` in which no change replaced a value of revision `at` or older.
+  // They say nothing about the state at `at`. Returns the revision at which the skipped ones end.
+  Result<Revision> skip_unrelated_segments(Revision at, Revision after);
+  // Returns the revisions that this user wrote, in rising order, within the part that has
+  // `revision`.
   Result<std::vector<Revision>> revisions_by(std::string_view user, Revision revision);
+  // Completes a change of the index with its value, time and user, from its block.
   Result<kv::PastChange> describe(const KeyChange& change);
-  // The put that the change replaced. If its block is pruned, it lacks height, time and user.
-  // Errors: pruned, if the base lacks it too.
+  // Returns the put that the change replaced. If its block is pruned, the value comes from the
+  // base, without height, time and user. Errors: pruned, if the base lacks it too.
   Result<kv::PastChange> describe_previous(const KeyChange& change);
 
   [[nodiscard]] const Store& store() const { return store_; }
-  // Whether it has used an index or a value that less than a majority has confirmed.
+  // Tells whether it has used an index or a value that less than a majority has confirmed.
   [[nodiscard]] bool has_used_unconfirmed() const { return has_used_unconfirmed_; }
   void forget_unconfirmed() { has_used_unconfirmed_ = false; }
-  // The segments in which it has met damage, with the errors.
+  // Returns the segments in which it has met damage, with the errors.
   [[nodiscard]] const std::map<std::size_t, std::string>& damaged_parts() const {
     return damaged_parts_;
   }
-  // The lowest height for which the node has both the block and its index.
+  // Returns the lowest height for which the node has both the block and its index.
   [[nodiscard]] Height first_block() const { return std::max(blocks_.first, store_.first()); }
 
-  // Counts the work of passing so many keys in memory.
+  // Charges the budget for walking over this many keys in memory.
   void charge(std::size_t keys) { searched_bytes_ += 8 * keys; }
-  // Whether it has searched, or read blocks, for as long as other work can wait.
-  [[nodiscard]] bool is_spent() const { return !may_search_after(sweeps_); }
-  [[nodiscard]] bool is_full(std::size_t pages = 1) const {
+  // Tells whether this turn has used up its budget for searching the index.
+  [[nodiscard]] bool has_searched_enough() const { return !may_search_after(parts_scanned_); }
+  // Tells whether it has used up its budget for opening blocks, taken `pages` times.
+  [[nodiscard]] bool has_read_enough(std::size_t pages = 1) const {
     return block_bytes_ >= pages * kBlockBytesMax;
   }
 
@@ -126,7 +157,7 @@ class Reader {
       return copy;
     }
   };
-  // Changes in the order of kv::PastPlace: from a place on, until the revision `end`.
+  // The changes from a place on, towards older revisions unless it `rises`. `end` is excluded.
   struct Stretch {
     kv::PastPlace from;
     Revision end;
@@ -148,20 +179,23 @@ class Reader {
     return result;
   }
   Result<Segment*> segment(std::size_t part);
-  // Those of the stretch, and of a segment also others. In the table it follows the stretch, and
-  // ends at the next revision once `has_enough` holds.
+  // Visits a part's changes of the range. A segment is sorted by key, so it gives them all, and the
+  // caller must filter by revision. The table gives only the stretch, in its order, and stops at
+  // the next revision once `visit` has set `has_enough`.
   Result<void> visit(std::size_t part, const kv::KeyRange& range, const Stretch& stretch,
                      const ChangeVisitor& visit, const bool& has_enough = false);
+  // Each part has pages of block summaries. These two list them, and load one into `page_`.
   Result<std::vector<Span>> spans(std::size_t part);
   Result<void> load_page(std::size_t part, std::size_t index);
-  // The last block for which `has` holds, as a span of one. It must hold for spans that contain
-  // such a block, and is asked only of those of `part`.
+  // Finds the last block of the part for which `has` holds. `has` is asked about whole pages first,
+  // so it must hold for each span that contains such a block.
   Result<std::optional<BlockSummary>> find_block(std::size_t part,
                                                  const std::function<bool(const Span&)>& has);
-  // The part that has this change; one past the newest change gives the table.
+  // Returns the part that has this revision. A future revision gives the table.
   [[nodiscard]] std::size_t part_of(Revision revision) const;
+  // Returns the revision after the last block whose time is not later than `time`.
   Result<Revision> revision_at(Timestamp time, Revision floor);
-  // The first `count` changes of a part.
+  // Returns a part's first `count` changes of the range, in the order of the stretch.
   Result<std::vector<Found>> search(std::size_t part, const kv::KeyRange& range,
                                     const Stretch& stretch, std::size_t count);
   Result<kv::PastPage> list(const kv::PastQuery& query, kv::PastPlace from, Revision floor);
@@ -173,12 +207,12 @@ class Reader {
   const Store& store_;
   Blocks blocks_;
   std::optional<Revision> floor_;
-  std::map<std::size_t, Segment> segments_;  // a few
+  std::map<std::size_t, Segment> segments_;  // It keeps a few files open.
   BlockPage page_;
-  std::vector<BlockSummary> page_blocks_;
-  std::size_t block_bytes_ = 0;     // of the blocks that it opened, and read of the base
-  std::size_t searched_bytes_ = 0;  // of segments
-  std::size_t sweeps_ = 0;
+  std::vector<BlockSummary> page_blocks_;  // They point into `page_`.
+  std::size_t block_bytes_ = 0;     // It counts the opened blocks, and the reads of the base.
+  std::size_t searched_bytes_ = 0;  // It counts what was read of the index.
+  std::size_t parts_scanned_ = 0;
   bool has_read_whole_segment_ = false;
   bool has_used_unconfirmed_ = false;
   std::map<std::size_t, std::string> damaged_parts_;

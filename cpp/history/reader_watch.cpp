@@ -1,4 +1,7 @@
 // Reader::follow(): the changes for a watch that the memory of the node no longer has.
+//
+// It searches the parts from the watch's place forwards, and stops after the first that has
+// changes.
 #include <algorithm>
 
 #include "base/try.hpp"
@@ -21,9 +24,10 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
     ASSIGN_OR_RETURN(found, search(part, query.range, {from, newest.next(), true}, kChangesMax));
     through = std::min(store_.span(part).revision, newest);
     for (const Found& each : found) {
+      // A search that hit its limit may have missed more, so its last change begins the next page.
       const bool is_last = &each == &found.back() && found.size() == kChangesMax;
       const bool has_previous = query.previous && each.change.previous != Revision(0);
-      const bool ends = is_last || is_full();
+      const bool ends = is_last || has_read_enough();
       const auto before = has_previous && (writer.empty() || !ends)
                               ? describe_previous(each.whole())
                               : kv::PastChange();
@@ -32,7 +36,8 @@ Result<kv::ChangePage> Reader::follow(const kv::ChangeQuery& query, Revision new
         writer.end_before(each.change.revision, each.key);
         break;
       }
-      ASSIGN_OR_RETURN(described, before ? describe_in_order(each.whole()) : before.error());
+      if (!before) return before.error();
+      ASSIGN_OR_RETURN(described, describe_in_order(each.whole()));
       const auto& [change, order] = described;
       kv::WatchedChange watched{entry_of(change), !change.value, change.expired, {}, order};
       if (has_previous) watched.previous = entry_of(*before);

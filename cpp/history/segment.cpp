@@ -106,7 +106,7 @@ class KeyPageWriter {
   std::uint64_t last_change_ = 0;  // not written until it is known whether another follows
 };
 
-// Returns whether the page is well-formed.
+// Visits the changes of a key page that are in the range. Returns whether the page is well-formed.
 bool visit_page(std::string_view page, Revision before, const kv::KeyRange& range,
                 const ChangeVisitor& visit) {
   std::string key;
@@ -129,6 +129,8 @@ bool visit_page(std::string_view page, Revision before, const kv::KeyRange& rang
       change.revision = change.revision.plus(word / 4);
       change.deleted = (word & 2) != 0;
       if (is_wanted) visit(change);
+      // The page does not store what the key's next change replaces, because it follows from this
+      // one.
       if (change.version++ == 0) change.created = change.revision;
       change.previous = change.revision;
       if (change.deleted) change = {.key = key, .revision = change.revision};

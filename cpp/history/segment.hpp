@@ -1,4 +1,6 @@
-// A table on disk (docs/reference/history-format.md). The file is written once, as a whole.
+// A segment is a part of the index on disk (docs/reference/history-format.md). It is written as a
+// whole from a table, with the changes sorted by key. A search for a range reads the directory and
+// then only the key pages of that range. A search for one key first asks the Bloom filter.
 //
 //   file       := <dir>/history/<height of its first block, 20 digits>.history
 //                 header bucket* key_page* block_page* directory      each followed by its CRC32C
@@ -50,14 +52,15 @@ struct SegmentHeader {
   bool is_unconfirmed = false;  // It was copied from less than a majority.
 };
 
-// Lowers `oldest` for this change.
+// Lowers `oldest` to the revision that this change replaced, if that is older.
 inline void note_replaced(Revision& oldest, const KeyChange& change) {
   if (change.previous != Revision(0)) oldest = std::min(oldest, change.previous);
 }
 
 [[nodiscard]] std::string segment_path(const std::string& directory, Height first);
 
-// Atomic and durable. Replaces a segment that begins with the same block. Errors: io, disk_full.
+// Writes the file atomically and durably. It replaces a segment that begins with the same block.
+// Errors: io, disk_full.
 [[nodiscard]] Result<SegmentHeader> write_segment(storage::Disk& disk, const std::string& directory,
                                                   const Table& table);
 
@@ -74,7 +77,7 @@ class Segment {
 
   // Reads the file past the cache, with load_checked().
   static Result<Table> check(storage::Disk& disk, const std::string& directory, Height first);
-  // The same for segment_bytes() of a peer.
+  // Decodes and checks the segment_bytes() that a peer has sent.
   static Result<Table> decode(std::string_view bytes, Height first);
 
   // Reads the file past the cache, and tests only its checksums. That finds damage but not forgery,
@@ -86,15 +89,15 @@ class Segment {
   static Result<Stored> read_stored(storage::Disk& disk, const std::string& directory,
                                     Height first);
 
-  // By keys, then by revisions. `visit` may make the range smaller, to end early.
+  // Visits the changes by key, then by revision. `visit` may shrink the range, to end early.
   Result<void> visit(const kv::KeyRange& range, const ChangeVisitor& visit);
-  // Those of its block pages.
+  // Returns the span of each page of block summaries.
   Result<std::vector<Span>> spans();
   // Precondition: spans() has this index.
   Result<BlockPage> block_page(std::size_t index);
-  // Its blocks up to `last`, with their changes.
+  // Loads its blocks up to `last`, with their changes.
   Result<Table> load(Height last);
-  // All of it, if the file is exactly what write_segment() makes of that.
+  // Loads all of it, and checks that write_segment() would make exactly this file of the result.
   Result<Table> load_checked();
 
   [[nodiscard]] std::size_t bytes_read() const { return bytes_read_; }
@@ -115,7 +118,7 @@ class Segment {
   std::string path_;
   SegmentHeader header_;
   std::size_t bytes_read_ = 0;
-  // After read_directory().
+  // read_directory() fills in these three.
   std::unique_ptr<std::string> directory_;
   std::vector<std::pair<std::string_view, Place>> key_pages_;  // with their first keys
   std::vector<std::pair<Span, Place>> block_pages_;

@@ -19,6 +19,21 @@ Store::Store(storage::Disk& disk, std::string directory, const Head& head,
       table_changes_(table_changes),
       table_({head.height.next(), head.height, head.revision, head.revision}) {}
 
+void Store::check_invariants() const {
+  table_.check_invariants();
+  for (std::size_t part = 0; part < segments_.size(); ++part) {
+    const Span& next = span(part + 1);
+    invariant(!span(part).empty(), "a segment has a block");
+    invariant(span(part).last.next() == next.first, "the parts of the index have no gap");
+    invariant(span(part).revision == next.before, "each part continues the revisions of the last");
+  }
+  invariant(segments_.empty() || segments_.front().state != SegmentHeader::State::missing,
+            "the index does not begin with a hole");
+  invariant(!saved_ || saved_->span.first == table_.span().first,
+            "the table's file begins where the table does");
+  invariant(base_ == nullptr || base_->height() == base_height_, "the open base is the chosen one");
+}
+
 std::size_t Store::part_at(Height height) const {
   const auto found = std::ranges::partition_point(
       segments_, [height](const SegmentHeader& header) { return header.span.last < height; });
@@ -41,7 +56,8 @@ Result<void> Store::make_directory() {
   return disk_->sync_directory(storage::parent_of(directory_));
 }
 
-// The mark comes before an unconfirmed file and goes after a confirmed one, so no crash confirms.
+// The mark is created before an unconfirmed file, and removed after a confirmed one. So no crash
+// makes an unconfirmed file look confirmed.
 Result<SegmentHeader> Store::write(const Table& table, bool is_confirmed) {
   RETURN_IF_ERROR(make_directory());
   const std::string mark =
@@ -136,11 +152,15 @@ Result<void> Store::cut(Height first) {
 
 // --- holes ---------------------------------------------------------------------------------------
 
+Result<Table> Store::load_segment(const SegmentHeader& header, Height last) const {
+  ASSIGN_OR_RETURN(opened, Segment::open(*disk_, directory_, header));
+  return opened.load(last);
+}
+
 Result<Table> Store::load(HeightRange heights) {
   const std::size_t part = part_at(heights.first);
   if (part == segments_.size()) return table_.slice(heights);
-  auto opened = segment(part);
-  auto table = opened ? opened->load(heights.last) : opened.error();
+  auto table = load_segment(segments_[part], heights.last);
   if (table && table->span().last != heights.last) {
     table = Error{ErrorCode::damaged, segment_path(directory_, span(part).first) + " lacks blocks"};
   }
@@ -177,7 +197,8 @@ void Store::mark_gaps() {
   segments_ = std::move(all);
 }
 
-// An unconfirmed neighbour gives way to a confirmed table, and so does an older one.
+// A table must continue the revisions of its neighbours. A confirmed one may contradict neighbours
+// that are unconfirmed or older, which insert() then drops.
 Result<void> Store::check_neighbours(const Span& span, bool is_confirmed) const {
   bool fits = span.may_precede(table_.span());
   for (const SegmentHeader& other : segments_) {

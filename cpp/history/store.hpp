@@ -1,5 +1,8 @@
-// The history of a node: the outcomes of its blocks, an index of the changes of each key, and the
-// base.
+// Owns the files of a node's history: the index, which also has the outcomes of the blocks, and the
+// base. reader.hpp explains these words, and how questions are answered.
+//
+// Each applied block adds a record to the table in memory. A full table is written as a segment,
+// and a new one begins. save() also writes a table that is not full, so that it survives a restart.
 //
 // The part above the newest snapshot follows from that snapshot and the blocks. So a start cuts the
 // history back to the snapshot that it uses, and derives the rest again. The part below cannot be
@@ -25,7 +28,7 @@ inline constexpr std::string_view kUnconfirmedSuffix = ".unconfirmed";
 // Invariants:
 //  1. The spans of the segments and the table are the blocks first() … last(), without a gap. A
 //     hole has a segment that is `missing`. The first segment never is.
-//  2. The table is of the chain that open() named, and is confirmed.
+//  2. The table belongs to the chain that open() named, and is confirmed.
 //  3. It keeps one table in memory, and the header of each segment.
 // Not thread-safe. Does not own the disk.
 class Store {
@@ -40,14 +43,17 @@ class Store {
     Height first_block{1};  // that the node keeps
   };
 
-  // Removes what is above `head`, or of another chain. Errors: io.
+  // Removes the files that are above `head`, or belong to another chain. Errors: io.
   static Result<Store> open(storage::Disk& disk, std::string directory, const Head& head,
                             std::size_t table_changes = kTableChanges);
 
-  // Precondition: it is of the block after last(). Errors: io; disk_full, after which the record
-  // is added all the same.
+  // Tests call this after each step. It reads no file, but all of the table.
+  void check_invariants() const;
+
+  // Adds the record of the block after last(). Errors: io; disk_full, after which the record is
+  // added all the same.
   Result<void> add(kv::BlockRecord record);
-  // Makes all durable. Errors: io, disk_full.
+  // Makes all records durable. Errors: io, disk_full.
   Result<void> save();
   // Removes the segments that have no block from `first` on. Errors: io.
   Result<void> prune(Height first);
@@ -59,11 +65,11 @@ class Store {
   // Returns what it has of these blocks. Precondition: they are within one part.
   // Errors: io; damaged, and then the part is marked.
   Result<Table> load(storage::HeightRange heights);
-  // Precondition: the part is a segment.
+  // Notes whether a part is whole, damaged or missing. Precondition: it is a segment.
   void mark(std::size_t part, SegmentHeader::State state);
-  // Whether a file has the beginning of the table.
+  // Tells whether a file has the beginning of the table.
   [[nodiscard]] bool is_table_saved() const { return saved_.has_value(); }
-  // That file is damaged. Errors: those of save().
+  // Writes that file again, after it was found damaged. Errors: those of save().
   Result<void> save_again();
   // Writes the table as a segment, in place of what the store has of its blocks. Precondition: they
   // are below first(), or within one segment. Errors: io, disk_full; unverified, if its revisions
@@ -76,7 +82,7 @@ class Store {
   // Uses the base that was written for this height; 0 for none. Errors: io, damaged.
   Result<void> use_base(Height height);
   void mark_base_damaged() { is_base_damaged_ = true; }
-  // Durable. Errors: io, disk_full.
+  // Stores the doubts durably. Errors: io, disk_full.
   Result<void> set_base_doubts(BaseDoubts doubts);
   [[nodiscard]] Base* base() const { return base_.get(); }  // may be null
   // It is known also if the file cannot be opened; 0 if there is none.
@@ -90,12 +96,13 @@ class Store {
   [[nodiscard]] Height last() const { return table_.span().last; }
   // The segments are numbered from 0, and the table follows them.
   [[nodiscard]] std::size_t part_count() const { return segments_.size() + 1; }
+  [[nodiscard]] bool is_segment(std::size_t part) const { return part < segments_.size(); }
   // Returns the part that has this block, or else the nearest one.
   [[nodiscard]] std::size_t part_at(Height height) const;
   [[nodiscard]] const Span& span(std::size_t part) const {
     return part < segments_.size() ? segments_[part].span : table_.span();
   }
-  // Of the segments on disk.
+  // Returns the size of the segments on disk.
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] storage::Disk& disk() const { return *disk_; }
   [[nodiscard]] const std::string& directory() const { return directory_; }
@@ -118,6 +125,7 @@ class Store {
   Result<void> remove_unfinished_files();
 
   Result<void> make_directory();
+  Result<Table> load_segment(const SegmentHeader& header, Height last) const;
   Result<SegmentHeader> write(const Table& table, bool is_confirmed);
   Result<void> remove_files(storage::HeightRange firsts);
   Result<void> check_neighbours(const Span& span, bool is_confirmed) const;

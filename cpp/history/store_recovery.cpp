@@ -1,4 +1,7 @@
 // Store::open(): finds the files of the history when a node starts.
+//
+// It goes from the newest segment to the oldest. The newest becomes the table again. An older one
+// is used if its revisions lead up to the part after it, and otherwise its blocks become a hole.
 #include <algorithm>
 #include <ranges>
 
@@ -63,11 +66,10 @@ Result<void> Store::find_segments(const Head& head) {
   return {};
 }
 
-// Continues the newest segment as the table, unless it is damaged. Returns whether it is of another
-// chain.
+// Continues the newest segment as the table, unless it is damaged. Returns whether it belongs to
+// another chain.
 Result<bool> Store::load_table(const SegmentHeader& newest, const Head& head) {
-  auto segment = Segment::open(*disk_, directory_, newest);
-  auto table = segment ? segment->load(head.height) : segment.error();
+  auto table = load_segment(newest, head.height);
   if (!table && table.error().code != ErrorCode::damaged) return table.error();
   if (!table) return false;
   if (table->span().last != head.height || table->span().revision != head.revision ||
@@ -89,8 +91,7 @@ Result<SegmentHeader> Store::read_below(Height first, Height end, bool is_unconf
   // The newest segment is always read, so that the damage which load_table() met is not forgotten.
   const bool is_newest = segments_.empty() && !saved_;
   if (header.span.last < end && !is_newest) return header;
-  ASSIGN_OR_RETURN(segment, Segment::open(*disk_, directory_, header));
-  ASSIGN_OR_RETURN(table, segment.load(storage::height_below(end)));
+  ASSIGN_OR_RETURN(table, load_segment(header, storage::height_below(end)));
   return header.span.last < end ? header : write(table, !is_unconfirmed);
 }
 

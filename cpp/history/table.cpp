@@ -37,7 +37,7 @@ std::uint64_t part_of(std::string_view rest) {
   return part;
 }
 
-// Stable. `spare` is at least as long as `items`.
+// Sorts by `part`, and keeps the order of equal items. `spare` is at least as long as `items`.
 void sort_parts(std::span<Sorted> items, std::span<Sorted> spare) {
   constexpr std::size_t kRadixMin = 128;
   if (items.size() < kRadixMin) {
@@ -66,7 +66,8 @@ std::vector<Sorted> sort_by_keys(const kv::KeyChanges& changes) {
   std::vector<Sorted> items(changes.size());
   std::vector<Sorted> spare(changes.size());
   for (std::uint32_t i = 0; i < items.size(); ++i) items[i].index = i;
-  // Runs whose keys are equal before `depth`.
+  // The keys of each run are equal in their first `depth` bytes, and still to be sorted by the
+  // rest.
   std::vector<std::pair<std::span<Sorted>, std::size_t>> runs{{items, 0}};
   while (!runs.empty()) {
     const auto [run, depth] = runs.back();
@@ -99,12 +100,26 @@ std::vector<BlockSummary> BlockPage::blocks() const {
   std::vector<BlockSummary> blocks;
   Revision revision = span.before;
   for (ByteReader in(bytes); !in.empty();) {
-    const BlockSummary block{span.first.plus(blocks.size()), Timestamp(in.number<std::uint64_t>()),
-                             in.number<std::uint32_t>(), revision = revision.plus(in.varint()),
+    const Timestamp time(in.number<std::uint64_t>());
+    const auto hash = in.number<std::uint32_t>();
+    revision = revision.plus(in.varint());
+    const BlockSummary block{span.first.plus(blocks.size()), time, hash, revision,
                              in.varint_sized()};
     if (!in.failed()) blocks.push_back(block);
   }
   return blocks;
+}
+
+void Table::check_invariants() const {
+  Height next = span_.first;
+  for (const BlockPage& page : pages_) {
+    invariant(page.span.first == next, "the pages of a table have no gap");
+    next = page.span.last.next();
+  }
+  invariant(next == span_.last.next(), "a table has a summary of each of its blocks");
+  for (std::size_t i = 1; i < changes_.size(); ++i) {
+    invariant(changes_[i - 1].revision <= changes_[i].revision, "changes are sorted by revision");
+  }
 }
 
 void Table::add(const BlockSummary& block) {
@@ -119,6 +134,7 @@ void Table::add(kv::BlockRecord record) {
   add(BlockSummary{record.height, record.time, short_hash(record.hash), record.revision,
                    record.outcomes});
   if (record.deleted.empty()) return changes_.add_all(record.changes);
+  // A range delete comes as a tree of the removed keys. Merge those in at their revision.
   std::size_t next = 0;
   const auto add_below = [&](Revision end) {
     for (; next < record.changes.size() && record.changes[next].revision < end; ++next) {

@@ -1,4 +1,5 @@
-// The records of consecutive blocks, in memory. A full table becomes a segment on disk.
+// A table is a part of the index in memory: the summaries of consecutive blocks, and their changes
+// in the order of their revisions. A full table becomes a segment on disk.
 #pragma once
 
 #include <cstdint>
@@ -42,25 +43,26 @@ struct Span {
 
   [[nodiscard]] bool empty() const { return last < first; }
   [[nodiscard]] storage::HeightRange heights() const { return {first, last}; }
-  // Whether its revisions lead to those of a span of higher blocks.
+  // Tells whether its revisions lead to those of a span of higher blocks.
   [[nodiscard]] bool may_precede(const Span& later) const {
     return last.next() == later.first ? revision == later.before : revision <= later.before;
   }
-  // Whether two spans without common blocks cannot be of one history.
+  // Tells whether two spans without common blocks cannot be of one history.
   [[nodiscard]] bool contradicts(const Span& other) const {
     if (last < other.first) return !may_precede(other);
     return other.last < first && !other.may_precede(*this);
   }
+  // Returns an empty span that begins after this one.
   [[nodiscard]] Span next() const { return {last.next(), last, revision, revision}; }
 };
 
-// Consecutive summaries.
+// The encoded summaries of consecutive blocks, about 8 KiB of them.
 struct BlockPage {
   Span span;
   std::string bytes;
 
   void add(const BlockSummary& block);
-  // Fewer than the span has if the bytes are malformed.
+  // Decodes the summaries. It returns fewer than the span has if the bytes are malformed.
   [[nodiscard]] std::vector<BlockSummary> blocks() const;
 };
 
@@ -70,10 +72,11 @@ using ChangeVisitor = std::function<void(const KeyChange&)>;
 class Table {
  public:
   explicit Table(Span span) : span_(span) {}
+  void check_invariants() const;
 
-  // Precondition: it is of the next block.
+  // Adds the record of the next block.
   void add(kv::BlockRecord record);
-  // To load a segment: its blocks in order, and their changes.
+  // These two load a segment: first its blocks in order, and then their changes.
   void add(const BlockSummary& block);
   void add(const KeyChange& change) { changes_.add(change); }
 
@@ -84,10 +87,10 @@ class Table {
   [[nodiscard]] const Span& span() const { return span_; }
   [[nodiscard]] const std::vector<BlockPage>& pages() const { return pages_; }
   [[nodiscard]] const kv::KeyChanges& changes() const { return changes_; }
-  // The number of changes up to this revision.
+  // Returns the number of changes up to this revision.
   [[nodiscard]] std::size_t count_through(Revision revision) const;
 
-  // By keys, then by revisions.
+  // Visits the changes by key, then by revision.
   void visit_sorted(const ChangeVisitor& visit) const;
 
  private:

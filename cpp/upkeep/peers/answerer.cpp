@@ -123,7 +123,7 @@ Result<Message> Answerer::values(const AskValues& question) {
   OldValues answer;
   std::size_t bytes = 0;
   for (const AskValues::Put& put : question.puts) {
-    if (bytes >= context_.options.message_bytes || reader.is_full()) break;
+    if (bytes >= context_.options.message_bytes || reader.has_read_enough()) break;
     ASSIGN_OR_RETURN(found, value(reader, question.base, put));
     bytes += found.bytes.size();
     answer.values.push_back(std::move(found));

@@ -48,9 +48,13 @@ class HistoryNode {
       EXPECT_TRUE(
           store->add(state.apply_block(ledger.blocks[state.height().value()])->record).ok());
     }
+    store->check_invariants();
   }
   void grow(int blocks) {
-    while (blocks-- > 0) EXPECT_TRUE(store->add(ledger.grow()).ok());
+    while (blocks-- > 0) {
+      EXPECT_TRUE(store->add(ledger.grow()).ok());
+      store->check_invariants();
+    }
   }
   void take_snapshot() {
     if (store->save()) snapshot = store->last();
@@ -66,7 +70,9 @@ class HistoryNode {
     BaseSource source(height, height.value() % 5 * 500);  // down to batches of one key
     const auto next = [&] {
       Reader each = reader();
-      return source.next(each, state());
+      auto entries = source.next(each, state());
+      source.check_invariants();
+      return entries;
     };
     if (!write_base(disk, "/node/history", height, next)) return;
     first_block = first;
@@ -76,6 +82,7 @@ class HistoryNode {
   }
 
   Reader reader() {
+    store->check_invariants();
     const auto read = [this](Height height) -> Result<SharedBytes> {
       EXPECT_GE(height, first_block);
       ++blocks_read;
