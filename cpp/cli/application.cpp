@@ -59,7 +59,7 @@ void add_notebooks_command(CommandLine& line) {
   command.example("Only copy it into a folder", "paxledger notebooks course --copy-only");
 }
 
-// Whether `-o jsonl` makes the chosen command print a line for each item.
+// Tells whether `-o jsonl` makes the chosen command print a line for each item.
 bool prints_items(const Command& command) {
   const std::string name = command.path().at(1);
   if (name == "lease") return command.name == "list";

@@ -33,8 +33,8 @@ struct Connection {
   // Returns {"endpoint": …, "node": …}. Without a configuration, the node is left out.
   [[nodiscard]] Json identity(std::size_t endpoint) const;
 
-  // The endpoint of one node, or all endpoints. Errors: configuration (unknown node), io (no
-  // endpoint answers as this node).
+  // Returns the endpoint of one node, or all endpoints. Errors: configuration (unknown node), io
+  // (no endpoint answers as this node).
   [[nodiscard]] Result<std::vector<std::size_t>> select(const std::optional<std::uint32_t>& node);
   // Returns the options for a call to this node, or to any.
   [[nodiscard]] Result<client::CallOptions> call_to(const std::optional<std::uint32_t>& node);
@@ -66,7 +66,7 @@ struct Connection {
 // Errors: configuration, if -f is a pipe.
 [[nodiscard]] Result<void> check_is_file(const CommonOptions& options);
 
-// The cluster of -f as processes of this machine; progress goes to standard error. Errors:
+// Returns the cluster of -f as processes of this machine; progress goes to standard error. Errors:
 // configuration, io.
 [[nodiscard]] Result<std::unique_ptr<control::LocalCluster>> local_cluster(
     const CommonOptions& options);

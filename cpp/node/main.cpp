@@ -100,7 +100,7 @@ storage::OpenMode mode_of(const Options& options) {
   return storage::OpenMode::open;
 }
 
-// The faults that the links have from the start. Errors: unauthorized, bad_request.
+// Returns the faults that the links have from the start. Errors: unauthorized, bad_request.
 Result<std::vector<node::FaultRequest>> faults_of(const Options& options,
                                                   const config::Configuration& configuration) {
   std::vector<node::FaultRequest> faults;

@@ -170,7 +170,7 @@ Result<Revision> first_revision(const EarlierData& data) {
   const Timestamp now(static_cast<std::uint64_t>(
       std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1)));
   const Revision first = data.origin.of_successor(data.revision, now);
-  if (kv::RaiseRevision{first}.flaw().empty()) return first;
+  if (kv::RaiseRevision{first}.validate().empty()) return first;
   if (data.lower_revisions) return kv::Origin().of_successor({}, now);
   return Error{ErrorCode::configuration,
                concat("the old cluster has reached revision ", data.revision.value(),

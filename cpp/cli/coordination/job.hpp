@@ -9,7 +9,7 @@
 
 namespace paxledger::cli {
 
-// The file that a shell would run for this name. Errors: configuration.
+// Returns the file that a shell would run for this name. Errors: configuration.
 [[nodiscard]] Result<std::string> find_command(const std::string& name);
 
 // The command gets the message on its standard input, and a process group of its own, which is

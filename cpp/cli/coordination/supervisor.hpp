@@ -31,7 +31,7 @@ class Supervisor {
   // Stops the command, and waits for that.
   ~Supervisor();
 
-  // The time since boot. It includes the time for which the machine was suspended.
+  // Returns the time since boot. It includes the time for which the machine was suspended.
   [[nodiscard]] static Duration now();
   // The first call starts the command, with PAXLEDGER_LOCK and PAXLEDGER_LOCK_TOKEN in its
   // environment. The lock is certain until `end`.

@@ -8,7 +8,7 @@
 namespace paxledger::cli {
 namespace {
 
-// Whether nothing in this block is later than the moment.
+// Tells whether nothing in this block is later than the moment.
 Result<bool> is_before(client::Client& client, const client::CallOptions& call, Height height,
                        const kv::Moment& moment) {
   bool is_earlier = false;

@@ -7,8 +7,8 @@
 namespace paxledger::cli {
 namespace {
 
-// The first block that differs, or nothing if one chain is the beginning of the other. A hash
-// covers all blocks before it, so a binary search finds the block.
+// Returns the first block that differs, or nothing if one chain is the beginning of the other. A
+// hash covers all blocks before it, so a binary search finds the block.
 Result<std::optional<Divergence>> compare(const std::vector<ComparedChain>& chains, std::size_t a,
                                           std::size_t b) {
   std::optional<Divergence> found;

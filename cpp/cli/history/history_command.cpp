@@ -90,7 +90,8 @@ Result<void> read_before(client::Client& client, const client::CallOptions& call
   if (before.ok()) listed.before = before.value;
   listed.is_before_pruned = before.code == ErrorCode::pruned;
   const bool is_known = before.ok() || before.code == ErrorCode::not_found;
-  return is_known || listed.is_before_pruned ? Result<void>() : before.error();
+  if (is_known || listed.is_before_pruned) return {};
+  return before.error();
 }
 
 const char* verb_of(const ListedChange& listed) {

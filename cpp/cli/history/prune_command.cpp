@@ -49,7 +49,8 @@ Result<void> check_is_past(Connection& connection, const kv::Moment& moment) {
       if (node.revision >= moment.revision->value()) return {};
     }
   }
-  return known || known.error().code == ErrorCode::pruned ? Result<void>() : known.error();
+  if (known || known.error().code == ErrorCode::pruned) return {};
+  return known.error();
 }
 
 struct Horizon {
@@ -77,7 +78,7 @@ Result<Horizon> find_horizon(Connection& connection, const kv::Moment& moment) {
   return Horizon{low == source.first ? Height(0) : low};
 }
 
-// Whether the node has a hole in this state among the blocks that are to go.
+// Tells whether the node has a hole in this state among the blocks that are to go.
 bool has_old_hole(const NodeReport& node, std::string_view state, Height first) {
   return std::ranges::any_of(node.holes, [&](const NodeReport::Hole& hole) {
     return hole.state == state && hole.first < first.value();

@@ -28,7 +28,7 @@ struct KeyArguments {
   std::int64_t amount = 1;
 };
 
-// The error of a call for one key.
+// Returns the error of a call for one key.
 Error error_of(const KeyArguments& arguments, const client::Outcome& outcome) {
   Error error = outcome.error();
   const std::string key = shorten(arguments.key);

@@ -19,8 +19,8 @@ class Latencies {
 
   [[nodiscard]] std::uint64_t count() const { return count_; }
   [[nodiscard]] Duration mean() const;
-  // The smallest latency that at least the share `fraction` (0 … 1) of all requests did not exceed;
-  // 0 if there are none.
+  // Returns the smallest latency that at least the share `fraction` (0 … 1) of all requests did not
+  // exceed; 0 if there are none.
   [[nodiscard]] Duration percentile(double fraction) const;
 
  private:

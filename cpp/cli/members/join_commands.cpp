@@ -207,7 +207,7 @@ Result<Voters> ask_for_voters(client::Client& client, const net::Address& server
   return Voters(voters.begin(), voters.end());
 }
 
-// The line of cluster.yaml by which a repeated join knows its own folder.
+// Returns the line of cluster.yaml by which a repeated join knows its own folder.
 std::string note_of(const net::KeyPair& token) {
   return "# Joined with the token whose public key is " + token.public_key;
 }

@@ -25,7 +25,7 @@ struct MoveArguments {
   Ports ports;
 };
 
-// The named nodes, with their new addresses. Errors: configuration.
+// Returns the named nodes, with their new addresses. Errors: configuration.
 Result<std::vector<config::NodeEntry>> destinations(const config::Configuration& known,
                                                     const MoveArguments& arguments) {
   std::vector<config::NodeEntry> nodes;

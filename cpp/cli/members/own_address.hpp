@@ -35,7 +35,7 @@ class PeerProbe {
   PeerProbe& operator=(PeerProbe&&) = delete;
   ~PeerProbe();
 
-  // Whether somebody connects in time, and begins to speak as a node does.
+  // Tells whether somebody connects in time, and begins to speak as a node does.
   [[nodiscard]] bool is_reached(Duration timeout) const;
 
  private:

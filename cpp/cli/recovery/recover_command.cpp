@@ -75,9 +75,9 @@ Result<Survivor> stopped_survivor(const config::Configuration& configuration, No
                   .warnings = stored.warnings};
 }
 
-// The nodes that answer, and those of this machine that have files. Errors: bad_request, if the
-// cluster serves, or a node of this machine answers that this program cannot stop; io, since files
-// that cannot be read may hold the longest history.
+// Returns the nodes that answer, and those of this machine that have files. Errors: bad_request, if
+// the cluster serves, or a node of this machine answers that this program cannot stop; io, since
+// files that cannot be read may hold the longest history.
 Result<std::vector<Survivor>> find_survivors(const CommonOptions& options) {
   ASSIGN_OR_RETURN(connection, connect(options));
   const config::Configuration& configuration = *connection.configuration;

@@ -303,7 +303,7 @@ std::string Member::encode_take(LeaseId lease) const {
   for (const auto& fetch : fetches_) {
     count = std::min(count + std::min(fetch->count, count_max_), count_max_);
   }
-  const kv::Take::Wish request{
+  const kv::Take::Request request{
       .lease = lease,
       .count = static_cast<std::uint32_t>(count),
       .attempts_max = settings.attempts_max,

@@ -104,7 +104,7 @@ CommandResult AdoptKeys::run(WriteTransaction& transaction) const {
   return {ErrorCode::ok, revision, {}};
 }
 
-std::string_view AdoptLeases::flaw() const {
+std::string_view AdoptLeases::validate() const {
   const auto leases = adopted_leases(body);
   const bool is_valid =
       !leases.empty() && leases.size() <= kLeasesPerCommandMax && !leases.contains(kNoLease) &&

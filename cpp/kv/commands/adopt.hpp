@@ -37,7 +37,7 @@ struct AdoptLeases {
 
   static AdoptLeases from(const Layout& layout) { return {layout.value}; }
   [[nodiscard]] Layout layout() const { return {.value = body}; }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   static void accesses(auto& /*visit*/) {}

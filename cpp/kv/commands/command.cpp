@@ -9,13 +9,13 @@
 namespace paxledger::kv {
 namespace {
 
-Error bad_command(std::string_view flaw) {
-  return {ErrorCode::bad_request, "command: " + std::string(flaw)};
+Error bad_command(std::string_view problem) {
+  return {ErrorCode::bad_request, "command: " + std::string(problem)};
 }
 
 // Each of these returns what is wrong, or nothing.
 
-std::string_view flaw_of_session(const Layout& layout, Sender sender) {
+std::string_view validate_session(const Layout& layout, Sender sender) {
   if (layout.session == SessionId(0)) return "session must not be 0";
   if (sender == Sender::opener || sender == Sender::leader) {
     const bool has_none = layout.sequence == Sequence(0) && layout.acknowledged == Sequence(0);
@@ -26,7 +26,7 @@ std::string_view flaw_of_session(const Layout& layout, Sender sender) {
 }
 
 // `canonical` is the layout of the operation that was read from `found`.
-std::string_view flaw_of_encoding(const Layout& found, const Layout& canonical) {
+std::string_view validate_encoding(const Layout& found, const Layout& canonical) {
   if (found.key.size() != canonical.key.size()) return "unexpected key";
   if (found.value.size() != canonical.value.size()) return "unexpected value";
   if (found.argument != canonical.argument) return "unexpected argument";
@@ -34,18 +34,18 @@ std::string_view flaw_of_encoding(const Layout& found, const Layout& canonical) 
 }
 
 template <class Kind>
-std::string_view flaw_of_values([[maybe_unused]] const Kind& operation) {
-  std::string_view flaw;
-  if constexpr (requires { operation.flaw(); }) flaw = operation.flaw();
+std::string_view validate_values([[maybe_unused]] const Kind& operation) {
+  std::string_view problem;
+  if constexpr (requires { operation.validate(); }) problem = operation.validate();
   if constexpr (RunsInSession<Kind>) {
-    const auto check = [&flaw](const KeyAccess& access) {
-      if (access.key.empty() && !access.to) flaw = "key must not be empty";
-      if (access.key.starts_with(kStatePrefix)) flaw = "this key is reserved for the nodes";
-      if (access.to && is_system_key(access.key)) flaw = "a range cannot have system keys";
+    const auto check = [&problem](const KeyAccess& access) {
+      if (access.key.empty() && !access.to) problem = "key must not be empty";
+      if (access.key.starts_with(kStatePrefix)) problem = "this key is reserved for the nodes";
+      if (access.to && is_system_key(access.key)) problem = "a range cannot have system keys";
     };
     operation.accesses(check);
   }
-  return flaw;
+  return problem;
 }
 
 // Tries the alternatives of Operation from `index` on.
@@ -61,11 +61,11 @@ Result<Command> command_from(const Layout& layout) {
     if constexpr (requires { operation.check(); }) {
       RETURN_IF_ERROR(operation.check());
     }
-    std::string_view flaw = flaw_of_session(layout, Kind::kTraits.sender);
-    if (flaw.empty()) flaw = flaw_of_encoding(layout, operation.layout());
-    if (flaw.empty()) flaw = flaw_of_values(operation);
-    if (!RunsInSession<Kind> && !layout.via.empty()) flaw = "this kind names no other client";
-    if (!flaw.empty()) return bad_command(flaw);
+    std::string_view problem = validate_session(layout, Kind::kTraits.sender);
+    if (problem.empty()) problem = validate_encoding(layout, operation.layout());
+    if (problem.empty()) problem = validate_values(operation);
+    if (!RunsInSession<Kind> && !layout.via.empty()) problem = "this kind names no other client";
+    if (!problem.empty()) return bad_command(problem);
     return Command{operation, layout.session, layout.sequence, layout.acknowledged, layout.via};
   }
 }

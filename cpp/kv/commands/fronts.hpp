@@ -53,7 +53,7 @@ struct ConfigureFronts {
 
   static ConfigureFronts from(const Layout& layout) { return {layout.key, layout.value}; }
   [[nodiscard]] Layout layout() const { return {.key = owner, .value = settings}; }
-  [[nodiscard]] std::string_view flaw() const {
+  [[nodiscard]] std::string_view validate() const {
     return owner.size() > kOwnerBytesMax ? "the owner has at most 64 bytes" : "";
   }
   // Neither shows the hashes of passwords.

@@ -29,7 +29,7 @@ std::string ids_text(std::string_view encoded, const TextContext& context) {
 
 }  // namespace
 
-std::string_view GrantLease::flaw() const {
+std::string_view GrantLease::validate() const {
   const bool is_id = chosen.size() == sizeof(LeaseId) && decode_lease_ids(chosen)[0] != kNoLease;
   return chosen.empty() || is_id ? "" : "expected the id of one lease, or none";
 }
@@ -53,7 +53,7 @@ CommandResult GrantLease::run(WriteTransaction& transaction) const {
   return {ErrorCode::ok, transaction.revision(), SharedBytes(encode_lease_ids({&id, 1}))};
 }
 
-std::string_view LeaseIds::flaw() const {
+std::string_view LeaseIds::validate() const {
   const bool is_list = !ids.empty() && ids.size() % sizeof(LeaseId) == 0 &&
                        ids.size() <= kLeasesPerCommandMax * sizeof(LeaseId);
   return is_list ? "" : "expected 1 to 4096 leases";

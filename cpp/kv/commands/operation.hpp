@@ -9,7 +9,7 @@
 //   run()             its effect
 // It may have:
 //   need()            the cluster version that it needs
-//   flaw()            what is wrong with its values; or check(), on which all other members rely
+//   validate()        what is wrong with its values; or check(), on which all other members rely
 //   leases(), cost()  the leases that it names, and what it takes, apart from its accesses
 //   note(), writes()  what its outcome keeps of its result and changes, and the writes that ran
 //

@@ -41,7 +41,7 @@ std::string session_text(SessionId session) {
 
 // --- OpenSession, CloseSession ------------------------------------------------------------------
 
-std::string_view OpenSession::flaw() const {
+std::string_view OpenSession::validate() const {
   return owner.size() > kOwnerBytesMax ? "the owner of a session has at most 64 bytes" : "";
 }
 
@@ -130,7 +130,7 @@ std::string Read::text(const TextContext& context) const {
   return "read " + context.show(key);
 }
 
-std::string_view RaiseRevision::flaw() const {
+std::string_view RaiseRevision::validate() const {
   return revision > kRaisedRevisionMax ? "revision must be at most 2^56" : "";
 }
 

@@ -21,7 +21,7 @@ struct OpenSession {
   static constexpr Traits kTraits{CommandKind::open_session, "open_session", Sender::opener};
   static OpenSession from(const Layout& layout) { return {layout.argument, layout.value}; }
   [[nodiscard]] Layout layout() const { return {.argument = silence_ms_max, .value = owner}; }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
 };
@@ -116,7 +116,7 @@ struct RaiseRevision {
                                   Sender::administrator};
   static RaiseRevision from(const Layout& layout) { return {Revision(layout.argument)}; }
   [[nodiscard]] Layout layout() const { return {.argument = revision.value()}; }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const { return {{"revision", revision.value()}}; }
   static void accesses(auto& /*visit*/) {}
@@ -161,7 +161,7 @@ struct GrantLease : LeaseOperation {
   static constexpr Traits kTraits{CommandKind::grant_lease, "grant_lease"};
   static GrantLease from(const Layout& layout) { return GrantLease(layout.argument, layout.value); }
   [[nodiscard]] Layout layout() const { return {.argument = ttl_ms, .value = chosen}; }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] Result<void> check() const { return check_ttl(ttl_ms); }
   [[nodiscard]] static Cost cost(const Leases* /*all*/) { return {.bytes = Leases::kBytesEach}; }
   [[nodiscard]] std::string text(const TextContext& context) const;
@@ -175,7 +175,7 @@ struct LeaseIds {
   std::string_view ids;
 
   [[nodiscard]] Layout layout() const { return {.value = ids}; }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] Fields fields() const;
 };
 

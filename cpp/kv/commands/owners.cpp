@@ -19,7 +19,7 @@ CommandResult RegisterFront::run(WriteTransaction& transaction) {
   return {ErrorCode::ok, transaction.revision(), {}};
 }
 
-std::string_view RecordOwner::flaw() const {
+std::string_view RecordOwner::validate() const {
   return owner.size() > kOwnerBytesMax ? "the owner has at most 64 bytes" : "";
 }
 
@@ -42,7 +42,7 @@ CommandResult RecordOwner::run(WriteTransaction& transaction) const {
   return {ErrorCode::ok, transaction.revision(), {}};
 }
 
-std::string_view MoveLeases::flaw() const {
+std::string_view MoveLeases::validate() const {
   const auto is_owner = [](std::string_view key) {
     return !key.empty() && key.size() <= kOwnerBytesMax;
   };

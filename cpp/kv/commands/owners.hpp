@@ -45,7 +45,7 @@ struct RecordOwner {
 
   static RecordOwner from(const Layout& layout) { return {layout.key, layout.value}; }
   [[nodiscard]] Layout layout() const { return {.key = owner, .value = user}; }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const { return {{"owner", owner}, {"record", user}}; }
   static void accesses(auto& /*visit*/) {}
@@ -72,7 +72,7 @@ struct MoveLeases {
   [[nodiscard]] Layout layout() const {
     return {.argument = first.value(), .key = owner, .value = new_owner};
   }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   [[nodiscard]] static Cost cost(const Leases* all);

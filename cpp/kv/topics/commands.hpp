@@ -1,5 +1,24 @@
-// The operations (kv/commands/operation.hpp) for topics. docs/reference/topics.md has their bytes
-// and their rules. Nothing here owns its bytes.
+// The five commands for topics (kv/commands/operation.hpp describes their members). Start here to
+// understand this folder. docs/reference/topics.md has their bytes and their rules.
+//
+// A topic is a set of ordinary keys (keys.hpp), so snapshots, proofs and the history cover it.
+// Publish writes `message/N`, where N is a revision. Each consumer group has a cursor, the last
+// message that it has handed out, and keys for the messages that it has not finished:
+//
+//   state       keys of the group    how a message gets there
+//   new         none; N > cursor     Publish
+//   held        open/N and held/N    Take
+//   returned    open/N alone         Settle gives it back, a delay ends, or the lease ends
+//   delayed     delayed/N            Settle reports a failure, with a delay
+//   dead        dead/N               Settle gives up, or Take finds its attempts used up
+//   done        none; N <= cursor    Settle acknowledges it, or a transaction does
+//
+// `held/N` has the lease of the member. If the member dies or is cut off, the lease expires and
+// deletes that key, and the next Take hands the message out again. A late Settle names the revision
+// that created its `held/N`, so it cannot touch the new attempt.
+//
+// EditTopic changes groups and the retention. TendTopic does the work that waits for a time.
+// No type here owns its bytes.
 #pragma once
 
 #include "kv/topics/computed_puts.hpp"
@@ -9,7 +28,7 @@ namespace paxledger::kv {
 
 inline constexpr std::size_t kLabelBytesMax = 300;  // of an id, an error, or the name of a member
 
-// What they share. Each has a struct for its `body`.
+// The members that the commands share. Each command has a struct that encodes its `body`.
 template <class Kind>
 struct TopicOperation {     // NOLINT(bugprone-crtp-constructor-accessibility): it is an aggregate
   std::string_view prefix;  // of the keys of its topic, or of its group
@@ -18,7 +37,8 @@ struct TopicOperation {     // NOLINT(bugprone-crtp-constructor-accessibility): 
   [[nodiscard]] static Need need() { return {Version(3), "this use of topics"}; }
   static Kind from(const Layout& layout) { return {{layout.key, layout.value}}; }
   [[nodiscard]] Layout layout() const { return {.key = prefix, .value = body}; }
-  // Who may write this key may write all that begin with it. cost() has the growth.
+  // A user who may write the topic's prefix may write all its keys. The access counts as a delete,
+  // because cost() reports the growth.
   void accesses(auto& visit) const {
     const std::size_t size = topic_of(prefix).size() + kTopicInfix.size();
     visit(KeyAccess{.kind = KeyAccess::Kind::remove, .key = prefix.substr(0, size)});
@@ -54,7 +74,7 @@ struct Publication {
   std::string_view topic;  // its prefix
   std::string_view value;
   std::uint64_t delay_ms = 0;
-  std::string_view id;  // if not empty, it drops later ones with this id for `id_ms`
+  std::string_view id;  // If it is set, later messages with this id are dropped for `id_ms`.
   std::uint64_t id_ms = 0;
 
   void append_to(std::string& list) const;
@@ -66,7 +86,7 @@ struct Publish {
   std::string_view body;            // the transaction, then the publications
   std::uint64_t transaction_bytes;  // may be 0
 
-  // What the result means.
+  // The decoded result of the command.
   struct Published {
     std::string_view results;  // of the transaction
     std::vector<Revision> numbers;
@@ -95,19 +115,19 @@ struct Publish {
 
 // Gives a member the messages that came back, and then new ones. Their `held/N` get its lease.
 struct Take : TopicOperation<Take> {
-  struct Wish {
+  struct Request {
     LeaseId lease;
     std::uint32_t count = 1;
     std::uint32_t attempts_max = 0;  // 0: no limit
-    bool has_others = false;         // it may work on other messages at the same time
-    bool has_suspect = false;        // so it gets no second one
-    // If not 0: nothing is given while the only holder may be this member before a crash.
+    bool has_others = false;         // The member may work on other messages at the same time.
+    bool has_suspect = false;  // It holds a suspect already (take.cpp), and gets no second one.
+    // If this is set, nothing is given while the only holder may be this member before a restart.
     ClusterTime joined;
-    std::string_view member;  // for people
+    std::string_view member;  // This name is only for people.
 
     [[nodiscard]] std::string encode() const;
   };
-  // The value of the result. Its revision has created the keys.
+  // The decoded result. The command's revision has created each `held/N`, and is their token.
   struct Taken {
     struct Message {
       Revision number;
@@ -124,11 +144,11 @@ struct Take : TopicOperation<Take> {
   };
 
   static constexpr Traits kTraits{.kind = CommandKind::take, .name = "take", .helps_to_free = true};
-  [[nodiscard]] Wish wish() const;
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] Request request() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
-  [[nodiscard]] std::vector<LeaseId> leases() const { return {wish().lease}; }
+  [[nodiscard]] std::vector<LeaseId> leases() const { return {request().lease}; }
   [[nodiscard]] Cost cost(const Leases* leases) const;
   CommandResult run(WriteTransaction& writes) const;
 };
@@ -138,15 +158,15 @@ struct Take : TopicOperation<Take> {
 struct Settlement {
   enum class Verdict : std::uint8_t {
     done = 1,
-    failed,   // it comes again after the delay
-    dead,     // it is set aside with the error
-    unseen,   // it comes again, and the attempt does not count
-    dropped,  // as after a crash
+    failed,   // The message comes again after the delay.
+    dead,     // It becomes a dead letter, with the error.
+    unseen,   // It comes again, and the attempt does not count.
+    dropped,  // It comes again as after a crash.
   };
   Verdict verdict = Verdict::done;
   Revision message;
-  Revision token;  // that created its `held/N`
-  LeaseId lease;   // of that key
+  Revision token;  // This revision created its `held/N`.
+  LeaseId lease;   // That key has this lease.
   std::uint64_t delay_ms = 0;
   std::string_view error;  // a JSON string
 
@@ -157,7 +177,7 @@ struct Settlement {
 // Says what became of messages. The value of the result has the numbers of those that were no
 // longer held, as u64.
 struct Settle : TopicOperation<Settle> {
-  LeaseId ended;  // if set, its other messages are unseen, and it is revoked
+  LeaseId ended;  // If it is set, this lease is revoked, and its other messages count as unseen.
 
   static constexpr Traits kTraits{CommandKind::settle, "settle"};
   static Settle from(const Layout& layout) {
@@ -166,7 +186,7 @@ struct Settle : TopicOperation<Settle> {
   [[nodiscard]] Layout layout() const {
     return {.argument = ended.value(), .key = prefix, .value = body};
   }
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   [[nodiscard]] Cost cost(const Leases* leases) const;
@@ -178,14 +198,14 @@ struct Settle : TopicOperation<Settle> {
 // Changes a group, or the retention.
 struct EditTopic : TopicOperation<EditTopic> {
   enum class Action : std::uint8_t {
-    add_group = 1,  // unless it exists. It begins at the message `first`
+    add_group = 1,  // Adds the group unless it exists. It begins at the message `first`.
     delete_group,
-    rewind,              // to the message `first`
-    retry_dead,          // some of those from `first` to `second`
-    drop_dead,           // the same
-    grant,               // a lease of `first` milliseconds for a member, also at the data limit
-    retain,              // `first` messages, each for `second` milliseconds
-    retain_until_acked,  // the same
+    rewind,              // Delivers the messages from `first` on again.
+    retry_dead,          // Returns up to 1,000 dead letters from `first` to `second`.
+    drop_dead,           // Deletes them instead.
+    grant,               // Grants a member a lease of `first` milliseconds, also at the data limit.
+    retain,              // Keeps `first` messages, each for `second` milliseconds.
+    retain_until_acked,  // Does the same, and also deletes what all groups have acknowledged.
   };
   struct Edit {
     Action action = Action::add_group;
@@ -194,11 +214,11 @@ struct EditTopic : TopicOperation<EditTopic> {
 
     [[nodiscard]] std::string encode() const;
   };
-  // The value of the result.
+  // The decoded result of the command.
   struct Edited {
-    ClusterTime time;         // above 0
-    std::uint64_t count = 0;  // of groups or dead messages; or the lease
-    Revision next;            // the first dead message that is left; or 0
+    ClusterTime time;         // It is never 0, so it can serve as Take::Request::joined.
+    std::uint64_t count = 0;  // It counts groups or dead letters. For `grant`, it is the lease.
+    Revision next;            // This is the first dead letter that is left, or 0.
 
     static Edited of(std::string_view value);
   };
@@ -206,7 +226,7 @@ struct EditTopic : TopicOperation<EditTopic> {
   static constexpr Traits kTraits{
       .kind = CommandKind::edit_topic, .name = "edit_topic", .helps_to_free = true};
   [[nodiscard]] Edit edit() const;
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   [[nodiscard]] Cost cost(const Leases* leases) const;
@@ -218,7 +238,7 @@ struct EditTopic : TopicOperation<EditTopic> {
 // Does what waited for the timer of a topic. A leader proposes it instead of the timer's expiry. It
 // carries the delayed messages that are due, because the history finds each value in its block.
 struct TendTopic : TopicOperation<TendTopic> {
-  // Nothing if the lease is not that of a timer.
+  // Returns the command for a lease that is due, or nothing if that is not a topic's timer.
   [[nodiscard]] static std::optional<SharedBytes> command_for(const Tree& tree,
                                                               const Leases& leases, LeaseId due,
                                                               ClusterTime now);
@@ -228,7 +248,7 @@ struct TendTopic : TopicOperation<TendTopic> {
                                   .sender = Sender::leader,
                                   .is_housekeeping = false};
   [[nodiscard]] std::vector<std::string_view> messages() const;
-  [[nodiscard]] std::string_view flaw() const;
+  [[nodiscard]] std::string_view validate() const;
   [[nodiscard]] std::string text(const TextContext& context) const;
   [[nodiscard]] Fields fields() const;
   [[nodiscard]] std::string note(const CommandResult& /*result*/,

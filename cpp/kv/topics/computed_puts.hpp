@@ -1,9 +1,9 @@
 // The puts of a command for topics depend on the state, so its outcome lists them for the history.
 //
-//   puts  := { shared:var rest:varstr value }*    the key begins with `shared` bytes of the last
-//   one value := 0:var                                value and lease as those of the last put
+//   puts  := { shared:var rest:varstr value }*   the key begins with `shared` bytes of the last
+//   value := 0:var                               the value and the lease of the last put
 //          | 1:var bytes:varstr lease:var
-//          | 2+index:var lease:var                a message that the command carries
+//          | 2+index:var lease:var               a message that the command carries
 #pragma once
 
 #include <span>
@@ -12,6 +12,7 @@
 
 namespace paxledger::kv {
 
+// These messages are in the command itself, so its outcome need not repeat them.
 using Carried = std::span<const std::string_view>;
 
 [[nodiscard]] std::string encode_puts(std::span<const Change> changes, Carried messages = {});

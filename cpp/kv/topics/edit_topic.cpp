@@ -1,4 +1,4 @@
-// kv::EditTopic of kv/topics/commands.hpp.
+// kv::EditTopic: adds, deletes and rewinds groups, handles dead letters, and sets the retention.
 #include <algorithm>
 #include <array>
 
@@ -72,7 +72,11 @@ struct Editing {
     std::vector<Revision> messages;
     for (NumberedWalk dead(writes.tree(), group.dead_prefix(), Revision(edit.first));
          dead && dead.number.value() <= edit.second && edited.next == Revision(0); dead.advance()) {
-      (messages.size() < kMessagesAtOnceMax ? messages.emplace_back() : edited.next) = dead.number;
+      if (messages.size() < kMessagesAtOnceMax) {
+        messages.push_back(dead.number);
+      } else {
+        edited.next = dead.number;
+      }
     }
     for (const Revision message : messages) {
       writes.remove({with_number(group.dead_prefix(), message)});
@@ -123,7 +127,7 @@ EditTopic::Edited EditTopic::Edited::of(std::string_view value) {
   return {in.id<ClusterTime>(), in.number<std::uint64_t>(), in.id<Revision>()};
 }
 
-std::string_view EditTopic::flaw() const {
+std::string_view EditTopic::validate() const {
   const auto [action, first, second] = edit();
   if (edit().encode() != body || action < Action::add_group || action > Action::retain_until_acked)
     return "expected an action and two numbers";
@@ -135,12 +139,11 @@ std::string_view EditTopic::flaw() const {
 
 std::string EditTopic::text(const TextContext& context) const {
   const auto [action, first, second] = edit();
-  const std::string text = "edit " + subject(context) + ": " + action_name(action);
+  std::string text = "edit " + subject(context) + ": " + action_name(action);
   if (action == Action::grant) return text + " a lease for " + std::to_string(first) + " ms";
   if (action >= Action::retain) return text + " " + Retention{first, second}.encode();
-  return text + (first == 0            ? ""
-                 : first == UINT64_MAX ? " from now"
-                                       : " from " + std::to_string(first));
+  if (first == 0) return text;
+  return text + " from " + (first == UINT64_MAX ? "now" : std::to_string(first));
 }
 
 Fields EditTopic::fields() const {
@@ -179,7 +182,8 @@ CommandResult EditTopic::run(WriteTransaction& writes) const {
     default:
       editing.set_retention();
   }
-  std::ignore = topic.due_in(0);  // sets a timer again that was deleted, or imported
+  // Reading the clock makes finish() look at the timer, which may have been deleted or imported.
+  std::ignore = topic.due_in(0);
   topic.finish();
   const auto [time, count, next] = editing.edited;
   std::string value;

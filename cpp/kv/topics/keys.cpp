@@ -13,7 +13,7 @@ bool is_name(std::string_view name) {
 }
 
 KeyRange numbered_keys(const std::string& prefix, Revision from) {
-  // No revision has 20 digits.
+  // Numbers are padded to 20 digits, and no revision needs all. So each begins with a 0.
   return {from == Revision(0) ? prefix + "0" : with_number(prefix, from), prefix + "1"};
 }
 
@@ -44,6 +44,11 @@ std::string_view group_of(std::string_view key) {
   const std::string_view rest = key.substr(at + kInfix.size());
   const std::size_t end = rest.find('#');
   return end > kNameBytesMax ? "" : rest.substr(0, end);
+}
+
+std::string GroupKeys::retry_key(std::uint64_t due, Revision message) const {
+  const std::string start = with_number(topic.retry_prefix(), Revision(due)) + "/";
+  return with_number(start + std::string(group_of(prefix)) + "#", message);
 }
 
 std::string GroupKeys::cursor_value(Revision message) {
@@ -95,7 +100,8 @@ NumberedWalk::NumberedWalk(const Tree& tree, std::string prefix, Revision from)
 }
 
 void NumberedWalk::advance() {
-  constexpr int kForeignKeysMax = 16;  // in a row; anybody who may write can put them here
+  // Users can put other keys here. The walk ends after this many in a row, which bounds its time.
+  constexpr int kForeignKeysMax = 16;
   number = {};
   for (int passed = 0; number == Revision(0) && passed <= kForeignKeysMax; ++passed) {
     const auto next = cursor_.next();

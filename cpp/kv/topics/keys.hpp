@@ -1,4 +1,7 @@
 // The keys of topics and their groups. docs/reference/topics.md says what each one means.
+//
+// A user who may write a topic can put anything into these keys. So the parsers here accept all
+// bytes, and no command asserts anything about what it reads.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +17,16 @@ namespace paxledger::kv {
 inline constexpr std::string_view kTopicInfix = "#topic/";
 inline constexpr std::size_t kNameBytesMax = 1024;
 
-// Of a lock, a topic or a group.
+// Tells whether this is a valid name for a lock, a topic or a group.
 [[nodiscard]] bool is_name(std::string_view name);
-// The keys that numbered puts with this prefix make.
+// Returns the range of the keys that consist of this prefix and a number from `from` on.
 [[nodiscard]] KeyRange numbered_keys(const std::string& prefix, Revision from = {});
-// The revision in such a key; 0 if it ends with none.
+// Returns the number at the end of such a key, or 0 if it has none.
 [[nodiscard]] Revision number_in(std::string_view key);
-// The number that a text begins with; 0 if there is none.
+// Returns the number that a text begins with; 0 if there is none.
 [[nodiscard]] std::uint64_t decimal_in(std::string_view text);
 
-// The names in a key; empty if it belongs to no topic, or to no group.
+// These return a name in a key, or "" if the key belongs to no topic, or to no group.
 [[nodiscard]] std::string_view topic_of(std::string_view key);
 [[nodiscard]] std::string_view group_of(std::string_view key);
 
@@ -51,7 +54,7 @@ struct TopicKeys {
 struct GroupKeys {
   GroupKeys(TopicKeys its_topic, std::string_view name)
       : topic(std::move(its_topic)), prefix(topic.groups_prefix().append(name) + "#") {}
-  // Of any key of a group.
+  // Returns the keys of the group to which this key belongs.
   static GroupKeys of(std::string_view key) { return {TopicKeys(topic_of(key)), group_of(key)}; }
 
   [[nodiscard]] std::string cursor_key() const { return prefix + "cursor"; }
@@ -59,6 +62,8 @@ struct GroupKeys {
   [[nodiscard]] std::string held_prefix() const { return prefix + "held/"; }
   [[nodiscard]] std::string delayed_prefix() const { return prefix + "delayed/"; }
   [[nodiscard]] std::string dead_prefix() const { return prefix + "dead/"; }
+  // Returns `retry/DUE/GROUP#N`, by which the topic's timer finds a delayed message of this group.
+  [[nodiscard]] std::string retry_key(std::uint64_t due, Revision message) const;
   [[nodiscard]] std::string deleted_key() const {
     return (topic.prefix + "deleted/").append(group_of(prefix));
   }
@@ -70,31 +75,32 @@ struct GroupKeys {
   std::string prefix;
 };
 
-// 0 is no limit.
+// Says which messages a topic keeps. A number of 0 means no limit.
 struct Retention {
-  std::uint64_t keep = 0;         // the newest so many messages, and up to a sixteenth more
-  std::uint64_t keep_for_ms = 0;  // as the time to live of each
-  bool until_acked = false;       // it has a key of its own
+  std::uint64_t keep = 0;         // It keeps this many of the newest, and up to a sixteenth more.
+  std::uint64_t keep_for_ms = 0;  // Each message gets this time to live.
+  bool until_acked = false;       // This is stored under a key of its own.
 
-  // {"keep":1000,"keep_for_ms":0}
+  // Returns a text such as {"keep":1000,"keep_for_ms":0}.
   [[nodiscard]] std::string encode() const;
   // Errors: bad_request.
   [[nodiscard]] static Result<Retention> parse(std::string_view value);
-  // Of a topic; the same errors.
+  // Reads the retention of a topic. Errors: bad_request.
   [[nodiscard]] static Result<Retention> of(const Tree& tree, const TopicKeys& topic);
 };
 
-// The value of `open/N`, `delayed/N` and `dead/N`: [attempts,detail]
+// These write and read the value of `open/N`, `delayed/N` and `dead/N`, which is [attempts,detail].
 [[nodiscard]] std::string attempts_value(std::uint64_t attempts, std::string_view detail);
 [[nodiscard]] std::uint64_t attempts_in(const Entry& entry);
 [[nodiscard]] std::string_view detail_in(const Entry& entry);
 
-// The detail of `open/N`. Once `held/N` is gone, the last two tell of a crash.
+// These are the details of `open/N`. If `held/N` is gone, the last two mean that its member
+// crashed.
 inline constexpr std::string_view kGivenBack = "0";
 inline constexpr std::string_view kGivenWithOthers = "1";
 inline constexpr std::string_view kGivenAlone = "2";
 
-// Walks the keys that are a prefix and a number. Valid until the tree changes.
+// Walks the keys that consist of a prefix and a number. It is valid until the tree changes.
 class NumberedWalk {
  public:
   NumberedWalk(const Tree& tree, std::string prefix, Revision from = Revision(1));

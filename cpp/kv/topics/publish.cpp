@@ -1,4 +1,8 @@
-// kv::Publish of kv/topics/commands.hpp.
+// kv::Publish: adds messages to topics, perhaps together with a transaction.
+//
+// A command with k messages raises the revision by k, so each gets a revision as its number. The
+// command cannot be rolled back. So run() checks all that could refuse the messages before it runs
+// the transaction, and adds them last.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -30,7 +34,8 @@ bool is_valid(const Publication& each) {
          (each.id.empty() ? each.id_ms == 0 : check_ttl(each.id_ms).ok());
 }
 
-// Whether a step could change a key that the publications change too, or take one of their numbers.
+// Tells whether a step could change a key that the publications change too, or take one of their
+// numbers.
 bool interferes(std::string_view transaction, std::string_view list) {
   std::set<std::string_view> topics;
   for_each_publication(list, [&](const Publication& each) { topics.insert(each.topic); });
@@ -45,7 +50,7 @@ bool interferes(std::string_view transaction, std::string_view list) {
   return found;
 }
 
-// Returns the number of the first message with its id.
+// Adds the message, and returns its number. A duplicate returns the number of its original.
 Revision add_publication(WriteTransaction& writes, TopicWriter& topic, const Publication& message,
                          Revision number) {
   if (!message.id.empty()) {
@@ -82,6 +87,7 @@ Publish::Published Publish::Published::of(std::string_view value, Revision revis
                                           std::size_t count) {
   ByteReader in(value);
   Published published{in.sized(), std::vector<Revision>(count)};
+  // Without a list, the messages have the last `count` revisions up to that of the command.
   for (Revision& number : published.numbers)
     number = in.empty() ? Revision(revision.value() - --count) : in.id<Revision>();
   return published;
@@ -148,7 +154,7 @@ void Publish::accesses(const AccessVisitor& visit) const {
 Cost Publish::cost(const Leases* /*leases*/) const {
   Cost cost;
   for_each_publication(list(), [&](const Publication& each) {
-    // With the lease that a retention by age would give it.
+    // Count the lease too that a retention by age would give it.
     const std::uint64_t key = Tree::memory_of({each.topic, each.topic}) + Leases::kBytesEach;
     cost.bytes += key + each.value.size() + (each.id.empty() ? 0 : key + 2 * each.id.size());
   });
@@ -189,7 +195,8 @@ CommandResult Publish::run(WriteTransaction& writes) const {
   follow_acknowledgements(writes);
   std::string numbers;
   bool has_duplicates = false;
-  if (choices_of(result.value.view()).empty()) {
+  const bool conditions_held = choices_of(result.value.view()).empty();
+  if (conditions_held) {
     Revision next = writes.began_at();
     for_each_publication(list(), [&](const Publication& each) {
       next = next.next();

@@ -51,13 +51,17 @@ std::vector<Entry> returned_messages(const Tree& tree, const GroupKeys& group,
   std::vector<Entry> returned;
   const std::uint64_t open_count = count_numbered(tree, group.open_prefix());
   if (open_count == 0 || open_count == count_numbered(tree, group.held_prefix())) return returned;
+  // Both lists are sorted by number, so walk them side by side.
   NumberedWalk open(tree, group.open_prefix());
   NumberedWalk held(tree, group.held_prefix());
   for (std::size_t passed = 0; open && returned.size() < count_max && passed <= kHeldMessagesMax;) {
     const bool is_returned = !held || open.number < held.number;
-    if (is_returned) returned.push_back(open.entry);
-    if (is_returned || open.number == held.number) open.advance();
-    if (is_returned) continue;
+    if (is_returned) {
+      returned.push_back(open.entry);
+      open.advance();
+      continue;
+    }
+    if (open.number == held.number) open.advance();
     held.advance();
     ++passed;
   }
@@ -91,8 +95,10 @@ std::optional<Entry> time_mark_of(const Tree& tree, const TopicKeys& topic, Revi
 TopicClock TopicClock::of(const Tree& tree, const TopicKeys& topic, ClusterTime time) {
   const auto timer = tree.find(topic.timer_key());
   const auto lease = timer ? Leases::find(tree, timer->lease) : std::nullopt;
+  // Without a timer the clock is lost, and begins again at the first time that is due.
   if (!lease || !lease->is_of_one_key) return {first_due(tree, topic).value_or(0)};
   const std::uint64_t alarm = clock_time_in(timer->value);
+  // The clock shows the alarm minus the time that the lease has left, but never less than 0.
   return {std::max(alarm + time.value(), lease->deadline.value()) - lease->deadline.value(), alarm};
 }
 

@@ -19,17 +19,17 @@ inline constexpr std::size_t kAckingGroupsMax = 100;  // of a topic with Retenti
 
 struct GroupPlace {
   GroupKeys keys;
-  std::optional<Revision> cursor;  // nothing: the keys only look like those of a group
+  std::optional<Revision> cursor;  // Without one, the keys only look like those of a group.
 };
-// The first groups whose keys are not below `from`.
+// Returns the first groups whose keys are not below `from`.
 [[nodiscard]] std::vector<GroupPlace> groups_of(const Tree& tree, const TopicKeys& topic,
                                                 std::size_t count_max, std::string_view from = {});
 
-// The first `open/N` without a `held/N`.
+// Returns the first messages that came back: each `open/N` that has no `held/N`.
 [[nodiscard]] std::vector<Entry> returned_messages(const Tree& tree, const GroupKeys& group,
                                                    std::size_t count_max);
-// The numbers of the first messages that a member could take, rising. One 0 if the group was
-// deleted, for its members must hear of that too.
+// Returns the numbers of the first messages that a member could take, in rising order. For a
+// deleted group it returns a single 0, because waiting members must wake up for that too.
 [[nodiscard]] std::vector<Revision> ready_messages(const Tree& tree, const GroupKeys& group,
                                                    std::size_t count_max);
 
@@ -47,9 +47,9 @@ struct TopicClock {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> alarm;
 };
-// Of the first key that waits for that clock.
+// Returns the time on that clock at which the first delayed message or retry is due.
 [[nodiscard]] std::optional<std::uint64_t> first_due(const Tree& tree, const TopicKeys& topic);
-// Those below `delayed/` or `retry/` that are due; as many as one command takes.
+// Returns the due entries below `delayed/` or `retry/`, as many as one command takes.
 [[nodiscard]] std::vector<Entry> due_entries(const Tree& tree, const std::string& prefix,
                                              std::uint64_t now);
 

@@ -1,4 +1,7 @@
-// kv::Settle of kv/topics/commands.hpp.
+// kv::Settle: a member reports what became of the messages that it held.
+//
+// A verdict counts only while the member's own `held/N` exists. Otherwise the message may be with
+// another member by now, so it is left alone, and the result lists it as lost.
 #include <algorithm>
 #include <array>
 
@@ -38,11 +41,13 @@ bool settle_one(WriteTransaction& writes, TopicWriter& topic, const GroupKeys& g
     return true;
   }
   writes.remove({open_key});
-  if (each.verdict == dead) return topic.set_aside(group, each.message, attempts, each.error), true;
+  if (each.verdict == dead) {
+    topic.dead_letter(group, each.message, attempts, each.error);
+    return true;
+  }
+  // It has failed, and waits. `retry/` sorts such messages of all groups by time, for the timer.
   const std::uint64_t due = topic.due_in(each.delay_ms);
-  const std::string index = with_number(group.topic.retry_prefix(), Revision(due)) + "/" +
-                            std::string(group_of(group.prefix)) + "#";
-  writes.put(with_number(index, each.message), "true");
+  writes.put(group.retry_key(due, each.message), "true");
   writes.put(with_number(group.delayed_prefix(), each.message),
              attempts_value(attempts, std::to_string(due)));
   return true;
@@ -70,7 +75,7 @@ Settlement Settlement::read(ByteReader& in) {
   return read;
 }
 
-std::string_view Settle::flaw() const {
+std::string_view Settle::validate() const {
   ByteReader in(body);
   for (std::size_t count = 0; !in.empty() && count < kMessagesAtOnceMax; ++count)
     Settlement::read(in);
@@ -117,7 +122,8 @@ CommandResult Settle::run(WriteTransaction& writes) const {
   if (!refusal && lease) refusal = writes.check_attach(ended, 0);
   std::vector<Revision> rest;
   for (const std::string_view key : writes.keys_of(ended)) {
-    if (key != with_number(group.held_prefix(), rest.emplace_back(number_in(key))) && !refusal)
+    rest.push_back(number_in(key));
+    if (!refusal && key != with_number(group.held_prefix(), rest.back()))
       refusal = {Reason::lease_has_other_keys, ended};
   }
   if (refusal) return CommandResult::of(*refusal);

@@ -1,4 +1,12 @@
-// kv::Take of kv/topics/commands.hpp.
+// kv::Take: hands messages to a member of a group.
+//
+// Selection chooses them without changing anything: first those that came back, then new ones above
+// the cursor. run() then writes the cursor, and `open/N` and `held/N` for each.
+//
+// A message that came back because its member crashed is a *suspect*: it may have caused the crash.
+// A suspect is handed out alone. It becomes a dead letter only after it has used up its attempts
+// and was handed out alone the last time. So a poison message does not take its whole batch with
+// it.
 #include <algorithm>
 
 #include "kv/topics/commands.hpp"
@@ -7,18 +15,19 @@
 namespace paxledger::kv {
 namespace {
 
-// Part of the replicated state: never reword it.
+// This text is part of the replicated state, so never reword it.
 constexpr std::string_view kCrashError = "\"its member stopped without acknowledging it\"";
 
-// A member that restarts must not overtake the messages that it held. It cannot be their holder if
-// that has renewed since it joined, and no order is left to keep once others have overtaken them.
-bool may_follow_itself(const Tree& tree, const GroupKeys& group, const Take::Wish& wish,
-                       Revision cursor_moved) {
-  if (wish.joined == ClusterTime(0)) return false;
+// Tells whether all held messages may belong to this same member before a restart. It must then
+// wait for them, to keep their order. That is ruled out if their holder has renewed since this
+// member joined, and pointless if later messages have overtaken them already.
+bool may_be_previous_holder(const Tree& tree, const GroupKeys& group, const Take::Request& request,
+                            Revision cursor_moved) {
+  if (request.joined == ClusterTime(0)) return false;
   NumberedWalk held(tree, group.held_prefix());
   const LeaseId holder = held ? held.entry.lease : kNoLease;
   const auto lease = Leases::find(tree, holder);
-  if (!lease || lease->deadline > wish.joined.plus(lease->ttl_ms * 1000)) return false;
+  if (!lease || lease->deadline > request.joined.plus(lease->ttl_ms * 1000)) return false;
   for (std::size_t count = 0; held; held.advance()) {
     if (held.entry.lease != holder || held.entry.created < cursor_moved) return false;
     if (++count > kMessagesAtOnceMax) return false;
@@ -26,21 +35,26 @@ bool may_follow_itself(const Tree& tree, const GroupKeys& group, const Take::Wis
   return true;
 }
 
-// Which messages a member gets. It changes nothing.
+// Chooses the messages that a member gets. It changes nothing.
 class Selection {
  public:
-  Selection(const Tree& tree, const GroupKeys& group, const Take::Wish& wish, Revision last)
-      : cursor(last), tree_(tree), group_(group), wish_(wish) {
+  Selection(const Tree& tree, const GroupKeys& group, const Take::Request& request, Revision last)
+      : cursor(last), tree_(tree), group_(group), request_(request) {
     const std::uint64_t held = count_numbered(tree, group.held_prefix());
     room_ =
-        std::min<std::uint64_t>(wish.count, kHeldMessagesMax - std::min(held, kHeldMessagesMax));
+        std::min<std::uint64_t>(request.count, kHeldMessagesMax - std::min(held, kHeldMessagesMax));
     taken.is_held_back = room_ == 0;
     const std::vector<Entry> returned = returned_messages(tree, group, kMessagesAtOnceMax);
     work = returned.empty() ? 0 : held + returned.size();
     for (const Entry& open : returned) {
-      room_ > 0 ? consider(open) : void(taken.has_more = true);
+      if (room_ > 0) {
+        consider(open);
+      } else {
+        taken.has_more = true;
+      }
     }
-    if (returned.size() == kMessagesAtOnceMax && !taken.is_held_back) return;  // more came back
+    // Further messages may have come back, and new ones must not overtake them.
+    if (returned.size() == kMessagesAtOnceMax && !taken.is_held_back) return;
     for (NumberedWalk next(tree, group.topic.message_prefix(), last.next());
          next && add({next.number, 1, next.entry.value}); next.advance()) {
       cursor = next.number;
@@ -49,23 +63,23 @@ class Selection {
 
   Take::Taken taken;
   Revision cursor;
-  std::vector<std::pair<Revision, std::uint64_t>> given_up;  // with their attempts
+  // These are dead letters now, or the retention has deleted them. Each has its number of attempts.
+  std::vector<std::pair<Revision, std::uint64_t>> given_up;
   std::uint64_t work = 0;
 
  private:
-  // A crash says nothing about which of several messages caused it. So each is tried alone, and
-  // only a crash with one message can set that aside.
+  // Decides about one message that came back.
   void consider(const Entry& open) {
     const Revision number = number_in(open.key);
     if (number > cursor) return;  // somebody has moved the cursor back, so it counts as new
     const auto message = tree_.find(with_number(group_.topic.message_prefix(), number));
     const std::uint64_t attempts = attempts_in(open);
-    const bool is_used_up = wish_.attempts_max != 0 && attempts >= wish_.attempts_max;
+    const bool is_used_up = request_.attempts_max != 0 && attempts >= request_.attempts_max;
     if (!message || (is_used_up && detail_in(open) == kGivenAlone)) {
       given_up.emplace_back(number, attempts);
     } else if (detail_in(open) == kGivenBack) {
       add({number, attempts + 1, message->value});
-    } else if (wish_.has_suspect) {
+    } else if (request_.has_suspect) {
       taken.is_held_back = true;
     } else {
       taken.is_suspect = taken.messages.empty() && add({number, attempts + 1, message->value});
@@ -74,10 +88,14 @@ class Selection {
     }
   }
 
+  // Returns false if there is no room for the message.
   bool add(const Take::Taken::Message& message) {
     bytes_ += message.value.size();
     if (bytes_ > kMessageBytesAtOnceMax && !taken.messages.empty()) room_ = 0;
-    if (room_ == 0) return taken.has_more = true, false;
+    if (room_ == 0) {
+      taken.has_more = true;
+      return false;
+    }
     --room_;
     taken.messages.push_back(message);
     return true;
@@ -85,14 +103,16 @@ class Selection {
 
   const Tree& tree_;
   const GroupKeys& group_;
-  const Take::Wish& wish_;
+  const Take::Request& request_;
   std::uint64_t room_ = 0;
   std::size_t bytes_ = 0;
 };
 
-void hand_out(WriteTransaction& writes, const GroupKeys& group, const Take::Wish& wish,
+void hand_out(WriteTransaction& writes, const GroupKeys& group, const Take::Request& request,
               const Take::Taken& taken) {
-  const bool is_alone = taken.is_suspect || (taken.messages.size() == 1 && !wish.has_others);
+  invariant(taken.messages.size() <= request.count, "a member gets no more than it asked for");
+  invariant(!taken.is_suspect || taken.messages.size() == 1, "a suspect is handed out alone");
+  const bool is_alone = taken.is_suspect || (taken.messages.size() == 1 && !request.has_others);
   const std::string open = group.open_prefix();
   const std::string held = group.held_prefix();
   for (const auto& each : taken.messages) {
@@ -100,12 +120,12 @@ void hand_out(WriteTransaction& writes, const GroupKeys& group, const Take::Wish
                attempts_value(each.attempt, is_alone ? kGivenAlone : kGivenWithOthers));
   }
   for (const auto& each : taken.messages)
-    writes.put(with_number(held, each.number), wish.member, wish.lease);
+    writes.put(with_number(held, each.number), request.member, request.lease);
 }
 
 }  // namespace
 
-std::string Take::Wish::encode() const {
+std::string Take::Request::encode() const {
   std::string bytes;
   append_le(bytes, lease.value());
   append_le(bytes, count);
@@ -115,7 +135,7 @@ std::string Take::Wish::encode() const {
   return bytes.append(member);
 }
 
-Take::Wish Take::wish() const {
+Take::Request Take::request() const {
   ByteReader in(body);
   return {in.id<LeaseId>(),
           in.number<std::uint32_t>(),
@@ -146,8 +166,8 @@ Take::Taken Take::Taken::of(std::string_view value) {
   return taken;
 }
 
-std::string_view Take::flaw() const {
-  const Wish wanted = wish();
+std::string_view Take::validate() const {
+  const Request wanted = request();
   const bool is_valid = is_of_group() && wanted.encode() == body && wanted.count >= 1 &&
                         wanted.count <= kMessagesAtOnceMax &&
                         wanted.member.size() <= kLabelBytesMax;
@@ -155,11 +175,11 @@ std::string_view Take::flaw() const {
 }
 
 std::string Take::text(const TextContext& context) const {
-  return "take up to " + std::to_string(wish().count) + " of " + subject(context);
+  return "take up to " + std::to_string(request().count) + " of " + subject(context);
 }
 
 Fields Take::fields() const {
-  const Wish wanted = wish();
+  const Request wanted = request();
   return with_subject({{"count", std::uint64_t{wanted.count}},
                        {"lease", wanted.lease.value()},
                        {"max_attempts", std::uint64_t{wanted.attempts_max}},
@@ -167,15 +187,15 @@ Fields Take::fields() const {
 }
 
 Cost Take::cost(const Leases* /*leases*/) const {
-  const Wish wanted = wish();
-  // Two keys, one of them in the index of leases too.
+  const Request wanted = request();
+  // Each message gets two keys, and one of those is in the index of leases too.
   const std::uint64_t each =
       3 * (Tree::memory_of({prefix, {}}) + kNumberDigits) + wanted.member.size();
   return {wanted.count * each, 4 * std::uint64_t{wanted.count}};
 }
 
 CommandResult Take::run(WriteTransaction& writes) const {
-  const Wish wanted = wish();
+  const Request wanted = request();
   const GroupKeys group = GroupKeys::of(prefix);
   TopicWriter topic(writes, topic_of(prefix));
   const std::string cursor_key = group.cursor_key();
@@ -188,7 +208,7 @@ CommandResult Take::run(WriteTransaction& writes) const {
   if (cursor && GroupKeys::cursor_value(last) != cursor->value)
     refusal = {Reason::invalid_cursor, {}, cursor_key};
   if (refusal) return CommandResult::of(*refusal);
-  if (cursor && may_follow_itself(writes.tree(), group, wanted, cursor->revision))
+  if (cursor && may_be_previous_holder(writes.tree(), group, wanted, cursor->revision))
     return {ErrorCode::ok, writes.revision(), SharedBytes(Taken{.is_held_back = true}.encode())};
 
   const Selection selection(writes.tree(), group, wanted, last);
@@ -197,7 +217,7 @@ CommandResult Take::run(WriteTransaction& writes) const {
   writes.begin_computed();
   for (const auto& [message, attempts] : selection.given_up) {
     writes.remove({with_number(group.open_prefix(), message)});
-    topic.set_aside(group, message, attempts, kCrashError);
+    topic.dead_letter(group, message, attempts, kCrashError);
   }
   if (selection.cursor != last) writes.put(cursor_key, GroupKeys::cursor_value(selection.cursor));
   hand_out(writes, group, wanted, selection.taken);

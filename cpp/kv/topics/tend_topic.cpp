@@ -1,4 +1,8 @@
-// kv::TendTopic of kv/topics/commands.hpp.
+// kv::TendTopic: publishes the delayed messages that are due, returns failed messages whose delay
+// has ended, and continues to apply a retention.
+//
+// A topic with such work has a key `timer` with a lease. When that lease is due, the leader
+// proposes this command in place of its expiry, and the command sets the timer for the next work.
 #include "kv/commands/command.hpp"
 #include "kv/topics/topic_writer.hpp"
 
@@ -11,7 +15,8 @@ std::vector<std::string> due_keys(const Tree& tree, const std::string& prefix, s
   return keys;
 }
 
-// Commands that were in flight may have changed what the leader saw. It proposes again then.
+// Commands in flight may have changed what the leader saw. So this publishes only the messages that
+// still match, and the leader proposes the others again.
 void publish_delayed(WriteTransaction& writes, TopicWriter& topic, Carried messages) {
   const auto keys = due_keys(writes.tree(), topic.keys().delayed_prefix(), topic.due_in(0));
   if (topic.retention().keep_for_ms != 0 && writes.check_new_leases(keys.size())) return;
@@ -66,7 +71,7 @@ std::vector<std::string_view> TendTopic::messages() const {
   return values;
 }
 
-std::string_view TendTopic::flaw() const {
+std::string_view TendTopic::validate() const {
   ByteReader in(body);
   while (!in.empty()) in.sized();
   return is_of_topic() && !in.failed() ? "" : "expected a topic and its messages";

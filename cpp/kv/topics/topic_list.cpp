@@ -55,7 +55,9 @@ void TopicIndex::load(const Tree& tree) {
   for (auto cursor = tree.seek({}); const auto entry = cursor.next();) {
     const std::string_view name = topic_of(entry->key);
     if (name.empty()) continue;
-    cursor = tree.seek(KeyRange::of_prefix(*prefixes_.insert(TopicKeys(name).prefix).first).to);
+    const std::string prefix = TopicKeys(name).prefix;
+    prefixes_.insert(prefix);
+    cursor = tree.seek(KeyRange::of_prefix(prefix).to);
   }
 }
 
@@ -67,7 +69,10 @@ TopicPage list_topics(const Tree& tree, const TopicIndex& index, const TopicQuer
   std::size_t rows = 0;
   for (auto prefix = index.prefixes().lower_bound(first);
        prefix != index.prefixes().end() && prefix->starts_with(query.prefix); ++prefix) {
-    if (++rows >= kTopicRowsMax) return page.next = *prefix, page;
+    if (++rows >= kTopicRowsMax) {
+      page.next = *prefix;
+      return page;
+    }
     if (!has_keys_with(tree, *prefix)) continue;
     const TopicKeys keys(topic_of(*prefix));
     const auto retention = Retention::of(tree, keys);
@@ -77,7 +82,10 @@ TopicPage list_topics(const Tree& tree, const TopicIndex& index, const TopicQuer
                     retention ? *retention : Retention()});
     for (const auto& [group, cursor] :
          groups_of(tree, keys, 2 * kTopicRowsMax - rows, query.from)) {
-      if (++rows > kTopicRowsMax && cursor) return page.next = group.prefix, page;
+      if (++rows > kTopicRowsMax && cursor) {
+        page.next = group.prefix;
+        return page;
+      }
       if (cursor) topic.groups.push_back(group_status(tree, group, *cursor));
     }
   }

@@ -11,20 +11,21 @@ namespace paxledger::kv {
 // The prefixes of all topics of a tree, and of some that are gone. No command depends on it.
 class TopicIndex {
  public:
-  // For each new key.
+  // Call it for each new key of the tree.
   void add(std::string_view key);
-  // Between commands. Checks two for each one that was added, so that few are gone.
+  // Call it between commands. It checks two prefixes for each added one, and drops those without
+  // keys.
   void sweep(const Tree& tree);
   void load(const Tree& tree);
   [[nodiscard]] const std::set<std::string, std::less<>>& prefixes() const { return prefixes_; }
 
  private:
   std::set<std::string, std::less<>> prefixes_;
-  std::string checked_;  // last
+  std::string checked_;  // sweep() continues after this prefix.
   std::size_t unchecked_ = 0;
 };
 
-// No count has messages that the retention has deleted, unless a member holds them.
+// The counts leave out messages that the retention has deleted, unless a member holds them.
 struct GroupStatus {
   std::string name;
   std::uint64_t backlog = 0;   // not given out yet
@@ -32,7 +33,8 @@ struct GroupStatus {
   std::uint64_t held = 0;
   std::uint64_t delayed = 0;  // wait for their next attempt
   std::uint64_t dead = 0;
-  std::uint64_t oldest_ms = 0;  // Unix time of the first of the four before; 0: none, or unknown
+  // This is the Unix time of the oldest message that is neither done nor dead, or 0 if unknown.
+  std::uint64_t oldest_ms = 0;
 
   [[nodiscard]] std::uint64_t waiting() const { return backlog + returned; }
   [[nodiscard]] std::uint64_t open() const { return returned + held + delayed; }
@@ -51,8 +53,8 @@ struct TopicStatus {
 };
 
 struct TopicQuery {
-  std::string prefix;  // of their keys
-  std::string from;    // a key
+  std::string prefix;  // The keys of the topics begin with this.
+  std::string from;    // This is `next` of the page before.
 };
 
 struct TopicPage {

@@ -46,19 +46,19 @@ Revision TopicWriter::first_message() const {
   return NumberedWalk(writes_.tree(), keys_.message_prefix()).number;
 }
 
-void TopicWriter::set_aside(const GroupKeys& group, Revision message, std::uint64_t attempts,
-                            std::string_view error) {
+void TopicWriter::dead_letter(const GroupKeys& group, Revision message, std::uint64_t attempts,
+                              std::string_view error) {
   if (!writes_.find(with_number(keys_.message_prefix(), message))) return;
-  // A retention by count or age deletes only the messages.
+  // A retention by count or age deletes only the messages, so remove their `dead/N` here.
   const std::string prefix = group.dead_prefix();
-  if (!std::exchange(has_set_aside_, true))
+  if (!std::exchange(has_dead_letters_, true))
     writes_.remove({prefix, with_number(prefix, first_message())});
   writes_.put(with_number(prefix, message), attempts_value(attempts, error));
 }
 
 // --- retention ----------------------------------------------------------------------------------
 
-// None if acknowledgements delete nothing.
+// Returns the groups that must acknowledge a message, or none if acknowledgements delete nothing.
 const std::vector<GroupPlace>& TopicWriter::acking_groups() {
   if (groups_) return *groups_;
   const std::size_t wanted = writes_.find(keys_.until_acked_key()) ? kAckingGroupsMax + 1 : 0;
@@ -80,6 +80,7 @@ void TopicWriter::drop_if_acknowledged(Revision message) {
   };
   if (acking_groups().empty() || std::ranges::any_of(acking_groups(), needs_it)) return;
   const std::string key = with_number(keys_.message_prefix(), message);
+  // A message that this command has written stays, because no key may change twice.
   if (std::max(message, writes_.find(key).value_or(Entry()).revision) > writes_.began_at()) return;
   if (writes_.remove({key}) > 0) dropped_.push_back(message);
 }
@@ -94,7 +95,7 @@ bool TopicWriter::trim_to_count(bool exactly) {
   const std::uint64_t slack = exactly ? 0 : keep / 16;
   const std::uint64_t excess = excess_from(1);
   if (excess <= slack) return false;
-  // The first message that stays is between these two. Those of this command all stay.
+  // Bisect for the first message that stays. The messages of this command all stay.
   std::uint64_t high = writes_.began_at().next().value();
   NumberedWalk oldest(writes_.tree(), prefix);
   for (std::uint64_t passed = 0; oldest && passed < std::min(excess, kMessagesAtOnceMax); ++passed)
@@ -107,7 +108,8 @@ bool TopicWriter::trim_to_count(bool exactly) {
       high = middle;
     }
   }
-  return excess > slack + writes_.remove({prefix + "0", with_number(prefix, Revision(low))});
+  const auto removed = writes_.remove({prefix + "0", with_number(prefix, Revision(low))});
+  return excess > slack + removed;
 }
 
 std::optional<Revision> TopicWriter::sweep() {
@@ -178,10 +180,13 @@ void TopicWriter::drop_time_marks() {
 void TopicWriter::set_timer(bool is_due) {
   const std::uint64_t now = due_in(0);
   const auto first = writes_.find(keys_.sweep_key()) ? now : first_due(writes_.tree(), keys_);
-  if (!first) return void(writes_.remove({keys_.timer_key()}));
+  if (!first) {
+    writes_.remove({keys_.timer_key()});
+    return;
+  }
   const std::uint64_t ttl_ms = std::clamp((std::max(*first, now) - now + 999) / 1000,
                                           kLeaseMillisecondsMin, kLeaseMillisecondsMax);
-  // A timer that stays due makes the leader go on at once.
+  // A timer that stays due makes the leader propose the next TendTopic at once.
   const bool stays =
       is_due ? *first <= now && writes_.has_changes() : clock_->alarm <= due_in(ttl_ms);
   if (!clock_->alarm || !stays) put_for(keys_.timer_key(), std::to_string(due_in(ttl_ms)), ttl_ms);

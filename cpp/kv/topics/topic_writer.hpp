@@ -1,4 +1,12 @@
 // The changes that several commands make to a topic.
+//
+// A command adds, acknowledges or delays messages through a TopicWriter, and then calls finish(),
+// which does what follows from that:
+//  1. It deletes the oldest messages above the retention's count.
+//  2. It notes the wall-clock time of new messages in a *time mark*, at most one a second.
+//  3. After a change of groups or of the retention, it *sweeps*: it deletes the messages that all
+//     groups have acknowledged. One command does a bounded part, and the key `sweep` has the rest.
+//  4. It sets the timer for the next delay that ends, or for the rest of the sweep.
 #pragma once
 
 #include "kv/topics/reading.hpp"
@@ -6,7 +14,7 @@
 
 namespace paxledger::kv {
 
-// For one command.
+// It lives for one command.
 //
 // Invariants:
 //  1. It changes no key twice, because a key has one change per revision.
@@ -15,30 +23,33 @@ class TopicWriter {
  public:
   TopicWriter(WriteTransaction& writes, std::string_view name);
 
-  // Whether a command may go on that grants so many leases. Ask before the first change.
+  // Refuses a command that grants this many leases, if there are too many or the block has read too
+  // much. Call it before the first change.
   [[nodiscard]] std::optional<Refusal> check(std::size_t leases) const;
 
   [[nodiscard]] const TopicKeys& keys() const { return keys_; }
-  // Without a valid one, the topic keeps all.
+  // A topic without a valid retention keeps all messages.
   [[nodiscard]] Retention retention();
   [[nodiscard]] bool has_valid_retention();
-  // On the clock of the topic.
+  // Returns the time on the topic's clock after this delay. It also makes finish() set the timer.
   [[nodiscard]] std::uint64_t due_in(std::uint64_t delay_ms);
 
-  // 0 is for ever.
+  // Puts a key with a time to live, or without one if `ttl_ms` is 0.
   void put_for(std::string_view key, std::string_view value, std::uint64_t ttl_ms);
   void add_message(Revision number, std::string_view value);
-  // Precondition: its `open/N` is gone. `error` is a JSON string.
-  void set_aside(const GroupKeys& group, Revision message, std::uint64_t attempts,
-                 std::string_view error);
-  // Call it after all changes of groups.
+  // Makes the message a dead letter. `error` is a JSON string. Precondition: its `open/N` is gone.
+  void dead_letter(const GroupKeys& group, Revision message, std::uint64_t attempts,
+                   std::string_view error);
+  // Deletes the message if the retention is `until_acked` and no group needs it. Call it after all
+  // changes of groups.
   void drop_if_acknowledged(Revision message);
-  // Those of the dropped messages. A dead message would else keep all later marks.
+  // Deletes the time marks that only dropped messages used. Otherwise one old dead letter would
+  // keep all later marks.
   void drop_time_marks();
   // Lets finish() apply the retention to all messages from this one on.
   void sweep_from(Revision message) { sweeps_from_ = message; }
 
-  // `is_timer_due`: the timer must be removed or set anew, unless more is due.
+  // With `is_timer_due`, the timer is removed or set anew, unless further work is due already.
   void finish(bool is_timer_due = false);
 
  private:
@@ -60,7 +71,7 @@ class TopicWriter {
   std::optional<Revision> first_added_;
   std::optional<Revision> sweeps_from_;
   std::vector<Revision> dropped_;
-  bool has_set_aside_ = false;
+  bool has_dead_letters_ = false;
 };
 
 // A transaction acknowledges a message by deleting its `open/N`. This deletes the messages that are

@@ -44,8 +44,8 @@ struct RepairProgress {
   std::string reason;
 };
 
-// The reply to `verify` (docs/reference/client-protocol.md). It is not `ok` while blocks are
-// missing.
+// Returns the reply to `verify` (docs/reference/client-protocol.md). It is not `ok` while blocks
+// are missing.
 [[nodiscard]] std::string verify_json(const storage::VerifyReport& report,
                                       const RepairProgress& repair);
 

@@ -77,13 +77,13 @@ struct Report {
   Resources resources;
 };
 
-// Why this node does not serve; nothing if it does.
+// Says why this node does not serve. Returns nothing if it does.
 [[nodiscard]] std::optional<std::string> not_ready_because(const Report& report);
 
-// The JSON text of `status` and /status (docs/reference/http.md).
+// Returns the JSON text of `status` and /status (docs/reference/http.md).
 [[nodiscard]] std::string status_json(const Report& report);
 
-// The JSON text of `queue`: {"items": […]}.
+// Returns the JSON text of `queue`: {"items": […]}.
 [[nodiscard]] std::string queue_json(const std::vector<engine::QueuedItem>& items);
 
 // Prometheus text exposition format 0.0.4.

@@ -17,8 +17,8 @@ namespace {
 
 using std::chrono::seconds;
 
-// Whether a majority of the voters has another history that is shorter than this node's. The node
-// would wait for blocks that do not exist, and its log would offer the lost writes to the next
+// Tells whether a majority of the voters has another history that is shorter than this node's. The
+// node would wait for blocks that do not exist, and its log would offer the lost writes to the next
 // leader. As a new incarnation it has neither, and that majority can make it a voter again.
 bool is_ahead_of_majority(const engine::Status& status) {
   const auto shorter = std::ranges::count_if(status.peers, [&](const engine::PeerStatus& peer) {

@@ -55,7 +55,7 @@ class NodeStorage {
   static std::optional<StartFailure> find_other_process(storage::Disk& disk,
                                                         const config::Configuration& configuration,
                                                         NodeId self);
-  // Whether the directory is new or was lost.
+  // Tells whether the directory is new or was lost.
   static bool is_empty(storage::Disk& disk, const config::Configuration& configuration,
                        NodeId self);
 

@@ -128,7 +128,7 @@ void Queue::plan_member(Actor& actor) {
   if (!finishing_ && prng_.chance(1, 4))
     return actor.send(kv::RenewLeases(kv::encode_lease_ids({&its.lease, 1})));
   const bool is_single = actor.role == Role::single;
-  const kv::Take::Wish wish{
+  const kv::Take::Request wish{
       .lease = its.lease,
       .count = is_single ? 1 : static_cast<std::uint32_t>(prng_.between(1, 4)),
       .attempts_max = is_single ? 0U : 2U,

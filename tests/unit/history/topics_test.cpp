@@ -34,7 +34,7 @@ std::string random_topic_command(RandomLedger& ledger, Sequence sequence) {
     return encode(publish.check() ? publish : kv::Publish{publish.list(), 0});
   }
   if (what < 6)
-    return encode(kv::Take{{group.prefix, kv::Take::Wish{ledger.lease(), 3, 2}.encode()}});
+    return encode(kv::Take{{group.prefix, kv::Take::Request{ledger.lease(), 3, 2}.encode()}});
   if (what < 9) {
     for (kv::NumberedWalk held(store.tree(), group.held_prefix()); held; held.advance()) {
       const auto verdict = static_cast<kv::Settlement::Verdict>(prng.between(1, 5));

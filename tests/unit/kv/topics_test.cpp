@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "kv/topics/commands.hpp"
+#include "kv/topics/invariants.hpp"
 #include "unit/kv/versioned_machine.hpp"
 
 namespace paxledger::kv {
@@ -24,7 +25,12 @@ class Topics : public testing::Test {
     const Sequence last = std::exchange(machine.sequence, machine.sequence.next());
     const std::string bytes = encode_command({operation, machine.session, machine.sequence, last});
     const auto command = parse_command(bytes);
-    return command ? machine.apply(*command).result : CommandResult{command.error().code};
+    if (!command) return CommandResult{command.error().code};
+    CommandResult result = machine.apply(*command).result;
+    // Some tests break a topic on purpose, with a plain put or delete.
+    if (!std::holds_alternative<Put>(operation) && !std::holds_alternative<Remove>(operation))
+      check_invariants(machine.tree(), group.topic);
+    return result;
   }
   void pass(std::uint64_t milliseconds) {
     machine.advance_time(now = now.plus(milliseconds * 1000));
@@ -35,6 +41,7 @@ class Topics : public testing::Test {
           TendTopic::command_for(machine.tree(), machine.leases(), due, now)
               .value_or(leader_command(ExpireLeases{encode_lease_ids({&due, 1})}));
       machine.apply(*parse_command(bytes.view()));
+      check_invariants(machine.tree(), group.topic);
     }
   }
 
@@ -53,9 +60,9 @@ class Topics : public testing::Test {
     return run(EditTopic{{prefix, EditTopic::Edit{action, first, second}.encode()}});
   }
   // With a new lease of a second. Each as "value/attempt".
-  Texts take(Take::Wish wish = {.count = 1000}) {
-    wish.lease = lease = decode_lease_ids(run(GrantLease(1000)).value.view()).at(0);
-    const CommandResult result = run(Take{{group.prefix, wish.encode()}});
+  Texts take(Take::Request request = {.count = 1000}) {
+    request.lease = lease = decode_lease_ids(run(GrantLease(1000)).value.view()).at(0);
+    const CommandResult result = run(Take{{group.prefix, request.encode()}});
     if (result.code != ErrorCode::ok) return {std::string(result.value.view())};
     Texts texts;
     for (const auto& [number, attempt, value] : Take::Taken::of(result.value.view()).messages) {
@@ -95,7 +102,7 @@ TEST_F(Topics, GiveWhatCameBackFirstAndCountOnlyAttemptsThatWereSeen) {
 }
 
 TEST_F(Topics, SetOnlyTheMessageAsideThatCrashesAMemberAlone) {
-  const Take::Wish strict{.count = 10, .attempts_max = 1};
+  const Take::Request strict{.count = 10, .attempts_max = 1};
   publish({"good", "bad", "fine"});
   take(strict);
   pass(1001);
@@ -115,8 +122,8 @@ TEST_F(Topics, HoldANewcomerBackUntilTheHolderHasRenewedOrWasOvertaken) {
   publish({"a", "b", "c"});
   take({});
   const LeaseId holder = lease;
-  const Take::Wish newcomer{.joined =
-                                EditTopic::Edited::of(edit(Action::add_group).value.view()).time};
+  const Take::Request newcomer{
+      .joined = EditTopic::Edited::of(edit(Action::add_group).value.view()).time};
   pass(10);
   EXPECT_THAT(take(newcomer), IsEmpty());
   run(RenewLeases(encode_lease_ids({&holder, 1})));
