@@ -109,9 +109,11 @@ ledger::Block with_current_commands(ledger::Block block) {
   for (const std::string_view bytes : commands_of(block)) {
     const auto command = parse_old_command(bytes);
     // What was no command must not look like one, so it loses its bytes if it is one today.
-    append_sized(ops, command                    ? kv::encode_layout(*command)
-                      : kv::parse_command(bytes) ? std::string()
-                                                 : std::string(bytes));
+    if (command) {
+      append_sized(ops, kv::encode_layout(*command));
+    } else {
+      append_sized(ops, kv::parse_command(bytes) ? std::string() : std::string(bytes));
+    }
   }
   block.ops = SharedBytes(std::move(ops));
   return block;

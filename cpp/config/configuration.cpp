@@ -128,9 +128,9 @@ Result<std::string> read_text(const std::filesystem::path& file) {
     return Error{ErrorCode::io, "cannot read " + file.string() + ": " + failure.message()};
   }
   if (!std::filesystem::is_regular_file(status)) {
-    const std::string why = !std::filesystem::exists(status)        ? "no such file"
-                            : std::filesystem::is_directory(status) ? "it is a directory"
-                                                                    : "it is not a regular file";
+    std::string why = "it is not a regular file";
+    if (std::filesystem::is_directory(status)) why = "it is a directory";
+    if (!std::filesystem::exists(status)) why = "no such file";
     return Error{ErrorCode::configuration, "cannot read " + file.string() + ": " + why};
   }
   // Standard input could be read only once.

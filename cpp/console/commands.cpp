@@ -261,11 +261,10 @@ Result<Json> history(const Context& context) {
         return Json{{"changes", changes}, {"below", changes.back()["height"]}};
       }
       const std::string_view value = change.value ? change.value->view() : "";
+      const char* const removal = change.expired ? "expire" : "delete";
       changes.push_back({{"height", change.height.value()},
                          {"time", change.time.microseconds() / 1000},
-                         {"kind", change.value     ? "put"
-                                  : change.expired ? "expire"
-                                                   : "delete"},
+                         {"kind", change.value ? "put" : removal},
                          {"value", to_hex(value.substr(0, kValueBytesShown))},
                          {"value_bytes", value.size()},
                          {"revision", change.revision.value()},

@@ -26,14 +26,10 @@ Json difference_json(const kv::Difference& difference, std::size_t& compared_byt
   std::optional<std::string_view> after;
   if (difference.before) before = difference.before->value.view();
   if (last.value) after = last.value->view();
-  Json json{{"key", to_hex(last.key.view())},
-            {"change", !after   ? "deleted"
-                       : before ? "changed"
-                                : "created"},
-            {"revision", last.revision.value()},
-            {"time", last.time.microseconds() / 1000},
-            {"user", printable(last.user)},
-            {"lines", Json::array()}};
+  const char* const write = before ? "changed" : "created";
+  Json json{{"key", to_hex(last.key.view())},    {"change", after ? write : "deleted"},
+            {"revision", last.revision.value()}, {"time", last.time.microseconds() / 1000},
+            {"user", printable(last.user)},      {"lines", Json::array()}};
   Json& lines = json["lines"];
   if (compared_bytes >= kComparedBytesMax) {
     lines.push_back({"@", "not shown"});

@@ -144,10 +144,11 @@ void Watcher::add_nodes(const control::FaultRecord& faults) {
       problem = node.status.not_ready_reason;
     }
     if (is_running && !is_answering) problem = "does not answer";
+    std::string state(control::to_string(process));
+    if (is_running) state = "running";
+    if (is_killed) state = "killed";
     Json event{{"node", id.value()},
-               {"state", is_killed    ? "killed"
-                         : is_running ? "running"
-                                      : control::to_string(process)},
+               {"state", std::move(state)},
                {"role", is_answering ? node.status.role : ""},
                {"ballot", node.status.ballot},
                {"problem", std::move(problem)}};

@@ -251,16 +251,15 @@ Result<StartPlan> LocalCluster::plan(const std::set<NodeId>& wanted, bool is_new
     if (is_empty && !serves) {
       const bool has_run = configuration_.nodes_version > 0;
       if (!is_new || has_run || !not_new.empty()) {
-        return Error{
-            ErrorCode::configuration,
-            fmt::format("{} has no data in {}, and no majority of the cluster answers. {}",
-                        names(here), configuration_.data_dir.string(),
-                        !not_new.empty() ? not_new
-                        : has_run
-                            ? "If its data is lost, use `paxledger member replace` on another "
-                              "machine, and join again from an empty folder"
-                            : "If no node of this cluster has ever run, use `paxledger up --new` "
-                              "on each machine")};
+        const std::string advice =
+            has_run ? "If its data is lost, use `paxledger member replace` on another "
+                      "machine, and join again from an empty folder"
+                    : "If no node of this cluster has ever run, use `paxledger up --new` "
+                      "on each machine";
+        return Error{ErrorCode::configuration,
+                     fmt::format("{} has no data in {}, and no majority of the cluster answers. {}",
+                                 names(here), configuration_.data_dir.string(),
+                                 not_new.empty() ? advice : not_new)};
       }
     } else {
       for (NodeData& each : nodes) {  // those elsewhere have the history
@@ -324,10 +323,9 @@ Result<void> LocalCluster::launch(const StartPlan::Step& step, const FaultRecord
   const auto written = write_pid_file(pid_file(node), process);
   if (!written) tell("warning: " + written.error().message);
   if (spawned_) spawned_(node, pid);
-  tell(fmt::format("started {} (process {}){}", name(node), pid,
-                   step.founds     ? ", with an empty history"
-                   : step.has_data ? ""
-                                   : ", which fetches the history from the others"));
+  const char* origin = step.has_data ? "" : ", which fetches the history from the others";
+  if (step.founds) origin = ", with an empty history";
+  tell(fmt::format("started {} (process {}){}", name(node), pid, origin));
   return {};
 }
 

@@ -44,7 +44,8 @@ class Replica::Impl {
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] Status status(Instant now) const;
   [[nodiscard]] Role role() const {
-    return leader_ ? Role::leader : candidate_ ? Role::candidate : Role::follower;
+    if (leader_) return Role::leader;
+    return candidate_ ? Role::candidate : Role::follower;
   }
   [[nodiscard]] bool non_voting() const { return is_non_voting(); }
   [[nodiscard]] const paxos::Acceptor& acceptor() const { return acceptor_; }

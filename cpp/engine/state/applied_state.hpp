@@ -87,7 +87,8 @@ class AppliedState {
   }
   // Of the newer of these; 0 if there is none.
   [[nodiscard]] Height checkpoint_height() const {
-    return open_ ? open_->height() : logged_ ? logged_->height() : Height(0);
+    if (open_) return open_->height();
+    return logged_ ? logged_->height() : Height(0);
   }
   // After `bytes` of blocks, or a minute with changes. Precondition: none is open.
   [[nodiscard]] bool is_checkpoint_due(std::uint64_t bytes) const;

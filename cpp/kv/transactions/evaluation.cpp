@@ -209,7 +209,10 @@ class Evaluation {
   }
 
   void run(const Step& step) {
-    if (!step.has_result()) return (void)writes_->put(step.keys.from, step.value, step.lease);
+    if (!step.has_result()) {
+      writes_->put(step.keys.from, step.value, step.lease);
+      return;
+    }
     constexpr std::size_t kHeadBytes = 13;
     const std::size_t start = results_.size();
     results_.append(kHeadBytes, '\0');

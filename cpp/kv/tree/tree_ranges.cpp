@@ -41,7 +41,8 @@ Halves split(const NodePointer& top, std::string_view bound) {
   while (path.size() > 1 && (*path[path.size() - 2])->position() >= position) path.pop_back();
   // All keys below the last node compare with the bound as the closest one does.
   Halves halves;
-  (closest < bound ? halves.below : halves.rest) = *path.back();
+  auto& half = closest < bound ? halves.below : halves.rest;
+  half = *path.back();
   for (path.pop_back(); !path.empty(); path.pop_back()) {
     const TreeNode* const node = path.back()->get();
     if (bit_of(bound, node->position()) == 0) {

@@ -45,7 +45,7 @@ struct Pieces {
 Result<std::string> read_padded(File& file, std::uint64_t offset, std::uint64_t count) {
   std::string bytes(count, '\0');
   RETURN_IF_ERROR(file.read_at(offset, bytes));
-  return std::move(bytes);
+  return bytes;
 }
 
 Result<std::string> read_exactly(File& file, std::uint64_t offset, std::uint64_t count) {

@@ -17,7 +17,7 @@ constexpr std::string_view kCutSuffix = ".cut";
 constexpr std::size_t kArchivedPieceBytes = std::size_t{256} << 10;
 
 Result<std::string> archived_piece(File& file, std::uint64_t offset, const Pace& pace) {
-  RETURN_IF_ERROR(pace ? pace() : Result<void>());
+  if (pace) RETURN_IF_ERROR(pace());
   std::string piece(kArchivedPieceBytes, '\0');
   ASSIGN_OR_RETURN(count, file.read_at(offset, piece));
   piece.resize(count);

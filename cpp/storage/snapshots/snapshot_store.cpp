@@ -43,7 +43,7 @@ Result<std::uint64_t> SnapshotStore::write(Height height, const Pieces& next, co
   std::uint64_t size = 0;
   const auto fill = [&](File& file) -> Result<void> {
     for (;;) {
-      RETURN_IF_ERROR(pace ? pace() : Result<void>());
+      if (pace) RETURN_IF_ERROR(pace());
       const auto piece = next();
       invariant(!piece || !piece->empty(), "only the last frame of a snapshot is empty");
       const auto frame = SnapshotFrame::of(height, size, piece ? *piece : std::string_view());
