@@ -18,11 +18,10 @@ using Clock = std::chrono::steady_clock;
 
 PythonOutcome make_outcome(const client::Outcome& outcome, const py::object& value,
                            bool is_written = false) {
-  return py::make_tuple(
-      static_cast<int>(outcome.code), value, outcome.revision, outcome.height,
-      text_for_people(outcome.message), outcome.leader, outcome.outcome_unknown,
-      py::make_tuple(outcome.created, outcome.version, outcome.count, outcome.lease),
-      static_cast<int>(outcome.reason), is_written);
+  return py::make_tuple(static_cast<int>(outcome.code), value, outcome.revision, outcome.height,
+                        text_for_people(outcome.message), outcome.leader, outcome.outcome_unknown,
+                        outcome.created, outcome.version, outcome.count, outcome.lease,
+                        static_cast<int>(outcome.reason), is_written);
 }
 
 py::object item_of(const kv::ScanItem& item) {

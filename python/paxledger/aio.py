@@ -67,7 +67,11 @@ class AsyncClient(BaseClient):
     def _await(self, step: Wait | Call[Any] | Awaitable[Any] | None) -> Awaitable[Any]:
         if isinstance(step, Call):
             return self._run(step)
-        return self._bridge().wait(step) if isinstance(step, Wait) else step or asyncio.sleep(0)
+        if isinstance(step, Wait):
+            return self._bridge().wait(step)
+        if step is None:
+            return asyncio.sleep(0)
+        return step
 
     async def transact(
         self,

@@ -71,7 +71,9 @@ def _warn(message: str) -> None:
 
 def _keys(key: Key | None, prefix: Key | None, start: Key | None, stop: Key | None) -> Keys:
     bounds = [each for each in (prefix, start, stop) if each is not None]
-    if (key is None) == (not bounds):
+    has_key = key is not None
+    has_range = bool(bounds)
+    if has_key == has_range:
         raise TypeError("name either a key, or a range with prefix=, start= or stop=")
     if key is not None:
         return Keys(key_bytes(key), None, key)
@@ -378,10 +380,12 @@ def delete(
         >>> db.commit(then=[op.delete("k")]).results
         [1]
     """
-    if all and (key, prefix, start, stop) != (None,) * 4:
+    if all and any(each is not None for each in (key, prefix, start, stop)):
         raise TypeError("all=True takes neither a key nor a range")
     keys = _keys(key, "" if all else prefix, start, stop)
-    if not all and (keys.start == keys.stop == b"" or (prefix is not None and not prefix)):
+    is_unbounded = keys.start == b"" and keys.stop == b""
+    has_empty_prefix = prefix is not None and not prefix
+    if not all and (is_unbounded or has_empty_prefix):
         _warn(
             "an empty prefix or start matches all keys; to delete all, use delete_all() or "
             "op.delete(all=True)"

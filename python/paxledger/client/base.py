@@ -125,7 +125,7 @@ class BaseClient(HistoryCalls, BackupCalls):
         keys = key_bytes(prefix), key_range(None, start, stop), mode_of(consistency, verify)
         query = *keys, limit_of(limit), bool(keys_only), bool(reverse), revision_of(revision)
         send = partial(self._core.scan, *query, bool(verify))
-        pages = yield self._call("scan", prefix, send, finish, timeout, node)
+        pages = yield self._read_call("scan", prefix, send, finish, timeout, node)
         while True:
             if not pages.spool.is_ready():
                 yield Wait(partial(pages.spool.when_ready, False))
@@ -172,8 +172,11 @@ class BaseClient(HistoryCalls, BackupCalls):
         reader = BlockReader(first, last, self._connection.genesis)
         while not reader.done:
             send = partial(self._core.chain, reader.next, reader.fresh)
-            call = self._call("chain", f"from height {reader.next}", send, finish, timeout, node)
-            yield Items((yield call))
+            call = self._read_call(
+                "chain", f"from height {reader.next}", send, finish, timeout, node
+            )
+            blocks = yield call
+            yield Items(blocks)
 
     @property
     def endpoints(self) -> list[str]:

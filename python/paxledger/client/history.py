@@ -88,12 +88,14 @@ class HistoryCalls(Operations):
         file = proof_of(proof, verify)
         if verify:
             send = partial(self._core.verify_history, cursor.core, file)
-            rows = yield self._call("history", cursor.named, send, verified_rows, timeout, node)
+            rows = yield self._read_call(
+                "history", cursor.named, send, verified_rows, timeout, node
+            )
             yield Items(decode([change for _, change in rows]))
             return
         send = partial(self._core.history, cursor.core)
         while cursor.core.has_more():
-            page = yield self._call("history", cursor.named, send, _its_value, timeout, node)
+            page = yield self._read_call("history", cursor.named, send, _its_value, timeout, node)
             yield Items(decode(page))
 
     @streams
@@ -148,13 +150,13 @@ class HistoryCalls(Operations):
         file = proof_of(proof, verify)
         if verify:
             send = partial(self._core.verify_diff, cursor, file)
-            yield Items(
-                decode((yield self._call("diff", named, send, verified_rows, timeout, node)))
-            )
+            rows = yield self._read_call("diff", named, send, verified_rows, timeout, node)
+            yield Items(decode(rows))
             return
         send = partial(self._core.diff, cursor)
         while cursor.has_more():
-            yield Items(decode((yield self._call("diff", named, send, _its_value, timeout, node))))
+            rows = yield self._read_call("diff", named, send, _its_value, timeout, node)
+            yield Items(decode(rows))
 
     @waits
     def plan_undo(
@@ -179,7 +181,7 @@ class HistoryCalls(Operations):
         moments = None if since is None else moment_of(since, "since"), _until(until)
         send = partial(self._core.plan_undo, revision_of(revision), *keys, *moments, _user_of(user))
         named = key or prefix
-        core = yield self._call("undo", named, send, _its_value, timeout)
+        core = yield self._read_call("undo", named, send, _its_value, timeout)
         return UndoPlan(core, named or "", self._choose(codec))
 
     @waits
@@ -232,7 +234,7 @@ class HistoryCalls(Operations):
         else:
             plan = revision
         send = partial(self._core.undo, plan._core)
-        written: int = yield self._call("undo", None, send, its_revision, timeout)
+        written: int = yield self._write_call("undo", None, send, its_revision, timeout)
         return written or None
 
 

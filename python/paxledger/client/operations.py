@@ -45,6 +45,7 @@ from paxledger.transport.calls import (
     Call,
     Caller,
     Outcome,
+    WriteCall,
     its_count,
     its_revision,
     succeeded,
@@ -105,17 +106,16 @@ class Operations(Caller):
         """
         stored = key_bytes(key)
         data = encode_value(self._codec if codec is None else find_codec(codec), key, value)
-        if if_revision is ttl is None and lease is guard is None and receipt is None:
+        is_unconditional = if_revision is None and guard is None
+        if is_unconditional and ttl is None and lease is None and receipt is None:
+            # This is the fast path. Its outcome is a bare revision.
             send = partial(self._core.put, stored, data)
         else:
-            expected = (
-                if_revision
-                if if_revision is None
-                else whole(if_revision, "if_revision", 0, U64_MAX)
-            )
-            terms = *lease_and_ttl(lease, ttl), expected, guards_of(guard), receipt_of(receipt)
+            if if_revision is not None:
+                if_revision = whole(if_revision, "if_revision", 0, U64_MAX)
+            terms = *lease_and_ttl(lease, ttl), if_revision, guards_of(guard), receipt_of(receipt)
             send = partial(self._core.write_key, stored, data, *terms)
-        return Call(self._core, "put", key, send, its_revision, timeout_of(timeout))
+        return WriteCall(self._core, "put", key, send, its_revision, timeout_of(timeout))
 
     @operation
     def delete(
@@ -150,7 +150,7 @@ class Operations(Caller):
         expected = None if if_revision is None else whole(if_revision, "if_revision", 1, U64_MAX)
         terms = expected, guards_of(guard), None
         send = partial(self._core.write_key, key_bytes(key), None, 0, 0, *terms)
-        return self._call("delete", key, send, succeeded, timeout, handles=_ABSENT)
+        return self._write_call("delete", key, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
     def increment(self, key: Key, amount: int = 1, *, timeout: float | None = None) -> Call[int]:
@@ -171,7 +171,7 @@ class Operations(Caller):
             raise BadRequest("increment stores decimal digits; use a client with codec='json'")
         amount = whole(amount, "amount", -(1 << 63), (1 << 63) - 1)
         send = partial(self._core.increment, key_bytes(key), amount)
-        return self._call("increment", key, send, lambda end: int(end.value), timeout)
+        return self._write_call("increment", key, send, lambda end: int(end.value), timeout)
 
     @operation
     def get(
@@ -220,7 +220,7 @@ class Operations(Caller):
 
         read = mode_of(consistency, verify), revision_of(revision), time_of(at), bool(verify)
         send = partial(self._core.read_key, key_bytes(key), *read, False)
-        return self._call("get", key, send, finish, timeout, node, _ABSENT)
+        return self._read_call("get", key, send, finish, timeout, node, _ABSENT)
 
     @operation
     def entry(
@@ -251,12 +251,19 @@ class Operations(Caller):
             if outcome.code:
                 raise missing(key)
             value = decode_value(reader, key, outcome.value)
-            created, version, _, lease = outcome.details
-            return make_entry(key, value, outcome.revision, outcome.height, created, version, lease)
+            return make_entry(
+                key,
+                value,
+                outcome.revision,
+                outcome.height,
+                outcome.created,
+                outcome.version,
+                outcome.lease,
+            )
 
         read = mode_of(consistency, verify), revision_of(revision), time_of(at), bool(verify)
         send = partial(self._core.read_key, key_bytes(key), *read, True)
-        return self._call("get", key, send, finish, timeout, node, _ABSENT)
+        return self._read_call("get", key, send, finish, timeout, node, _ABSENT)
 
     # ---- many keys
 
@@ -303,7 +310,7 @@ class Operations(Caller):
         data = commits.encode(transaction, chosen)
         send = partial(self._core.commit, data, guards_of(guard), receipt_of(receipt))
         finish = partial(commits.result_of, transaction, data, chosen)
-        return self._call("commit", None, send, finish, timeout)
+        return self._write_call("commit", None, send, finish, timeout)
 
     @operation
     def delete_prefix(self, prefix: Key, *, timeout: float | None = None) -> Call[int]:
@@ -317,7 +324,7 @@ class Operations(Caller):
             2
         """
         send = partial(self._core.remove_range, op.delete(prefix=key_bytes(prefix)).keys.bounds)
-        return self._call("delete_prefix", prefix, send, its_count, timeout)
+        return self._write_call("delete_prefix", prefix, send, its_count, timeout)
 
     @operation
     def delete_all(self, *, timeout: float | None = None) -> Call[int]:
@@ -329,7 +336,7 @@ class Operations(Caller):
             0
         """
         send = partial(self._core.remove_range, (b"", b""))
-        return self._call("delete_all", None, send, its_count, timeout)
+        return self._write_call("delete_all", None, send, its_count, timeout)
 
     @operation
     def put_many(
@@ -383,7 +390,7 @@ class Operations(Caller):
         names, read = list(keys), (mode_of(consistency), revision_of(revision))
         send = partial(self._core.get_many, list(map(key_bytes, names)), *read)
         finish = partial(values_of, names, default, self._choose(codec))
-        return self._call("get_many", None, send, finish, timeout, node)
+        return self._read_call("get_many", None, send, finish, timeout, node)
 
     @operation
     def count(
@@ -406,7 +413,7 @@ class Operations(Caller):
         """
         bounds = key_range(prefix, start, stop)
         send = partial(self._core.count, bounds, mode_of(consistency), revision_of(revision))
-        return self._call("count", prefix, send, its_count, timeout, node)
+        return self._read_call("count", prefix, send, its_count, timeout, node)
 
     # ---- leases by their ids
 
@@ -418,7 +425,7 @@ class Operations(Caller):
             >>> _ = db.put("k", "v", lease=db.grant(60))
         """
         send = partial(self._core.grant, ttl_ms(ttl))
-        return self._call(
+        return self._write_call(
             "grant", None, send, lambda end: int.from_bytes(end.value, "little"), timeout
         )
 
@@ -434,7 +441,7 @@ class Operations(Caller):
             >>> db.renew(db.grant(60))
         """
         send = partial(self._core.renew, lease_id(lease))
-        return self._call("renew", None, send, lambda _: None, timeout)
+        return self._write_call("renew", None, send, lambda _: None, timeout)
 
     @operation
     def revoke(self, lease: Held | int, *, timeout: float | None = None) -> Call[bool]:
@@ -446,7 +453,7 @@ class Operations(Caller):
             (True, False)
         """
         send = partial(self._core.revoke, lease_id(lease))
-        return self._call("revoke", None, send, succeeded, timeout, handles=_ABSENT)
+        return self._write_call("revoke", None, send, succeeded, timeout, handles=_ABSENT)
 
     @operation
     def leases(self, *, timeout: float | None = None) -> Call[list[LeaseStatus]]:
@@ -456,7 +463,7 @@ class Operations(Caller):
             >>> db.grant(60) in [lease.id for lease in db.leases()]
             True
         """
-        return self._call("leases", None, self._core.leases, statuses_of, timeout)
+        return self._read_call("leases", None, self._core.leases, statuses_of, timeout)
 
     @operation
     def topics(
@@ -470,7 +477,7 @@ class Operations(Caller):
             1
         """
         send = partial(self._core.topics, key_bytes(prefix))
-        return self._call("topics", None, send, partial(topics_of, prefix), timeout)
+        return self._read_call("topics", None, send, partial(topics_of, prefix), timeout)
 
     # ---- nodes and their signatures
 
@@ -499,7 +506,7 @@ class Operations(Caller):
             raise BadRequest(f"unknown action: {named(action)}")
         text = b"" if argument is None else find_codec("json").encode(argument)
         send = partial(self._core.admin, action, text)
-        return self._call(
+        return self._read_call(
             "admin", action, send, lambda end: json.loads(end.value or "null"), timeout, node
         )
 
@@ -512,7 +519,7 @@ class Operations(Caller):
             'node-1+...'
         """
         send = self._core.member_keys
-        return self._call("member", "keys", send, lambda end: str(end.value, "ascii"), timeout)
+        return self._read_call("member", "keys", send, lambda end: str(end.value, "ascii"), timeout)
 
     @property
     def trusted_keys(self) -> str | None:
@@ -523,7 +530,8 @@ class Operations(Caller):
             >>> db.trusted_keys == db.member_keys()
             True
         """
-        return self._core.trust()[0] or None
+        keys, _note = self._core.trust()
+        return keys or None
 
     @property
     def checkpoint(self) -> Checkpoint | None:
@@ -534,7 +542,7 @@ class Operations(Caller):
             >>> db.entry("k", verify=True).height == db.checkpoint.height
             True
         """
-        note = self._core.trust()[1]
+        _keys, note = self._core.trust()
         if not note:
             return None
         _, height, chain, _, state, _ = note.split(maxsplit=5)

@@ -26,13 +26,14 @@ class BasePast:
         self.revision: int | None = None
         self._client = client
         find = partial(client._core.find_revision, moment_of(when, "moment"))
-        self._find = client._call("as_of", None, find, its_revision, timeout)
+        self._find = client._read_call("as_of", None, find, its_revision, timeout)
 
     @waits
     def _fix(self) -> Steps[int]:
         if self.revision is None:
             found = yield self._find
-            self.revision = found if self.revision is None else self.revision
+            if self.revision is None:  # Another task may have been faster.
+                self.revision = found
         return self.revision
 
     def _read(self, name: str, *arguments: Any, **options: Any) -> Steps[Any]:

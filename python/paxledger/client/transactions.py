@@ -127,7 +127,7 @@ class Workspace:
         return self._codec if codec is None else find_codec(codec)
 
     def _read(self, send: Callable[..., Any]) -> Steps[Outcome]:
-        call = self._client._call("transact", None, send, lambda end: end, self._timeout)
+        call = self._client._read_call("transact", None, send, lambda end: end, self._timeout)
         try:
             while True:
                 writes = self._writes
@@ -151,7 +151,9 @@ class Workspace:
         """Return the next attempt, if one is needed."""
         self._has_ended = True
         try:
-            yield self._client._call("commit", None, self._core.commit, succeeded, self._timeout)
+            yield self._client._write_call(
+                "commit", None, self._core.commit, succeeded, self._timeout
+            )
         except Conflict:
             raise
         except CompareFailed:

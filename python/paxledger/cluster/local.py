@@ -34,6 +34,7 @@ from paxledger.errors import (
     ProcessError,
 )
 from paxledger.programs import find_program
+from paxledger.transport.calls import as_outcome
 from paxledger.transport.connection import Connection, close_all
 
 _log = logging.getLogger("paxledger.cluster")
@@ -333,11 +334,13 @@ class Cluster(BaseCluster):
                 if report["state"] != "paused"
             }
             for node, call in calls.items():
-                code, answer, _, _, message, *_ = call.result()
-                said = {"error": f"no answer: {message}"} if code else json.loads(answer)
-                reports[node] = {**said, **reports[node]}
-                if not code:
-                    reports[node]["state"] = "running"  # on another machine, or as a service
+                outcome = as_outcome(call.result())
+                if outcome.code:
+                    reports[node]["error"] = f"no answer: {outcome.message}"
+                else:
+                    reports[node] = {**json.loads(outcome.value), **reports[node]}
+                    # The node may run on another machine, or as a service.
+                    reports[node]["state"] = "running"
         return ClusterStatus.of(reports.values())
 
     def _client_of(self, node: NodeName) -> tuple[int, Client]:

@@ -30,7 +30,7 @@ def _listing(
         pages = first.finish(outcome)
         entries = (entry for page in iter(pages.spool.pop, None) for entry in pages.entries(page))
         send = partial(pages.spool.when_ready, True)
-        return client._call("scan", prefix, send, lambda _: list(map(pick, entries)))
+        return client._read_call("scan", prefix, send, lambda _: list(map(pick, entries)))
 
     return dataclasses.replace(first, finish=await_all)
 

@@ -89,7 +89,8 @@ class BaseCache(Mapping[Any, Any]):
     @waits
     def _load(self) -> Steps[None]:
         core = _core.Cache(self._client._core, self._bounds, self._timeout)
-        if (outcome := (yield Wait(core.load))).code:
+        outcome = yield Wait(core.load)
+        if outcome.code:
             raise error_from(outcome, "cache", self._prefix)
         self._core = core
 

@@ -33,6 +33,11 @@ class Claim(NamedTuple):
     value: bytes = b""
     attempt: int = 0
 
+    @classmethod
+    def of(cls, hold: _core.Hold) -> Claim:
+        """Return what a hold of the C++ client has acquired so far."""
+        return cls._make(hold.claim())
+
 
 def ttl_ms(ttl: Ttl, what: str = "ttl", least: float = _TTL_MIN_S) -> int:
     """Return a time to live in milliseconds. Raises TypeError, BadRequest."""
@@ -95,13 +100,16 @@ class Held:
         wait = Wait(partial(send, hold, *arguments), None, timeout)
         outcome = yield from outcome_of(wait, hold.release)
         if not outcome.code:
-            self._claim = Claim(*hold.claim())
+            self._claim = Claim.of(hold)
         else:
             self._client._core.check()
         return outcome
 
     def _release(self, what: str) -> Steps[None]:
-        if self._hold is not None and (outcome := (yield Wait(self._hold.release))).code:
+        if self._hold is None:
+            return
+        outcome = yield Wait(self._hold.release)
+        if outcome.code:
             raise error_from(outcome, what)
 
     @waits
@@ -124,16 +132,19 @@ def lease_and_ttl(lease: Held | int | None, ttl: Ttl | None) -> tuple[int, int]:
     """Return the arguments of a put as numbers; 0 for None."""
     if lease is not None and ttl is not None:
         raise BadRequest("a put takes a lease or a ttl, not both")
-    return 0 if lease is None else lease_id(lease), 0 if ttl is None else ttl_ms(ttl)
+    number = 0 if lease is None else lease_id(lease)
+    milliseconds = 0 if ttl is None else ttl_ms(ttl)
+    return number, milliseconds
 
 
 def guard_of(guard: Held) -> tuple[bytes, int, int, bytes]:
     """Return the argument `guard` for the C++ client."""
     if not isinstance(guard, Held):
         raise TypeError(f"guard must be a lock or a message, not {type(guard).__qualname__}")
-    if not guard._claim.key:
+    claim = guard._claim
+    if not claim.key:
         raise BadRequest("guard must be a lock that was acquired, or a message of a group")
-    return guard._claim[:4]
+    return claim.key, claim.token, claim.lease, claim.open_key
 
 
 def guards_of(guard: Held | Iterable[Held] | None) -> list[tuple[bytes, int, int, bytes]]:

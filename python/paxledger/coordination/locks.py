@@ -165,7 +165,9 @@ class BaseElection(Generic[L]):
             return None if outcome.code else decode_value(self._codec, self.name, outcome.value)
 
         send = partial(self._client._core.leader, self._name)
-        return (yield self._client._call("leader", self.name, send, finish, handles=[NOT_FOUND]))
+        return (
+            yield self._client._read_call("leader", self.name, send, finish, handles=[NOT_FOUND])
+        )
 
     @streams
     def observe(self) -> Stream[Any]:

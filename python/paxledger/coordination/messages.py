@@ -73,7 +73,7 @@ class BaseMessage(Held):
         if self._hold is not None:
             self._client._core.check()
             send = partial(self._hold.settle, Verdict.DONE, None, b"", False)
-            yield self._client._call("ack", self._topic, send, succeeded)
+            yield self._client._write_call("ack", self._topic, send, succeeded)
 
     @waits
     def release(self, delay: Ttl | None = None, *, error: object = None) -> Steps[None]:
@@ -84,13 +84,15 @@ class BaseMessage(Held):
             error: A text or an exception, which is kept if it is dead now.
         """
         pause = None if delay is None else delay_ms(delay)
-        if (outcome := (yield self._verdict(Verdict.FAILED, error, pause))) and outcome.code:
+        outcome = yield self._verdict(Verdict.FAILED, error, pause)
+        if outcome is not None and outcome.code:
             raise error_from(outcome, "release")
 
     @waits
     def reject(self, error: object = None) -> Steps[None]:
         """Set it aside as dead, with a text or an exception. Raises LockLost."""
-        if (outcome := (yield self._verdict(Verdict.DEAD, error))) and outcome.code:
+        outcome = yield self._verdict(Verdict.DEAD, error)
+        if outcome is not None and outcome.code:
             raise error_from(outcome, "reject")
 
     def extend(self, seconds: Ttl | None = None) -> None:
@@ -108,7 +110,7 @@ class BaseMessage(Held):
         return Wait(partial(self._hold.settle, verdict, pause, text.encode(errors="replace"), True))
 
     def _adopt(self, hold: _core.Hold) -> None:
-        self._hold, self._claim = hold, Claim(*hold.claim())
+        self._hold, self._claim = hold, Claim.of(hold)
 
     def __repr__(self) -> str:
         return f"<paxledger.{type(self).__name__} {self.revision} of {named(self._topic)}>"

@@ -35,16 +35,23 @@ class Retries(NamedTuple):
 def retries_of(
     max_attempts: int | None, backoff: Backoff | None, ack_within: Ttl | None
 ) -> Retries:
-    """Check the arguments of these names."""
+    """Check and convert these arguments of `subscribe` and `work`."""
+    first_ms, longest_ms = _backoff_ms(backoff)
+    attempts = 0 if max_attempts is None else whole(max_attempts, "max_attempts", 1, 2**32 - 1)
+    limit_ms = 0 if ack_within is None else ttl_ms(ack_within, "ack_within")
+    return Retries(attempts, first_ms, longest_ms, limit_ms)
+
+
+def _backoff_ms(backoff: Backoff | None) -> tuple[int, int]:
+    """Return the first and the longest delay. Both are 0 if there is no backoff."""
     pair = backoff if isinstance(backoff, (tuple, list)) else (backoff, backoff)
     delays = [0 if each is None else delay_ms(each, "backoff") for each in pair]
-    if len(delays) != 2 or delays[0] > delays[1] or delays[0] == 0 < delays[1]:
-        raise BadRequest(
-            f"backoff must be seconds, or (first, longest) above 0, not {backoff!r:.60}"
-        )
-    attempts = 0 if max_attempts is None else whole(max_attempts, "max_attempts", 1, 2**32 - 1)
-    limit = 0 if ack_within is None else ttl_ms(ack_within, "ack_within")
-    return Retries(attempts, delays[0], delays[1], limit)
+    if len(delays) == 2:
+        first, longest = delays
+        is_off = first == 0 and longest == 0
+        if is_off or 0 < first <= longest:
+            return first, longest
+    raise BadRequest(f"backoff must be seconds, or (first, longest) above 0, not {backoff!r:.60}")
 
 
 class BaseSubscription(Generic[M]):
@@ -122,27 +129,43 @@ class BaseSubscription(Generic[M]):
             yield from self._fetch(0, None)
 
     def _fetch(self, count: int, timeout: float | None) -> Steps[list[M]]:
-        new = partial(self._message_type, self._client, self._topic, self._codec)
-        messages: list[M] = []
         if isinstance(self._source, BaseWatch):
-            change = yield from BaseWatch.next(self._source, timeout)
-            while change:  # without a further wait, so that a cancellation loses none
-                messages.append(new())
-                messages[-1]._claim = Claim(message=change.revision, value=change.value)
-                has_next = len(messages) < count and self._source._take(False)
-                change = self._source._give(1)[0] if has_next else None
-            return messages
+            return self._fetch_from_watch(self._source, count, timeout)
+        return self._fetch_from_group(self._source, count, timeout)
+
+    def _fetch_from_watch(
+        self, watch: BaseWatch, count: int, timeout: float | None
+    ) -> Steps[list[M]]:
+        first = yield from BaseWatch.next(watch, timeout)
+        if first is None:
+            return []
+        # Nothing below waits, so a cancellation cannot lose the messages that are taken.
+        changes = [first]
+        while len(changes) < count and watch._take(False):
+            changes += watch._give(1)
+        messages = []
+        for change in changes:
+            message = self._message_type(self._client, self._topic, self._codec)
+            message._claim = Claim(message=change.revision, value=change.value)
+            messages.append(message)
+        return messages
+
+    def _fetch_from_group(
+        self, member: _core.Member, count: int, timeout: float | None
+    ) -> Steps[list[M]]:
         fetch = _core.Fetch(count)
-        wait = Wait(partial(self._source.fetch, fetch, Deadline(timeout).left))
-        outcome = yield from outcome_of(wait, partial(self._source.cancel, fetch))
+        wait = Wait(partial(member.fetch, fetch, Deadline(timeout).left))
+        outcome = yield from outcome_of(wait, undo=partial(member.cancel, fetch))
         if self._is_closed:
             raise ClosedError("the subscription is closed")
         if outcome.code:
             self._client._core.check()
             raise error_from(outcome, "subscribe", self._topic)
+        messages = []
         for hold in fetch.messages():
-            messages.append(new())
-            messages[-1]._adopt(hold)
+            message = self._message_type(self._client, self._topic, self._codec)
+            message._adopt(hold)
+            messages.append(message)
         return messages
 
     def _settle(self, what: str, messages: Iterable[M], verdict: Verdict) -> Steps[None]:
@@ -154,7 +177,7 @@ class BaseSubscription(Generic[M]):
             raise BadRequest(f"{what}: a message is of another subscription")
         if not isinstance(self._source, BaseWatch):
             send = partial(self._source.settle, holds, verdict)
-            yield self._client._call(what, self._topic, send, succeeded)
+            yield self._client._write_call(what, self._topic, send, succeeded)
 
 
 class Subscription(BaseSubscription[Message]):

@@ -66,7 +66,9 @@ class BaseTopic:
         """
         data, terms = encode_value(self._codec, self.name, value), publish_terms(delay, id, id_ttl)
         send = partial(self._core.publish, self._client._core, data, *terms)
-        return int((yield self._client._call("publish", self.name, send, its_revision, timeout)))
+        return int(
+            (yield self._client._write_call("publish", self.name, send, its_revision, timeout))
+        )
 
     @waits
     def publish_many(
@@ -88,7 +90,7 @@ class BaseTopic:
                 while data is not None and batch.add(self._core, data, pause):
                     data = next(encoded, None)
                 count = batch.size()
-                yield self._client._call("publish", self.name, send, succeeded, timeout)
+                yield self._client._write_call("publish", self.name, send, succeeded, timeout)
                 written += count
         except Error as error:
             error.written = written
@@ -114,8 +116,11 @@ class BaseTopic:
     @waits
     def groups(self) -> Steps[dict[Any, GroupStatus]]:
         """Return its groups by their names."""
-        send = partial(self._client._core.topics, self._core.all_keys()[0])
-        found = yield self._client._call("groups", self.name, send, partial(topics_of, self.name))
+        prefix, _end = self._core.all_keys()
+        send = partial(self._client._core.topics, prefix)
+        found = yield self._client._read_call(
+            "groups", self.name, send, partial(topics_of, self.name)
+        )
         return next((topic.groups for topic in found.values()), {})
 
     @streams
@@ -124,11 +129,13 @@ class BaseTopic:
         first, name, decode = 1, name_bytes("group", group), Lenient(self._codec).decode
         while first:
             send = partial(self._core.dead, self._client._core, name, first)
-            page = yield self._client._call("dead", self.name, send, lambda end: end)
-            yield Items(
-                [DeadMessage(n, tries, why, decode(data)) for n, tries, why, data in page.value]
-            )
-            first = page.revision
+            page = yield self._client._read_call("dead", self.name, send, lambda end: end)
+            messages = [
+                DeadMessage(revision, attempt, error, decode(data))
+                for revision, attempt, error, data in page.value
+            ]
+            yield Items(messages)
+            first = page.revision  # It is 0 after the last page.
 
     @waits
     def retry_dead(self, group: Key, revision: int | None = None) -> Steps[int]:
@@ -154,31 +161,35 @@ class BaseTopic:
         newest = 0 if count is None else whole(count, "count", 1, U64_MAX)
         age_ms = 0 if age is None else ttl_ms(age, "age")
         send = partial(self._core.retain, self._client._core, newest, age_ms, bool(until_acked))
-        yield self._client._call("retain", self.name, send, succeeded)
+        yield self._client._write_call("retain", self.name, send, succeeded)
 
     @waits
     def count(self) -> Steps[int]:
         """Return the number of messages that are kept."""
         send = partial(self._client._core.count, self._core.message_keys(), 0, None)
-        return int((yield self._client._call("count", self.name, send, its_count)))
+        return int((yield self._client._read_call("count", self.name, send, its_count)))
 
     @waits
     def delete(self) -> Steps[None]:
         """Delete its messages, its groups and its retention."""
         send = partial(self._client._core.remove_range, self._core.all_keys())
-        yield self._client._call("delete", self.name, send, succeeded)
+        yield self._client._write_call("delete", self.name, send, succeeded)
 
     def _edit(self, action: str, group: Key, first: int = 0, second: int = 0) -> Steps[int]:
         edit = name_bytes("group", group), _ACTIONS.index(action) + 1, first, second
         send = partial(self._core.edit_group, self._client._core, *edit)
-        return int((yield self._client._call(action, self.name, send, its_count)))
+        return int((yield self._client._write_call(action, self.name, send, its_count)))
 
     def _open(self, kind: type[S], group: Key | None, new: bool, ttl: Ttl, retries: Retries) -> S:
         return kind(self._client, self.name, self._codec, group, new, ttl, retries)
 
 
-def _one_or_all(revision: int | None) -> list[int]:
-    return [0, U64_MAX] if revision is None else [whole(revision, "revision", 1, U64_MAX)] * 2
+def _one_or_all(revision: int | None) -> tuple[int, int]:
+    """Return the first and the last number of the messages that `revision` selects."""
+    if revision is None:
+        return 0, U64_MAX
+    number = whole(revision, "revision", 1, U64_MAX)
+    return number, number
 
 
 def _of_worker(retries: Retries, concurrency: int) -> Retries:

@@ -12,6 +12,7 @@ from paxledger import _core
 from paxledger.codecs import Codec, Lenient, Undecodable
 from paxledger.errors import ClosedError, CodecError
 from paxledger.keys.entries import Change, make_entry
+from paxledger.keys.rows import EntryRow
 from paxledger.transport.arguments import (
     U64_MAX,
     Key,
@@ -93,7 +94,8 @@ class BaseWatch:
         """
         if next(self._reads) % _CHANGES_PER_TURN == 0:
             yield None
-        return self._give(1)[0] if (yield from self._fetch(False, timeout)) else None
+        has_changes = yield from self._fetch(False, timeout)
+        return self._give(1)[0] if has_changes else None
 
     @waits
     def next_batch(self, timeout: float | None = None) -> Steps[list[Change]]:
@@ -104,14 +106,16 @@ class BaseWatch:
             Error: As `next`.
         """
         yield None
-        return self._give(len(self._taken)) if (yield from self._fetch(True, timeout)) else []
+        has_changes = yield from self._fetch(True, timeout)
+        return self._give(len(self._taken)) if has_changes else []
 
     @streams
     def batches(self) -> Stream[list[Change]]:
         """Yield `next_batch()` until the watch is closed."""
         with until_closed(self):
             while True:
-                yield Items([(yield from BaseWatch.next_batch(self))])
+                batch = yield from BaseWatch.next_batch(self)
+                yield Items([batch])
 
     def close(self) -> None:
         """End the watch, from any thread. A loop over it ends too."""
@@ -123,10 +127,12 @@ class BaseWatch:
         """The start continues after the timeout."""
         patience = None if timeout is None else max(timeout, self._start_wait)
         self._start_wait = 0
-        if outcome := (yield Wait(self._core.start, patience)):
-            if outcome.code:
-                raise error_from(outcome, "watch", self._named)
-            self._has_begun = True
+        outcome = yield Wait(self._core.start, patience)
+        if outcome is None:
+            return
+        if outcome.code:
+            raise error_from(outcome, "watch", self._named)
+        self._has_begun = True
 
     def _take(self, batch: bool) -> bool:
         if self._is_closed or not self._taken:
@@ -138,8 +144,10 @@ class BaseWatch:
         deadline = Deadline(timeout)
         if not self._has_begun:
             yield from BaseWatch._begin(self, timeout)
-        while not (self._has_begun and self._take(batch)):
-            if deadline.left == 0 or not self._has_begun:
+            if not self._has_begun:
+                return False
+        while not self._take(batch):
+            if deadline.left == 0:
                 return False
             yield Wait(self._core.when_ready, deadline.left)
         return True
@@ -165,9 +173,28 @@ class BaseWatch:
         (data, value, revision, created, version, lease), deleted, expired, old = change
         key = key_like(self._named, data)
         decoded = None if deleted else decode_value(codec, key, value)
-        previous = old and make_entry(key, decode_value(codec, key, old[1]), old[2], 0, *old[3:])
-        fields = created, version, None, lease or None, expired, previous
-        return Change(key, decoded, revision, deleted, None, None, *fields)
+        previous = None
+        if old is not None:
+            row = EntryRow._make(old)
+            old_value = decode_value(codec, key, row.value)
+            previous = make_entry(
+                key, old_value, row.revision, 0, row.created, row.version, row.lease
+            )
+        time = user = height = None  # Only the history has these.
+        return Change(
+            key,
+            decoded,
+            revision,
+            deleted,
+            time,
+            user,
+            created,
+            version,
+            height,
+            lease or None,
+            expired,
+            previous,
+        )
 
 
 @contextlib.contextmanager

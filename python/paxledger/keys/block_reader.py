@@ -48,8 +48,10 @@ class BlockReader:
             self._head = Head(0, self._genesis)
         # Without `last`, reading ends where the chain ended when it began.
         was_fresh = self.fresh
-        if self._last is None or was_fresh:
-            self._last = page.head if self._last is None else min(self._last, page.head)
+        if self._last is None:
+            self._last = page.head
+        elif was_fresh:
+            self._last = min(self._last, page.head)
         blocks = []
         for index, data in enumerate(page.blocks):
             if self.next > self._last:

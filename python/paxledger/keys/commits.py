@@ -64,7 +64,9 @@ def encode(transaction: op.Operation, codec: Codec, depth: int = 1) -> bytes:
         )
 
     def step(each: op.Operation) -> Any:
-        keys, value, counts = each.keys, b"", each.kind == "count"
+        keys = each.keys
+        counts = each.kind == "count"
+        value = b""
         if each.kind == "put":
             value = encode_value(_codec_of(each, codec), keys.named, each.value)
         elif each.kind == "commit":
@@ -99,12 +101,14 @@ def decode(
         steps = zip(step.then if succeeded else step.otherwise, results, strict=True)
         decoded = [decode(each, its, codec, revision, height, lenient) for each, its in steps]
         return Commit(succeeded, revision, decoded)
-    count, _, found = result
+    count, _has_more, found = result
     if step.kind != "get" and not step.previous:
         return None if step.kind == "put" else count
     reader = Lenient(_codec_of(step, codec)) if lenient else _codec_of(step, codec)
     entries = list(entries_of(found, height, step.keys.named, None if step.keys_only else reader))
-    return entries if step.keys.stop is not None else next(iter(entries), None)
+    if step.keys.stop is not None:  # The step read a range.
+        return entries
+    return entries[0] if entries else None
 
 
 def result_of(transaction: op.Operation, data: bytes, codec: Codec, outcome: Outcome) -> Commit:

@@ -5,13 +5,14 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from functools import cached_property
 from typing import Any
 
 from paxledger import _core
 from paxledger.codecs import Codec
-from paxledger.transport.arguments import EPOCH, Key, decode_value, key_like
+from paxledger.keys.rows import ChangeRow
+from paxledger.transport.arguments import Key, decode_value, key_like
 from paxledger.transport.calls import Outcome
 
 _log = logging.getLogger("paxledger")
@@ -47,14 +48,27 @@ class Difference:
 
 
 def differences_of(named: Key, codec: Codec, rows: list[Any]) -> Iterator[Difference]:
-    """Decode rows of the C++ client."""
-    for before, (data, after, revision, time, user, *_) in rows:
-        key = key_like(named, data)
-        old, new = (None if v is None else decode_value(codec, key, v) for v in (before, after))
-        change = "deleted" if after is None else "created" if before is None else "changed"
+    """Decode rows of the C++ client. Each has the old value of a key, and its last change."""
+    for before, fields in rows:
+        last = ChangeRow._make(fields)
+        key = key_like(named, last.key)
         yield Difference(
-            key, old, new, change, revision, EPOCH + timedelta(microseconds=time), user
+            key=key,
+            before=None if before is None else decode_value(codec, key, before),
+            after=None if last.value is None else decode_value(codec, key, last.value),
+            change=_kind_of_change(before, last.value),
+            revision=last.revision,
+            time=last.time,
+            user=last.user,
         )
+
+
+def _kind_of_change(before: bytes | None, after: bytes | None) -> str:
+    if after is None:
+        return "deleted"
+    if before is None:
+        return "created"
+    return "changed"
 
 
 def verified_rows(answer: Outcome) -> list[Any]:

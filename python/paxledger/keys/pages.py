@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
 from typing import Any, NamedTuple
 
 from paxledger import _core
 from paxledger.codecs import Codec
 from paxledger.keys.entries import Change, Entry, make_entry
+from paxledger.keys.rows import ChangeRow
 from paxledger.transport.arguments import (
-    EPOCH,
     U64_MAX,
     Key,
     decode_value,
@@ -23,7 +22,7 @@ from paxledger.transport.arguments import (
 from paxledger.transport.calls import Outcome
 from paxledger.transport.connection import whole
 
-# key, value, revision, created, version, lease
+# It has the fields of `EntryRow`. Loops over many keys unpack it directly, which is faster.
 RawEntry = tuple[bytes, bytes, int, int, int, int]
 
 
@@ -39,20 +38,34 @@ def entries_of(
 
 
 def changes_of(named: Key, codec: Codec, page: list[Any]) -> Iterator[Change]:
-    """Decode a page of the history."""
-    for data, value, revision, time, *rest, height, lease, expired in page:
-        key, deleted = key_like(named, data), value is None
-        decoded = None if deleted else decode_value(codec, key, value)
-        when = EPOCH + timedelta(microseconds=time)
+    """Decode a page of the history. Its keys get the type of `named`."""
+    for row in map(ChangeRow._make, page):
+        key = key_like(named, row.key)
         yield Change(
-            key, decoded, revision, deleted, when, *(*rest, height or None, lease or None, expired)
+            key=key,
+            value=None if row.value is None else decode_value(codec, key, row.value),
+            revision=row.revision,
+            deleted=row.value is None,
+            time=row.time,
+            user=row.user,
+            created=row.created,
+            version=row.version,
+            height=row.height or None,
+            lease=row.lease or None,
+            expired=row.expired,
         )
 
 
 def values_of(keys: list[Key], default: Any, codec: Codec, found: Outcome) -> list[Any]:
     """Decode the answer to a `get_many`."""
-    pairs = zip(keys, found.value, strict=True)
-    return [default if item is None else decode_value(codec, key, item[1]) for key, item in pairs]
+    values = []
+    for key, row in zip(keys, found.value, strict=True):
+        if row is None:
+            values.append(default)
+        else:
+            _key, data, _revision, _created, _version, _lease = row
+            values.append(decode_value(codec, key, data))
+    return values
 
 
 class Pages(NamedTuple):

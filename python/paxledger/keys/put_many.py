@@ -12,18 +12,19 @@ from paxledger.errors import Error
 from paxledger.transport.arguments import encode_value, key_bytes
 from paxledger.transport.calls import Call, Caller, Outcome, error_from
 
+_ALL_CODES = range(256)
+
 
 def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None) -> Call[int]:
     """Return the call of `Client.put_many`."""
 
     def convert(item: Any) -> tuple[bytes, bytes]:
-        if (
-            isinstance(item, (str, bytes))
-            or not isinstance(item, Iterable)
-            or len(pair := tuple(item)) != 2
-        ):
+        is_sequence = isinstance(item, Iterable) and not isinstance(item, (str, bytes))
+        pair = tuple(item) if is_sequence else ()
+        if len(pair) != 2:
             raise TypeError(f"an item must be a (key, value), not {item!r:.64}")
-        return key_bytes(pair[0]), encode_value(chosen, pair[0], pair[1])
+        key, value = pair
+        return key_bytes(key), encode_value(chosen, key, value)
 
     pairs = iter(items.items() if isinstance(items, Mapping) else items)
     source = _core.PutSource(pairs, convert, chosen is find_codec("bytes"))
@@ -42,7 +43,8 @@ def first_batch(client: Caller, items: Any, chosen: Codec, timeout: float | None
         except TypeError as error:
             raise TypeError(f"{error}; the first {written} items were written") from error
         send = partial(client._core.put_batch, source)
-        return client._call("", None, send, partial(finish, count), timeout, handles=range(256))
+        then = partial(finish, count)
+        return client._write_call("put_many", None, send, then, timeout, handles=_ALL_CODES)
 
     def finish(count: int, outcome: Outcome) -> Any:
         nonlocal written

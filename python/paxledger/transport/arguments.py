@@ -44,7 +44,7 @@ def key_range(prefix: Key | None, start: Key | None, stop: Key | None) -> tuple[
     """Return the bounds of the keys with a prefix, from `start` and below `stop`; b"": no end."""
     first = b"" if prefix is None else key_bytes(prefix)
     stem = first.rstrip(b"\xff")
-    end = stem and stem[:-1] + bytes([stem[-1] + 1])
+    end = stem[:-1] + bytes([stem[-1] + 1]) if stem else b""
     if start is not None:
         first = max(first, key_bytes(start))
     if stop is not None:
@@ -166,4 +166,6 @@ def time_of(at: datetime | str | None, name: str = "at") -> int | None:
         raise TypeError(f"at must be a datetime or a text, not {type(at).__qualname__}")
     if at.year < EPOCH.year:
         return 0
-    return max(0, ((at if at.tzinfo else at.astimezone()) - EPOCH) // timedelta(microseconds=1))
+    if at.tzinfo is None:
+        at = at.astimezone()
+    return max(0, (at - EPOCH) // timedelta(microseconds=1))

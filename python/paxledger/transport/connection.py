@@ -64,15 +64,15 @@ class Connection:
         identity = None if cluster is None else cluster_id(cluster)
         self.genesis = None if identity is None else genesis(identity)
         self.pending_max = whole(pending_max, "pending_max", 1, 1 << 16)
+        if trust_file is not None:
+            trust_file = typed_path(trust_file, "trust_file").absolute()
         self.core = _core.Client(
             endpoints=self.endpoints,
             cluster=identity,
             timeout=seconds(timeout, "timeout"),
             file=file,
             keys=None if keys is None else typed_path(keys, "keys"),
-            trust_file=None
-            if trust_file is None
-            else typed_path(trust_file, "trust_file").absolute(),
+            trust_file=trust_file,
             **(timing or {}),
         )
         _open[id(self)] = self

@@ -7,7 +7,7 @@ import time
 from collections import deque
 
 from paxledger import _core
-from paxledger.transport.calls import Call, Outcome, RawOutcome, T
+from paxledger.transport.calls import Call, Outcome, RawOutcome, T, as_outcome
 from paxledger.transport.connection import Connection
 from paxledger.transport.turns import NO_TURN, Progress
 from paxledger.transport.waits import Wait
@@ -61,7 +61,7 @@ class LoopBridge:
             self._loop.add_reader(self._queue.fileno(), self.complete)
         try:
             await asyncio.wait([future], timeout=wait.seconds)
-            return Outcome(*future.result()) if future.done() else None
+            return as_outcome(future.result()) if future.done() else None
         finally:
             self._pending.pop(token, None)
 
@@ -72,7 +72,10 @@ class LoopBridge:
         self._waiting.append(turn)
         try:
             while not turn.done() and (left := self._progress.left(call, since)) != 0:
-                await (turn if left is None else asyncio.wait([turn], timeout=left))
+                if left is None:
+                    await turn
+                else:
+                    await asyncio.wait([turn], timeout=left)
         except asyncio.CancelledError:
             turn.cancel()
             if not turn.cancelled():
@@ -94,10 +97,12 @@ class LoopBridge:
         try:
             if self._waiting:
                 self._progress.note(ended)
-            waits = len(self._waits)
-            if waits:
-                self._waits.difference_update(token for token, _ in ended)
-            self._release(len(ended) - waits + len(self._waits))
+            freed_slots = len(ended)
+            if self._waits:
+                ended_waits = self._waits.intersection(token for token, _ in ended)
+                self._waits -= ended_waits
+                freed_slots -= len(ended_waits)
+            self._release(freed_slots)
             while self._ended:
                 token, outcome = self._ended.popleft()
                 future = self._pending.pop(token, None)

@@ -6,12 +6,12 @@ import time
 from typing import Any
 
 from paxledger import _core
-from paxledger.transport.calls import Call, RawOutcome
+from paxledger.transport.calls import Call, Outcome, RawOutcome, as_outcome
 
 _TIMEOUT = _core.ErrorCode.timeout.value
 _UNANSWERED = (_TIMEOUT, _core.ErrorCode.no_quorum.value)
 _NO_TURN = "the pending calls before it got no answer in time; it was not sent"
-NO_TURN: RawOutcome = (_TIMEOUT, None, 0, 0, _NO_TURN, 0, False, (0, 0, 0, 0), 0, False)
+NO_TURN: RawOutcome = Outcome(code=_TIMEOUT, message=_NO_TURN)
 
 
 class Progress:
@@ -23,7 +23,7 @@ class Progress:
     def note(self, ended: list[tuple[int, RawOutcome]]) -> None:
         """Take the calls that have ended."""
         for _, outcome in ended:
-            if isinstance(outcome, int) or outcome[0] not in _UNANSWERED:
+            if isinstance(outcome, int) or as_outcome(outcome).code not in _UNANSWERED:
                 self._at = time.monotonic()
                 return
 

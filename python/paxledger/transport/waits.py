@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, NamedTuple
 
 from paxledger import _core
-from paxledger.transport.calls import Call, Caller, Outcome, T
+from paxledger.transport.calls import Call, Caller, Outcome, T, as_outcome
 from paxledger.transport.connection import seconds
 
 # How long an interrupted operation waits for the cluster to take back what it had got.
@@ -68,10 +68,12 @@ def outcome_of(wait: Wait, undo: Callable[..., Any]) -> Steps[Outcome]:
 
 
 def _block(client: Caller, step: Wait | Call[Any] | None) -> Any:
+    if step is None:
+        return None
     if not isinstance(step, Wait):
-        return step and client._run(step)
+        return client._run(step)
     outcome = step.start().result(step.seconds)
-    return outcome and Outcome(*outcome)
+    return None if outcome is None else as_outcome(outcome)
 
 
 def run_blocking(client: Caller, steps: Generator[Any, Any, Any]) -> Any:

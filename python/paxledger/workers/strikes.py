@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from paxledger.coordination.holds import Held
+from paxledger.coordination.holds import Claim, Held
 
 _LATE_S = 0.25  # after which a fault strikes a worker that makes no calls
 _REPLY_LATE_S = 0.5
@@ -114,4 +114,4 @@ class Strikes:
     def leases(self) -> list[int]:
         """Return the leases that would end if this process fell silent."""
         holds = [each._hold for each in list(self._holds.values())]
-        return sorted({*self.granted, *(hold.claim()[2] for hold in holds if hold)} - {0})
+        return sorted({*self.granted, *(Claim.of(hold).lease for hold in holds if hold)} - {0})

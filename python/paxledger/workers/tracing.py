@@ -29,7 +29,7 @@ from paxledger.coordination.holds import Held
 from paxledger.errors import Error, NotFound, Timeout
 from paxledger.keys.entries import Change, Entry
 from paxledger.keys.pages import Pages
-from paxledger.transport.calls import Call, Outcome
+from paxledger.transport.calls import Call, Outcome, as_outcome
 from paxledger.workers.strikes import Strikes, Traced
 
 PACKAGE = f"{Path(__file__).parents[1]}{os.sep}"
@@ -48,9 +48,7 @@ _CLASSES: dict[str, tuple[type, ...]] = {
 _NO_REQUEST = {"lock", "topic", "election", "election.lead", "watch.close", "message.extend"}
 _PRIVATE = {"_enter": "acquire", "_leave": "release", "__next__": "next"}
 _WAITS = {"next", "next_batch", "fetch", "work", "wait_lost", "observe", "batches"}
-# `Call.what` of the requests that write; that of `put_many` is empty.
-_WRITES = {"", *"put delete increment commit delete_prefix delete_all undo publish ack".split()}
-_LOST = Outcome(_core.ErrorCode.timeout.value, None, 0, 0, "the check lost the reply", 0, True)
+_LOST = Outcome(_core.ErrorCode.timeout.value, message="the check lost the reply", unknown=True)
 _ENTRIES_SHOWN = 3
 
 _current: ContextVar[Traced | None] = ContextVar("paxledger call", default=None)
@@ -215,17 +213,18 @@ class Tracer:
         if call.is_cut_off and not call.is_future:  # to wait for the timeout would take too long
             call.is_cut_off = False
             text = f"{request.what}: the check has cut this client off"
-            raise Timeout(text, outcome_unknown=request.what in _WRITES)
+            raise Timeout(text, outcome_unknown=request.is_write)
         request.send = _SentBy(request.send, call)
         started = start(request, *queue)
         self._strikes.at_call(call, inside=True)
         return started
 
     def _around_result(self, result: Callable[..., Any], request: Call[Any], outcome: Any) -> Any:
-        has_written = request.what in _WRITES and (isinstance(outcome, int) or not outcome[0])
+        ended = as_outcome(outcome)
+        has_written = request.is_write and not ended.code
         if has_written and isinstance(request.send, _SentBy):
             call = request.send.call
-            call.revision = outcome if isinstance(outcome, int) else outcome[2]
+            call.revision = ended.revision
             if self._strikes.loses_reply(call):
                 outcome = _LOST
         return result(request, outcome)

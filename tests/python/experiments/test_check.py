@@ -155,6 +155,32 @@ def test_a_lost_reply_hides_a_write_that_happened() -> None:
     assert report.changes[0].value == [True, 1]
 
 
+@pytest.mark.parametrize("name", ["retain", "revoke", "add_group"])
+def test_writes_of_leases_and_topics_lose_replies_too(name: str) -> None:
+    def note_what_is_unknown(db: paxledger.Client) -> None:
+        try:
+            if name == "retain":
+                db.topic("t").retain(count=5)
+            elif name == "revoke":
+                db.revoke(db.lease())
+            else:
+                db.topic("t").add_group("g")
+        except paxledger.Timeout as error:
+            db.put("lost", [error.outcome_unknown, error.message])
+
+    report = check(note_what_is_unknown, faults="lose_reply", always=lambda s: "lost" not in s)
+    is_unknown, message = report.changes[0].value
+    assert is_unknown and message.startswith(name)
+
+
+def test_planning_an_undo_is_a_read_and_loses_no_reply() -> None:
+    def plan(db: paxledger.Client) -> None:
+        db.plan_undo(key="k")
+
+    report = check(plan, data={"k": 1}, faults="lose_reply", duration=0.1, patience=1)
+    assert report.calls.done > 0 and report.faults == []
+
+
 @pytest.mark.parametrize("kind", ["pause_client", "cut_client"])
 def test_a_silent_worker_loses_its_lease_without_waiting_for_it(kind: str) -> None:
     def hold(db: paxledger.Client) -> None:
