@@ -39,6 +39,20 @@ for each in (topics.Topic, leases.Lease, Lock, Client, PendingFutures, Cluster):
     subprocess.run([sys.executable, "-W", "error", "-c", source], check=True)
 
 
+def test_the_moved_modules_of_the_laboratory_work_without_a_warning():
+    source = """
+import paxledger
+assert paxledger.workers.nursery.main is paxledger.check_runner.fork_server.main
+from paxledger.workers import tracing
+from paxledger.lab import report
+from paxledger.lab.experiment import *
+from paxledger.lab.workload import *
+for each in (report.Report, Run, Workload, paxledger.lab.result.Result):
+    assert each is getattr(paxledger.lab, each.__name__)
+"""
+    subprocess.run([sys.executable, "-W", "error", "-c", source], check=True)
+
+
 def test_an_old_module_does_not_replace_the_function_of_its_name():
     from paxledger.sim.run import run
     from paxledger.sim.sweep import sweep

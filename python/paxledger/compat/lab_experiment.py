@@ -27,11 +27,11 @@ from paxledger.compat.lab_script import Script
 from paxledger.compat.lab_tables import ANSWERS, COLUMNS
 from paxledger.compat.lab_workloads import KINDS
 from paxledger.errors import BadRequest, ClosedError, CodecError, Error, TooLarge
-from paxledger.lab.experiment import _FILL_BATCH, Run
-from paxledger.lab.load import _PAUSE_AFTER_ERROR_S, _POLL_S, Load
+from paxledger.lab.experiments.experiment import _FILL_BATCH, Run
+from paxledger.lab.experiments.load import _PAUSE_AFTER_ERROR_S, _POLL_S, Load
+from paxledger.lab.experiments.workload import Operation, Workload
 from paxledger.lab.schedule import Player
 from paxledger.lab.threads import in_thread
-from paxledger.lab.workload import Operation, Workload
 from paxledger.transport.connection import whole
 
 _FILL_S = 10.0  # for so long the first keys are tried again

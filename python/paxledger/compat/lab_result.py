@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 
 from paxledger._paths import typed_path
-from paxledger.lab.result import SCHEMAS, Result
+from paxledger.lab.experiments.result import SCHEMAS, Result
 
 _TABLES = ("operations", "faults", "leaders", "heights")
 _OUTCOMES = {"not_found": "ok", "compare_failed": "ok", "not_begun": "not_sent"}

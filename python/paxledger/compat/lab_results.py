@@ -19,8 +19,8 @@ from paxledger.compat.lab_schedule import Moment, Schedule, Seconds, Step, numbe
 from paxledger.compat.lab_summary import Summary
 from paxledger.compat.lab_tables import COLUMNS, leaders_of, old_columns, table_of
 from paxledger.compat.renamed import OldNames, warn
-from paxledger.lab import plots
-from paxledger.lab.result import Result, gaps_after
+from paxledger.lab.experiments import plots
+from paxledger.lab.experiments.result import Result, gaps_after
 from paxledger.transport.connection import whole
 
 RESULT = OldNames("Result")

@@ -13,7 +13,7 @@ import pandas as pd
 
 from paxledger import display
 from paxledger.compat.lab_tables import ANSWERS, old_columns
-from paxledger.lab.result import Result
+from paxledger.lab.experiments.result import Result
 
 _QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99, "p99.9": 0.999, "max": 1.0}
 

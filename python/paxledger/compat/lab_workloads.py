@@ -13,7 +13,7 @@ from typing import Any
 from paxledger.codecs import Codec, find_codec
 from paxledger.compat.lab_schedule import number, word
 from paxledger.compat.renamed import OldNames, warn
-from paxledger.lab.workload import Operation, Workload
+from paxledger.lab.experiments.workload import Operation, Workload
 from paxledger.transport.connection import whole
 
 KINDS = ("get", "put", "delete", "compare_and_put")

@@ -7,6 +7,9 @@
     run.stop().plot()
 
 See docs/guide/experiments.md. `check` tests your own program instead: docs/guide/testing.md.
+
+The two halves are the subpackages `experiments` and `checks`. The modules beside them have what
+both need: schedules, and the means to break clients.
 """
 
 from __future__ import annotations
@@ -22,14 +25,14 @@ except ImportError as _error:
         name=_error.name,
     ) from _error
 
-from paxledger.lab.checking import check
-from paxledger.lab.experiment import Run, run, start
-from paxledger.lab.findings import Calls
-from paxledger.lab.report import Report
-from paxledger.lab.result import Result
-from paxledger.lab.roles import Role
+from paxledger.lab.checks.checking import check
+from paxledger.lab.checks.findings import Calls
+from paxledger.lab.checks.report import Report
+from paxledger.lab.checks.roles import Role
+from paxledger.lab.experiments.experiment import Run, run, start
+from paxledger.lab.experiments.result import Result
+from paxledger.lab.experiments.workload import Operation, Workload, phonebook
 from paxledger.lab.schedule import Action, at, every
-from paxledger.lab.workload import Operation, Workload, phonebook
 
 __all__ = [
     "Action",

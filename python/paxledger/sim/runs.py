@@ -13,9 +13,9 @@ from typing import Any, Protocol, runtime_checkable
 
 import pandas as pd
 
-from paxledger.lab.result import Result, gaps_after
+from paxledger.lab.experiments.result import Result, gaps_after
+from paxledger.lab.experiments.workload import Workload
 from paxledger.lab.schedule import Action
-from paxledger.lab.workload import Workload
 from paxledger.sim.plan import Clients, Network, Timing
 from paxledger.sim.records import WRITES, faults_of
 from paxledger.sim.world import World

@@ -19,7 +19,7 @@ from paxledger.cluster.faults import Fault, Link, LinkEffect
 from paxledger.cluster.status import ClusterStatus
 from paxledger.codecs import Codec, find_codec
 from paxledger.errors import BadRequest, NoQuorum
-from paxledger.lab.result import Result
+from paxledger.lab.experiments.result import Result
 from paxledger.lab.schedule import Action, Player
 from paxledger.sim import diagram, records
 from paxledger.sim.plan import Clients, Network, Timing, make_plan

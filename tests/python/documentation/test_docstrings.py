@@ -20,7 +20,7 @@ __all__ = ["_three", "lab_cluster"]
 
 PACKAGE = ROOT / "python/paxledger"
 # test_lab.py runs those of paxledger.lab.
-FILES = [path for path in sorted(PACKAGE.rglob("*.py")) if path.parent.name != "lab"]
+FILES = [path for path in sorted(PACKAGE.rglob("*.py")) if PACKAGE / "lab" not in path.parents]
 MODULES = [
     ".".join(path.relative_to(PACKAGE.parent).with_suffix("").parts)
     for path in FILES

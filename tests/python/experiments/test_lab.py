@@ -20,17 +20,9 @@ from lab_cluster import _three, lab_cluster
 
 from paxledger import NoQuorum, lab, sim
 from paxledger.cluster.local import Cluster
-from paxledger.lab import (
-    checking,
-    experiment,
-    findings,
-    load,
-    plots,
-    result,
-    roles,
-    schedule,
-    workload,
-)
+from paxledger.lab import schedule
+from paxledger.lab.checks import checking, findings, roles
+from paxledger.lab.experiments import experiment, load, plots, result, workload
 from waiting import scaled, wait_until
 
 matplotlib.use("Agg")

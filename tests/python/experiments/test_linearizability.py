@@ -12,7 +12,7 @@ from lab_cluster import _three, lab_cluster
 
 from paxledger import lab, sim
 from paxledger.cluster.local import Cluster
-from paxledger.lab.linearizability import Seen, violation
+from paxledger.lab.experiments.linearizability import Seen, violation
 from paxledger.lab.schedule import CLIENT_FAULTS
 from waiting import wait_until
 

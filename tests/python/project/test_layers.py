@@ -23,7 +23,7 @@ LAYERS = [
     "client",
     "aio",
     "cluster",
-    "workers",
+    "check_runner",
     "lab",
     "sim",
     "notebooks",
@@ -83,6 +83,15 @@ def test_the_auditor_needs_only_the_standard_library() -> None:
     assert needed - sys.stdlib_module_names == {"audit"}
 
 
+def test_experiments_and_checks_share_only_the_modules_beside_them() -> None:
+    for half in ("paxledger.lab.experiments", "paxledger.lab.checks"):
+        others = [m for m in FILES if m.startswith("paxledger.lab.") and not m.startswith(half)]
+        for module in others:
+            assert not [each for each in imported(module) if each.startswith(half)], module
+
+
 def test_plots_do_not_import_the_result() -> None:
-    assert "paxledger.lab.plots" in imported("paxledger.lab.result")
-    assert "paxledger.lab.result" not in imported("paxledger.lab.plots", for_types=True)
+    assert "paxledger.lab.experiments.plots" in imported("paxledger.lab.experiments.result")
+    assert "paxledger.lab.experiments.result" not in imported(
+        "paxledger.lab.experiments.plots", for_types=True
+    )

@@ -16,8 +16,14 @@ from paxledger.compat.hooks import client, cluster, paths
 from paxledger.compat.hooks.wrappers import adapter
 
 _ON_DEMAND = {
-    f"paxledger.{name}"
-    for name in "lab lab.result lab.schedule lab.workload sim sim.plan sim.runs sim.world".split()
+    "paxledger.lab",
+    "paxledger.lab.experiments.result",
+    "paxledger.lab.experiments.workload",
+    "paxledger.lab.schedule",
+    "paxledger.sim",
+    "paxledger.sim.plan",
+    "paxledger.sim.runs",
+    "paxledger.sim.world",
 }
 _NO_FILE: Any = SimpleNamespace(create_module=lambda _: None, exec_module=lambda _: None)
 
@@ -30,8 +36,12 @@ class _Finder:
             return None
         others = sys.meta_path[sys.meta_path.index(self) + 1 :]
         found = (each.find_spec(name, path) for each in others if hasattr(each, "find_spec"))
-        spec: Any = next(filter(None, found), ModuleSpec(name, _NO_FILE))
-        loader, spec.loader = spec.loader, copy.copy(spec.loader)  # other modules may share it
+        spec: Any = next(filter(None, found), None)
+        # A spec without a loader is a leftover folder, which may have only `__pycache__`.
+        if spec is None or spec.loader is None:
+            spec = ModuleSpec(name, _NO_FILE, is_package=paths.was_package(name))
+        loader = spec.loader
+        spec.loader = copy.copy(loader)  # Other modules may share the original.
 
         def execute(module: ModuleType) -> None:
             loader.exec_module(module)

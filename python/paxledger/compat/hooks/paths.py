@@ -14,7 +14,7 @@ from typing import Any
 #     "module:Name Other": "module"    these names
 #     "module:Name": "module:NewName"
 MOVED = {
-    # Of the first release.
+    # These are paths of the first release.
     "chain:Comparison": "",
     "client:connect": "",
     "entry:Entry": "",
@@ -31,7 +31,7 @@ MOVED = {
     "sim.plan:Workload": "sim",
     "sim.run:run run_world": "sim",
     "sim.sweep:measure_run sweep": "sim",
-    # Of later ones.
+    # These are paths of releases up to 0.2.
     "lab._old": "compat.hooks.lab",
     "sim._old": "compat.hooks.sim",
     "_calls": "transport.calls",
@@ -68,13 +68,47 @@ MOVED = {
     "transactions": "client.transactions",
     "watches": "coordination.watches",
     "widget": "cluster.widget",
+    # These are paths of releases up to 0.3.
+    "lab.checking": "lab.checks.checking",
+    "lab.coordination": "lab.experiments.coordination",
+    "lab.crew": "lab.checks.workers",
+    "lab.crew:Nursery": "lab.checks.workers:ForkServer",
+    "lab.experiment": "lab.experiments.experiment",
+    "lab.findings": "lab.checks.findings",
+    "lab.fronts": "lab.checks.fronts",
+    "lab.linearizability": "lab.experiments.linearizability",
+    "lab.literal": "lab.experiments.literal",
+    "lab.load": "lab.experiments.load",
+    "lab.load_faults": "lab.experiments.load_faults",
+    "lab.oracle": "lab.checks.oracle",
+    "lab.plots": "lab.experiments.plots",
+    "lab.report": "lab.checks.report",
+    "lab.result": "lab.experiments.result",
+    "lab.roles": "lab.checks.roles",
+    "lab.shrinking": "lab.checks.shrinking",
+    "lab.sources": "lab.checks.sources",
+    "lab.timeline": "lab.checks.timeline",
+    "lab.trial": "lab.checks.trial",
+    "lab.verdict": "lab.checks.verdict",
+    "lab.violation_plot": "lab.experiments.violation_plot",
+    "lab.workload": "lab.experiments.workload",
+    "workers": "check_runner",
+    "workers.nursery": "check_runner.fork_server",
+    "workers.strikes": "check_runner.strikes",
+    "workers.tracing": "check_runner.tracing",
+    "workers.worker": "check_runner.worker",
 }
 
-# By the full name of the old module, then by name; "" is for all other names.
+# This is `MOVED` by the full name of the old module, and then by name; "" is for all other names.
 PLACES: dict[str, dict[str, str]] = {}
 for _old, _new in MOVED.items():
     _module, _, _names = _old.partition(":")
     PLACES.setdefault(f"paxledger.{_module}", {}).update(dict.fromkeys(_names.split(" "), _new))
+
+
+def was_package(name: str) -> bool:
+    """Return whether a module had submodules that have moved."""
+    return any(path.startswith(f"{name}.") for path in PLACES)
 
 
 def _load(module: str) -> ModuleType:
@@ -89,16 +123,17 @@ def forward(module: ModuleType) -> None:
     def find(name: str) -> Any:
         if name == "__all__" and places:  # for `import *`
             names = {*places, *vars(_load(places[""]) if "" in places else module)}
-            if "__file__" in vars(module):  # without those of the first release, which warn
+            if "" in places or "__file__" in vars(module):
+                # Later releases had this module too. Names of the first one would cause warnings.
                 names = {each for each in names if places.get(each) not in ("", "lab", "sim")}
             return sorted(each for each in names if each[:1].isalpha())
         if name in places:
             place, _, renamed = places[name].partition(":")
             return getattr(_load(place), renamed or name)
-        if "" in places and not name.startswith("__"):
-            return getattr(_load(places[""]), name)
         if f"{module.__name__}.{name}" in PLACES:
             return importlib.import_module(f"{module.__name__}.{name}")
+        if "" in places and not name.startswith("__"):
+            return getattr(_load(places[""]), name)
         return others(name) if others else object.__getattribute__(module, name)
 
     vars(module)["__getattr__"] = find

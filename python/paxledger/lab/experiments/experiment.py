@@ -15,13 +15,13 @@ from paxledger.aio import AsyncClient
 from paxledger.cluster.local import Cluster
 from paxledger.cluster.status import NodeStatus
 from paxledger.errors import ClosedError
-from paxledger.lab.linearizability import judge
-from paxledger.lab.load import PENDING_MAX, Load
-from paxledger.lab.load_faults import LoadFaults
-from paxledger.lab.result import Result
+from paxledger.lab.experiments.linearizability import judge
+from paxledger.lab.experiments.load import PENDING_MAX, Load
+from paxledger.lab.experiments.load_faults import LoadFaults
+from paxledger.lab.experiments.result import Result
+from paxledger.lab.experiments.workload import Workload
 from paxledger.lab.schedule import Action, Player
 from paxledger.lab.threads import in_thread
-from paxledger.lab.workload import Workload
 
 _FILL_BATCH = 256
 

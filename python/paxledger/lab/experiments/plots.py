@@ -15,7 +15,7 @@ from matplotlib import get_backend, pyplot
 from matplotlib.figure import Figure
 from matplotlib.transforms import offset_copy
 
-from paxledger.lab import literal
+from paxledger.lab.experiments import literal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

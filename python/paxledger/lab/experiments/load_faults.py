@@ -13,10 +13,10 @@ from paxledger.aio import AsyncClient
 from paxledger.cluster.local import Cluster
 from paxledger.lab import authors
 from paxledger.lab.client_faults import ClientFault
+from paxledger.lab.experiments.workload import Workload
 from paxledger.lab.gate import Gate
 from paxledger.lab.schedule import Action
 from paxledger.lab.threads import in_thread
-from paxledger.lab.workload import Workload
 
 _POLL_S = 0.005
 

@@ -8,7 +8,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from paxledger.lab.findings import Span, printable
+from paxledger.lab.checks.findings import Span, printable
 
 Lanes = Mapping[str, Sequence[Span]]
 

@@ -17,12 +17,12 @@ from paxledger.cluster.local import Cluster
 from paxledger.codecs import Codec
 from paxledger.errors import Error, ProcessError
 from paxledger.lab import client_faults
+from paxledger.lab.checks.findings import Span
+from paxledger.lab.checks.fronts import start_fronts
+from paxledger.lab.checks.oracle import Oracle
+from paxledger.lab.checks.roles import Role
+from paxledger.lab.checks.workers import ForkServer, Trouble, Worker
 from paxledger.lab.client_faults import KINDS, NODE_FAULTS, ClientFault, Planned
-from paxledger.lab.crew import Nursery, Trouble, Worker
-from paxledger.lab.findings import Span
-from paxledger.lab.fronts import start_fronts
-from paxledger.lab.oracle import Oracle
-from paxledger.lab.roles import Role
 from paxledger.lab.schedule import CLIENT_FAULTS, Player
 from paxledger.lab.threads import in_thread
 
@@ -69,12 +69,14 @@ class Trial:
 
     def __init__(self, setup: Setup, stack: contextlib.ExitStack) -> None:
         self.setup, self._stack = setup, stack
-        self._nursery = stack.enter_context(contextlib.closing(Nursery(setup.programs)))
+        self._fork_server = stack.enter_context(contextlib.closing(ForkServer(setup.programs)))
         self.cluster = setup.cluster or self._new_cluster()
         self.db = stack.enter_context(self.cluster.client(timeout=max(setup.timeout, 10.0)))
         self.workers = [
             stack.enter_context(
-                contextlib.closing(Worker(f"{name}-{number}", name, role, self._nursery, self.db))
+                contextlib.closing(
+                    Worker(f"{name}-{number}", name, role, self._fork_server, self.db)
+                )
             )
             for name, role in setup.roles.items()
             for number in range(1, (role.workers or 0) + 1)
@@ -147,7 +149,7 @@ class Trial:
     # --- before the run
 
     def _new_cluster(self) -> Cluster:
-        cluster = Cluster(nodes=self.setup.nodes, directory=self._nursery.folder / "cluster")
+        cluster = Cluster(nodes=self.setup.nodes, directory=self._fork_server.folder / "cluster")
         self._stack.callback(cluster._close, kill=True)
         return cluster
 
@@ -181,7 +183,7 @@ class Trial:
         urls = start_fronts([w.gate for w in commands], endpoints, self._stack) if commands else []
         fronts = dict(zip(commands, urls, strict=False))
         end = time.monotonic() + _START_S
-        while not (news := self._nursery.news()):
+        while not (news := self._fork_server.news()):
             if time.monotonic() > end:
                 raise ProcessError(f"the program's modules did not load within {_START_S:g} s")
             time.sleep(_TICK_S)
@@ -218,7 +220,7 @@ class Trial:
 
     def _poll(self) -> None:
         self.oracle.judge(_TICK_S)
-        ended = {name: code for _, name, code in self._nursery.news()}
+        ended = {name: code for _, name, code in self._fork_server.news()}
         for worker in self.workers:
             worker.poll()
             if worker.name in ended:

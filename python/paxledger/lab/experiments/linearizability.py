@@ -18,7 +18,7 @@ from paxledger import _core, op
 from paxledger.aio import AsyncClient
 from paxledger.cluster.local import Cluster
 from paxledger.errors import Error, NotFound
-from paxledger.lab.workload import Operation
+from paxledger.lab.experiments.workload import Operation
 
 KINDS = ("get", "put", "delete")
 _TEXT_MAX = 24

@@ -21,6 +21,7 @@ from typing import Any
 
 from paxledger import _core
 from paxledger.aio import AsyncClient
+from paxledger.check_runner.strikes import Strikes, Traced
 from paxledger.client import transactions
 from paxledger.client.blocking import Client
 from paxledger.client.futures import PendingFutures
@@ -30,7 +31,6 @@ from paxledger.errors import Error, NotFound, Timeout
 from paxledger.keys.entries import Change, Entry
 from paxledger.keys.pages import Pages
 from paxledger.transport.calls import Call, Outcome, as_outcome
-from paxledger.workers.strikes import Strikes, Traced
 
 PACKAGE = f"{Path(__file__).parents[1]}{os.sep}"
 

@@ -3,7 +3,7 @@
 A *round* is one call of that function. Each line of the channel is a JSON list:
 
     in:   ["arm", fault]; ["go"]; ["stop"]
-    out:  [event, time, …], for `Worker._on_EVENT` in lab/crew.py
+    out:  [event, time, …], for `Worker._on_EVENT` in lab/checks/workers.py
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from typing import Any, NoReturn
 
 from paxledger import errors
 from paxledger.aio import AsyncClient
+from paxledger.check_runner.strikes import Strikes
+from paxledger.check_runner.tracing import PACKAGE, Tracer
 from paxledger.client.blocking import Client
 from paxledger.codecs import Codec
 from paxledger.transport import connection
-from paxledger.workers.strikes import Strikes
-from paxledger.workers.tracing import PACKAGE, Tracer
 
 Program = Callable[[Any], Any] | list[str]
 
@@ -187,7 +187,9 @@ class _Worker:
 
     def _stack(self) -> list[Any]:
         top = sys._current_frames().get(threading.main_thread().ident or 0)
-        frames = _frames(list(traceback.walk_stack(top))[-2::-1])  # the lowest starts the nursery
+        frames = _frames(
+            list(traceback.walk_stack(top))[-2::-1]
+        )  # the lowest starts the fork server
         if self._task is None or frames:
             return frames
         awaited: Any = self._task.get_coro()

@@ -11,14 +11,14 @@ from typing import Any
 
 from paxledger.cluster.local import Cluster
 from paxledger.codecs import Codec, find_codec
-from paxledger.lab.findings import Calls
-from paxledger.lab.oracle import check_invariant
-from paxledger.lab.report import Report
-from paxledger.lab.roles import pickled, roles_of
+from paxledger.lab.checks.findings import Calls
+from paxledger.lab.checks.oracle import check_invariant
+from paxledger.lab.checks.report import Report
+from paxledger.lab.checks.roles import pickled, roles_of
+from paxledger.lab.checks.shrinking import shrink
+from paxledger.lab.checks.trial import Setup, Trial
+from paxledger.lab.checks.verdict import report_of
 from paxledger.lab.schedule import Action
-from paxledger.lab.shrinking import shrink
-from paxledger.lab.trial import Setup, Trial
-from paxledger.lab.verdict import report_of
 from paxledger.transport.arguments import encode_value
 from paxledger.transport.connection import seconds
 

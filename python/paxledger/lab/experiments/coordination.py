@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from paxledger.aio import AsyncClient
 from paxledger.errors import Timeout
-from paxledger.lab.workload import Operation
+from paxledger.lab.experiments.workload import Operation
 
 _TTL_S = 2.0
 

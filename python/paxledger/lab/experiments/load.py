@@ -13,10 +13,10 @@ from typing import Any
 
 from paxledger.aio import AsyncClient
 from paxledger.errors import ClosedError, Error
-from paxledger.lab.coordination import coordinate
-from paxledger.lab.linearizability import KINDS, Seen, observe, text_of
-from paxledger.lab.load_faults import LoadFaults
-from paxledger.lab.workload import Operation, Workload
+from paxledger.lab.experiments.coordination import coordinate
+from paxledger.lab.experiments.linearizability import KINDS, Seen, observe, text_of
+from paxledger.lab.experiments.load_faults import LoadFaults
+from paxledger.lab.experiments.workload import Operation, Workload
 
 # About 300 MB of records.
 OPERATIONS_MAX = 1_000_000

@@ -8,14 +8,14 @@ from collections.abc import Callable
 from types import MappingProxyType
 from typing import Any
 
+from paxledger.check_runner.worker import chain_of
 from paxledger.client.blocking import Client
 from paxledger.codecs import Codec, Lenient
 from paxledger.errors import Timeout
 from paxledger.keys.entries import Change
-from paxledger.lab import sources
 from paxledger.lab.authors import is_internal
-from paxledger.lab.roles import takes
-from paxledger.workers.worker import chain_of
+from paxledger.lab.checks import sources
+from paxledger.lab.checks.roles import takes
 
 _SILENCE_MAX_S = 30.0
 

@@ -19,19 +19,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from paxledger.check_runner import fork_server
 from paxledger.client.blocking import Client
 from paxledger.errors import ProcessError
-from paxledger.lab import authors, sources
+from paxledger.lab import authors
+from paxledger.lab.checks import sources
+from paxledger.lab.checks.findings import Call, Calls, Span, Strike
+from paxledger.lab.checks.roles import Role
 from paxledger.lab.client_faults import ClientFault
-from paxledger.lab.findings import Call, Calls, Span, Strike
 from paxledger.lab.gate import Gate
-from paxledger.lab.roles import Role
 from paxledger.lab.threads import in_thread
-from paxledger.workers import nursery
 
 _START = (
     "import json, sys; path, *arguments = json.loads(sys.argv.pop()); sys.path[:] = path; "
-    "from paxledger.workers.nursery import main; main(*arguments)"
+    "from paxledger.check_runner.fork_server import main; main(*arguments)"
 )
 _CALLS_MAX = 50_000  # of each worker
 _OUTPUT_MAX = 2000
@@ -40,14 +41,14 @@ _IDLE_S = 0.05  # between two calls, which the timeline shows as a gap
 _REPLY_LATE_S = 0.5
 
 
-class Nursery:
-    """The process of workers/nursery.py, and the temporary folder that it removes."""
+class ForkServer:
+    """The process of check_runner/fork_server.py, and the temporary folder that it removes."""
 
     def __init__(self, programs: bytes) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="paxledger-check-"))
         self._control, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         try:
-            (self.folder / nursery.PROGRAM_FILE).write_bytes(programs)
+            (self.folder / fork_server.PROGRAM_FILE).write_bytes(programs)
             arguments = [list(map(str, sys.path)), str(self.folder), theirs.fileno(), os.getpid()]
             self._process = subprocess.Popen(
                 [sys.executable, "-u", "-c", _START, json.dumps(arguments)],
@@ -73,7 +74,7 @@ class Nursery:
         packets = []
         with contextlib.suppress(BlockingIOError):
             with contextlib.suppress(ConnectionError):
-                while packet := self._control.recv(nursery.PACKET_MAX, socket.MSG_DONTWAIT):
+                while packet := self._control.recv(fork_server.PACKET_MAX, socket.MSG_DONTWAIT):
                     packets.append(json.loads(packet))
             raise ProcessError("the parent of the workers has ended; did the program end it?")
         return packets
@@ -112,9 +113,11 @@ class Worker:
         stack: Where it hung at the end, if it did.
     """
 
-    def __init__(self, name: str, role_name: str, role: Role, parent: Nursery, db: Client) -> None:
+    def __init__(
+        self, name: str, role_name: str, role: Role, parent: ForkServer, db: Client
+    ) -> None:
         self.name, self.role_name, self.role = name, role_name, role
-        self._nursery, self._db = parent, db
+        self._fork_server, self._db = parent, db
         self.gate = Gate()
         self.settings: dict[str, Any] = {"role": role_name}
         self.calls: deque[Call] = deque(maxlen=_CALLS_MAX)
@@ -161,7 +164,9 @@ class Worker:
         self._unread, self._expects_end = b"", False
         settings = {**self.settings, "has_returned": self._done > 0}
         try:
-            self._nursery.order("start", self.name, settings, descriptors=(theirs.fileno(), output))
+            self._fork_server.order(
+                "start", self.name, settings, descriptors=(theirs.fileno(), output)
+            )
         finally:
             theirs.close()
             os.close(output)
@@ -193,7 +198,7 @@ class Worker:
         self.is_stopping = self._expects_end = True
         self._armed = self._undo = None
         self.has_finished = self._channel is None
-        self._nursery.order("signal", self.name, signal.SIGKILL)
+        self._fork_server.order("signal", self.name, signal.SIGKILL)
 
     def close(self) -> None:
         """Close its gate and its descriptors."""
@@ -202,7 +207,7 @@ class Worker:
 
     def _say(self, *order: Any) -> None:
         if self._channel is not None:
-            with contextlib.suppress(OSError):  # the nursery will report its end
+            with contextlib.suppress(OSError):  # the fork server will report its end
                 self._channel.sendall(json.dumps(order).encode() + b"\n")
 
     @property
@@ -321,7 +326,7 @@ class Worker:
         undo = {"kill_client": self.start, "pause_client": self._resume}.get(fault.kind)
         self._expects_end = fault.kind == "kill_client"
         if fault.kind == "pause_client":
-            self._nursery.order("signal", self.name, signal.SIGSTOP)
+            self._fork_server.order("signal", self.name, signal.SIGSTOP)
         elif fault.kind == "cut_client":
             self.gate.cut()
             self._say("go")
@@ -335,7 +340,7 @@ class Worker:
         self._leases = self._end_leases(leases)
 
     def _resume(self) -> None:
-        self._nursery.order("signal", self.name, signal.SIGCONT)
+        self._fork_server.order("signal", self.name, signal.SIGCONT)
         self._say("go")
 
     def _end_leases(self, leases: list[int]) -> Future[int]:

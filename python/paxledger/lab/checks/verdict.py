@@ -7,18 +7,18 @@ import time
 from dataclasses import replace
 from typing import Any, TypeVar
 
+from paxledger.check_runner.tracing import short
 from paxledger.errors import Error
 from paxledger.keys.entries import Change
-from paxledger.lab import sources
 from paxledger.lab.authors import command_of
+from paxledger.lab.checks import sources
+from paxledger.lab.checks.findings import Call, Calls, Span, Strike
+from paxledger.lab.checks.oracle import complaint_of
+from paxledger.lab.checks.report import Report
+from paxledger.lab.checks.trial import Trial
+from paxledger.lab.checks.workers import Worker
 from paxledger.lab.client_faults import NODE_FAULTS
-from paxledger.lab.crew import Worker
-from paxledger.lab.findings import Call, Calls, Span, Strike
-from paxledger.lab.oracle import complaint_of
-from paxledger.lab.report import Report
 from paxledger.lab.schedule import at
-from paxledger.lab.trial import Trial
-from paxledger.workers.tracing import short
 
 _RECENT = 6  # calls of each worker
 _CHANGES_SHOWN = 10

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
-from paxledger.lab import sources
+from paxledger.lab.checks import sources
 from paxledger.lab.schedule import Action
 
 

@@ -25,7 +25,7 @@ import traceback
 from pathlib import Path
 from typing import Any, NoReturn
 
-from paxledger.workers import worker
+from paxledger.check_runner import worker
 
 PROGRAM_FILE = "program.pickle"
 PACKET_MAX = 1 << 16

@@ -14,8 +14,8 @@ from pyarrow import parquet
 
 from paxledger import display
 from paxledger._paths import typed_path
-from paxledger.lab import plots, violation_plot
-from paxledger.lab.linearizability import Seen
+from paxledger.lab.experiments import plots, violation_plot
+from paxledger.lab.experiments.linearizability import Seen
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes

@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from paxledger.lab.findings import Strike
-from paxledger.lab.report import Report
+from paxledger.lab.checks.findings import Strike
+from paxledger.lab.checks.report import Report
+from paxledger.lab.checks.trial import Setup
 from paxledger.lab.schedule import at
-from paxledger.lab.trial import Setup
 
 _LEAD_S = 0.2  # before the first fault
 _TAIL_S = 1.0  # after the last one

@@ -29,7 +29,7 @@ def stack_of(frames: list[Any]) -> str:
 
 
 def traceback_of(chain: list[Any]) -> str:
-    """Return what `workers.worker.chain_of` gives as Python prints it."""
+    """Return what `check_runner.worker.chain_of` gives as Python prints it."""
     parts = [
         f"Traceback (most recent call last):\n{stack_of(frames)}\n{message}" if frames else message
         for frames, message in chain

@@ -11,8 +11,8 @@ from typing import Literal
 from paxledger import display
 from paxledger._paths import typed_path
 from paxledger.keys.entries import Change
-from paxledger.lab import timeline
-from paxledger.lab.findings import Call, Calls, Span, Strike, plural, printable
+from paxledger.lab.checks import timeline
+from paxledger.lab.checks.findings import Call, Calls, Span, Strike, plural, printable
 from paxledger.lab.schedule import Action
 from paxledger.transport.connection import seconds
 
