@@ -5,14 +5,18 @@
 
 namespace paxledger::bindings {
 
-// Where a call ends. It serves as a callback of any type.
+// The callback of every call. It passes the outcome to a queue, or to a waiting thread.
 struct Done {
   std::shared_ptr<CompletionQueue> queue;
   std::uint64_t token = 0;
-  std::shared_ptr<Operation> operation;  // without a queue
+  std::shared_ptr<Operation> operation;  // It is set if there is no queue.
 
   void operator()(Completion end = client::Outcome()) const {
-    queue ? queue->push(token, std::move(end)) : operation->complete(std::move(end));
+    if (queue) {
+      queue->push(token, std::move(end));
+    } else {
+      operation->complete(std::move(end));
+    }
   }
 };
 
@@ -20,7 +24,7 @@ struct Call : client::CallOptions {
   Done done;
 };
 
-// -1 is the default of both.
+// For both arguments, -1 selects the client's default.
 [[nodiscard]] inline client::CallOptions options_of(double timeout_s, int endpoint = -1) {
   client::CallOptions call;
   if (timeout_s != -1) call.deadline = pybind11::float_(timeout_s).cast<Duration>();

@@ -17,13 +17,16 @@ template <class Tag, class Rep>
 struct type_caster<paxledger::StrongId<Tag, Rep>> {
   using Id = paxledger::StrongId<Tag, Rep>;
   PYBIND11_TYPE_CASTER(Id, const_name("int"));
-  bool load(handle number, bool /*convert*/) { return value = Id(number.cast<Rep>()), true; }
+  bool load(handle number, bool /*convert*/) {
+    value = Id(number.cast<Rep>());
+    return true;
+  }
   static handle cast(Id id, return_value_policy /*policy*/, handle /*parent*/) {
     return int_(id.value()).release();
   }
 };
 
-// Seconds.
+// Python passes a duration in seconds.
 template <>
 struct type_caster<paxledger::Duration> {
   PYBIND11_TYPE_CASTER(paxledger::Duration, const_name("float"));
@@ -31,7 +34,8 @@ struct type_caster<paxledger::Duration> {
     const std::chrono::duration<double> seconds(number.cast<double>());
     if (!(seconds.count() >= 0) || seconds.count() > 86400)
       throw value_error("a wait is 0 to 86400 seconds");
-    return value = std::chrono::duration_cast<paxledger::Duration>(seconds), true;
+    value = std::chrono::duration_cast<paxledger::Duration>(seconds);
+    return true;
   }
 };
 

@@ -39,7 +39,9 @@ void define_watch(py::module_& module) {
   watch.def(py::init(&make_watch))
       .def("take", &take_changes, "[(entry, deleted, expired, previous)], and through() before.")
       .def("through", [](Watch& self) { return self->through(); })
-      .def("close", [](Watch& self) { self.is_forked() ? void() : self->close(); });
+      .def("close", [](Watch& self) {
+        if (!self.is_forked()) self->close();
+      });
   define_call(
       watch, "start", +[](Watch& self, const Call& call) { self->start(call.done); });
   define_call(
@@ -76,7 +78,10 @@ void define_cache(py::module_& module) {
   });
   cache.def("get", &cached_value)
       .def("items", &cached_items)
-      .def("close", [](Cache& self) { self.is_forked() ? void() : self->close(); })
+      .def("close",
+           [](Cache& self) {
+             if (!self.is_forked()) self->close();
+           })
       .def_property_readonly("forked", &Cache::is_forked);
   const auto when_reached = [](Cache& self, const Call& call, Revision revision) {
     self->when_reached(revision, call.done);

@@ -24,7 +24,11 @@ void verify_answer(ClientBinding& self, const Call& call, Pages& pages, ProofFil
 
 void find_revision(ClientBinding& self, const Call& call, const kv::Moment& moment) {
   client::find_revision(self.client(), moment, call, [done = call.done](Result<Revision> revision) {
-    revision ? done(*revision) : done(client::Outcome::of(revision.error()));
+    if (revision) {
+      done(*revision);
+    } else {
+      done(client::Outcome::of(revision.error()));
+    }
   });
 }
 

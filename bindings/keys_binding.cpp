@@ -12,7 +12,7 @@ using Guards = const std::vector<std::tuple<py::bytes, Revision, LeaseId, py::by
 using Receipt = const std::optional<std::filesystem::path>&;
 using MaybeRevision = std::optional<Revision>;
 
-// From a number of ReadMode, which itself would be read by Python code at each call.
+// Python passes a ReadMode as a number, because converting the enum would run Python code.
 kv::Consistency mode_of(std::uint8_t number) {
   return std::min(kv::Consistency{number}, kv::Consistency::ledger);
 }
@@ -24,7 +24,7 @@ client::WriteTerms terms_of(ClientBinding& self, Guards guards, Receipt receipt)
   return terms;
 }
 
-// Without a value, a delete.
+// Returns a put, or a delete if there is no value.
 kv::Step step_of(Key key, const std::optional<py::bytes>& value, LeaseId lease,
                  std::uint64_t ttl_ms) {
   if (!value) return {kv::Step::Kind::remove, {key}};
@@ -40,7 +40,11 @@ kv::Step step_of(Key key, const std::optional<py::bytes>& value, LeaseId lease,
 // The fast way, for a put without options.
 void plain_put(ClientBinding& self, const Call& call, Key key, Value value) {
   self.client().execute(kv::Put{key, value}, call, [done = call.done](client::Outcome outcome) {
-    outcome.ok() ? done(outcome.revision) : done(std::move(outcome));
+    if (outcome.ok()) {
+      done(outcome.revision);
+    } else {
+      done(std::move(outcome));
+    }
   });
 }
 
@@ -66,7 +70,11 @@ void commit(ClientBinding& self, const Call& call, Value transaction, Guards gua
 
 void put_batch(ClientBinding& self, const Call& call, PutSource& source) {
   client::Client& client = self.client();
-  source.batch().size() == 0 ? call.done() : source.batch().send(client, call, call.done);
+  if (source.batch().size() == 0) {
+    call.done();
+  } else {
+    source.batch().send(client, call, call.done);
+  }
 }
 
 // --- reads --------------------------------------------------------------------------------------

@@ -17,7 +17,11 @@ void publish(client::Topic& self, const Call& call, ClientBinding& owner, const 
              std::uint64_t delay_ms, Key id, std::uint64_t id_ms) {
   self.publish(owner.client(), {{}, value, delay_ms, id, id_ms}, call,
                [done = call.done](client::Outcome outcome) {
-                 outcome.ok() ? done(outcome.revision) : done(std::move(outcome));
+                 if (outcome.ok()) {
+                   done(outcome.revision);
+                 } else {
+                   done(std::move(outcome));
+                 }
                });
 }
 
@@ -81,7 +85,11 @@ void cancel_fetch(Member& self, const Call& call, Fetch& fetch) {
 }
 
 void close_member(Member& self, const Call& call) {
-  self.is_forked() ? call.done() : self->close(call.done);
+  if (self.is_forked()) {
+    call.done();
+  } else {
+    self->close(call.done);
+  }
 }
 
 void settle_all(Member& self, const Call& call, const std::vector<HeldMessage*>& held,
@@ -116,7 +124,10 @@ void define_member(py::module_& module, py::class_<HeldMessage>& hold) {
   define_call(member, "settle", settle_all, "messages", "verdict");
   define_call(member, "close", close_member);
 
-  hold.def("see", [](HeldMessage& self) { self.is_forked() ? void() : message_of(self)->see(); })
+  hold.def("see",
+           [](HeldMessage& self) {
+             if (!self.is_forked()) message_of(self)->see();
+           })
       .def("is_overdue", [](HeldMessage& self) { return message_of(self)->is_overdue(); })
       .def("extend", [](HeldMessage& self, Number milliseconds) {
         value_or_raise(message_of(self)->extend(milliseconds));

@@ -16,7 +16,7 @@ namespace paxledger::bindings {
 namespace py = pybind11;
 namespace {
 
-// Nothing unless it is bytes, or a str that is UTF-8.
+// Returns the content of bytes, or of a str that is valid UTF-8, without copying it.
 std::optional<std::string_view> raw_bytes(const py::handle& object) {
   if (PyBytes_CheckExact(object.ptr())) return py::reinterpret_borrow<py::bytes>(object);
   if (!PyUnicode_CheckExact(object.ptr())) return std::nullopt;
@@ -53,13 +53,17 @@ py::bytes encode_transaction(const std::vector<PythonCondition>& when,
       const kv::Step step{
           kv::Step::Kind{kind}, {key, to}, value,   previous, reverse, keys_only, count, limit,
           LeaseId(lease),       ttl_ms,    numbered};
-      steps == &then ? writer.then(step) : writer.otherwise(step);
+      if (steps == &then) {
+        writer.then(step);
+      } else {
+        writer.otherwise(step);
+      }
     }
   }
   return writer.encode();
 }
 
-// Of a transaction: (succeeded, [results]). Of another step: (count, more, [entries]).
+// Returns (succeeded, [results]) for a transaction, and (count, more, [entries]) for other steps.
 py::tuple result_of(const kv::StepResult& result) {
   py::list parts;
   if (result.step.kind == kv::Step::Kind::transaction) {
